@@ -1,19 +1,20 @@
 # SPDX-License-Identifier: MIT
-import os
 import time
-from urllib.error import HTTPError
-from urllib.request import urlopen
+
+import consul
 
 
 def read_color():
     """The code under test. It must retry while there is no leader."""
-    url = f"http://{os.environ['CONSUL_HTTP_ADDR']}/v1/kv/config/color?raw"
+    client = consul.Consul()  # reads CONSUL_HTTP_ADDR
     deadline = time.monotonic() + 60
     while True:
         try:
-            return urlopen(url, timeout=60).read()
-        except HTTPError as error:
-            if error.code < 500 or time.monotonic() > deadline:
+            _, entry = client.kv.get("config/color")
+            return entry["Value"]
+        except consul.ConsulException as error:
+            is_server_error = str(error).startswith("5")
+            if not is_server_error or time.monotonic() > deadline:
                 raise
             time.sleep(0.1)
 

@@ -21,8 +21,8 @@ def test_clients_find_the_simulation(pytester):
         """
         import os
 
-        def test_with(consul):
-            assert os.environ["CONSUL_HTTP_ADDR"] == consul.address
+        def test_with(consul_agent):
+            assert os.environ["CONSUL_HTTP_ADDR"] == consul_agent.address
             assert "CONSUL_HTTP_TOKEN" not in os.environ
 
         def test_without():
@@ -43,12 +43,12 @@ def test_a_failure_shows_how_to_repeat_it(pytester):
         """
     )
 
-    result = pytester.runpytest_subprocess("--consul-seed=42")
+    result = pytester.runpytest_subprocess("--sim-seed=42")
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(
         [
             "*fake-consul*",
-            "Seed 42. To reproduce: pytest 'test_a_failure_shows_how_to_repeat_it.py::test_fails' --consul-seed=42",
+            "Seed 42. To reproduce: pytest 'test_a_failure_shows_how_to_repeat_it.py::test_fails' --sim-seed=42",
             "Fault: <crash of s2>",
             "Last requests:",
             "*PUT /v1/kv/color*200*",
@@ -61,13 +61,13 @@ def test_a_simulation_that_dies_fails_only_one_test(pytester):
         """
         import os, signal
 
-        def test_kills(consul):
-            os.killpg(consul._process._process.pid, signal.SIGKILL)
-            consul._process._process.wait()
-            consul.clock.pause()
+        def test_kills(consul_agent):
+            os.killpg(consul_agent._process._process.pid, signal.SIGKILL)
+            consul_agent._process._process.wait()
+            consul_agent.clock.pause()
 
-        def test_next(consul):
-            consul.clock.pause()
+        def test_next(consul_agent):
+            consul_agent.clock.pause()
         """
     )
 
@@ -87,8 +87,8 @@ def test_a_test_does_not_pass_if_its_simulation_has_died(pytester):
             os.killpg(consul_cluster._process._process.pid, signal.SIGKILL)
             consul_cluster._process._process.wait()
 
-        def test_stops(consul):
-            consul.stop()
+        def test_stops(consul_agent):
+            consul_agent.stop()
         """
     )
 
@@ -104,10 +104,10 @@ def test_workers_have_a_process_each(pytester):
         import pytest
 
         @pytest.mark.parametrize("number", range(6))
-        def test_alone(consul, number):
-            assert not consul.kv
-            consul.kv["number"] = str(number)
-            assert consul.kv == {"number": str(number).encode()}
+        def test_alone(consul_agent, number):
+            assert not consul_agent.kv
+            consul_agent.kv["number"] = str(number)
+            assert consul_agent.kv == {"number": str(number).encode()}
         """
     )
     pytester.runpytest_subprocess("-n", "2").assert_outcomes(passed=6)
@@ -118,8 +118,8 @@ def test_nothing_outlives_a_killed_run(pytester):
         """
         import pathlib, time
 
-        def test_waits(consul, consul_cluster):
-            pathlib.Path("addresses").write_text(f"{consul.address} {consul_cluster.address}\\n")
+        def test_waits(consul_agent, consul_cluster):
+            pathlib.Path("addresses").write_text(f"{consul_agent.address} {consul_cluster.address}\\n")
             time.sleep(60)
         """
     )

@@ -19,9 +19,9 @@ from fake_consul import FakeConsul, FakeConsulError, actions
 from fake_consul.faults import Faults
 
 
-def send(consul: FakeConsul, method: str, path: str) -> int:
+def send(sim: FakeConsul, method: str, path: str) -> int:
     """Sends a request as a client, and returns the status."""
-    connection = http.client.HTTPConnection(consul.address, timeout=30)
+    connection = http.client.HTTPConnection(sim.address, timeout=30)
     connection.request(method, path)
     return connection.getresponse().status
 
@@ -73,87 +73,89 @@ def test_instances_respond_and_count_calls_after_a_crash(consul_cluster):
 
 
 @pytest.mark.fake_consul(servers=1, clients=1)
-def test_a_graceful_restart_leaves_first_and_then_stays_down(consul):
+def test_a_graceful_restart_leaves_first_and_then_stays_down(consul_agent):
     def process():
         return next(
-            agent["process"] for agent in consul.cluster()["agents"] if agent["name"] == "c1"
+            agent["process"] for agent in consul_agent.cluster()["agents"] if agent["name"] == "c1"
         )
 
-    consul.clock.pause()
-    consul.faults.restart("c1", graceful=True, down="5s")
-    consul.clock.advance("3s")
+    consul_agent.clock.pause()
+    consul_agent.faults.restart("c1", graceful=True, down="5s")
+    consul_agent.clock.advance("3s")
     assert process() == "running"
-    consul.clock.advance("5s")
+    consul_agent.clock.advance("5s")
     assert process() == "dead"
-    consul.clock.advance("1s")
-    assert process() == "running" and consul.faults.active() == []
+    consul_agent.clock.advance("1s")
+    assert process() == "running" and consul_agent.faults.active() == []
 
 
-def test_a_deployment_gives_an_instance_a_new_address(consul):
-    consul.faults.scale("web", 1)
-    consul.wait_until(lambda: consul.instances["web-1"].process == "running")
-    before = consul.instances["web-1"]
-    consul.clock.pause()
-    with consul.faults.deploy("web", deregister=False, startup=1, tags=["v2"]):
-        consul.clock.advance("30s")
-    after = consul.instances["web-1"]
+def test_a_deployment_gives_an_instance_a_new_address(consul_agent):
+    consul_agent.faults.scale("web", 1)
+    consul_agent.wait_until(lambda: consul_agent.instances["web-1"].process == "running")
+    before = consul_agent.instances["web-1"]
+    consul_agent.clock.pause()
+    with consul_agent.faults.deploy("web", deregister=False, startup=1, tags=["v2"]):
+        consul_agent.clock.advance("30s")
+    after = consul_agent.instances["web-1"]
     assert after.process == "running" and after.address != before.address
 
 
 @pytest.mark.fake_consul(servers=3)
-def test_the_last_server_is_recovered(consul):
-    consul.faults.crash("s2,s3")
-    consul.faults.recover("s1")
-    consul.clock.advance("15s")
-    consul.kv["color"] = "blue"
-    assert consul.kv["color"] == b"blue"
+def test_the_last_server_is_recovered(consul_agent):
+    consul_agent.faults.crash("s2,s3")
+    consul_agent.faults.recover("s1")
+    consul_agent.clock.advance("15s")
+    consul_agent.kv["color"] = "blue"
+    assert consul_agent.kv["color"] == b"blue"
 
 
 @pytest.mark.fake_consul(servers=3, consul_version="1.16")
-def test_an_upgrade_gives_one_server_another_release(consul):
-    consul.kv["color"] = "blue"
-    consul.faults.upgrade("s2", to="1.22")
-    consul.wait_until(lambda: not consul.faults.active())
-    versions = {agent["name"]: agent["consul_version"] for agent in consul.cluster()["agents"]}
+def test_an_upgrade_gives_one_server_another_release(consul_agent):
+    consul_agent.kv["color"] = "blue"
+    consul_agent.faults.upgrade("s2", to="1.22")
+    consul_agent.wait_until(lambda: not consul_agent.faults.active())
+    versions = {
+        agent["name"]: agent["consul_version"] for agent in consul_agent.cluster()["agents"]
+    }
     assert (versions["s1"], versions["s2"]) == ("1.16.4", "1.22.0")
-    assert consul.kv["color"] == b"blue"
+    assert consul_agent.kv["color"] == b"blue"
 
 
 LOCKED = 'acl { enabled = true, default_policy = "deny", tokens { initial_management = "root" } }'
 
 
-@pytest.mark.fake_consul(options=["-hcl", LOCKED])
-def test_options_reach_the_agent(consul):
-    consul.kv["color"] = "blue"
-    assert consul.environment["CONSUL_HTTP_TOKEN"] == "root"
-    assert send(consul, "GET", "/v1/kv/color") == 403
+@pytest.mark.fake_consul(hcl=LOCKED)
+def test_options_reach_the_agent(consul_agent):
+    consul_agent.kv["color"] = "blue"
+    assert consul_agent.environment["CONSUL_HTTP_TOKEN"] == "root"
+    assert send(consul_agent, "GET", "/v1/kv/color") == 403
 
 
 @pytest.mark.parametrize("color", ["blue", "green"])
-def test_each_test_begins_without_data(consul, color):
-    assert dict(consul.kv) == {}
-    consul.kv["a key/with spaces?"] = color
-    assert dict(consul.kv) == {"a key/with spaces?": color.encode()}
-    del consul.kv["a key/with spaces?"]
+def test_each_test_begins_without_data(consul_agent, color):
+    assert dict(consul_agent.kv) == {}
+    consul_agent.kv["a key/with spaces?"] = color
+    assert dict(consul_agent.kv) == {"a key/with spaces?": color.encode()}
+    del consul_agent.kv["a key/with spaces?"]
     with pytest.raises(KeyError):
-        consul.kv["a key/with spaces?"]
-    consul.kv["left over"] = color
-    consul.clock.pause()
-    consul.wire.add(actions.html_page())
+        consul_agent.kv["a key/with spaces?"]
+    consul_agent.kv["left over"] = color
+    consul_agent.clock.pause()
+    consul_agent.wire.add(actions.html_page())
 
 
-def test_the_clock_advances(consul):
-    consul.register("web", port=8000, tags=["v1"])
-    consul.clock.pause()
-    before = consul.clock.now()
-    assert consul.clock.advance("1m30s") - before == timedelta(seconds=90)
-    assert consul.clock.advance(0.5) == consul.clock.now()
-    assert send(consul, "GET", "/v1/health/service/web?passing") == 200
+def test_the_clock_advances(consul_agent):
+    consul_agent.register("web", port=8000, tags=["v1"])
+    consul_agent.clock.pause()
+    before = consul_agent.clock.now()
+    assert consul_agent.clock.advance("1m30s") - before == timedelta(seconds=90)
+    assert consul_agent.clock.advance(0.5) == consul_agent.clock.now()
+    assert send(consul_agent, "GET", "/v1/health/service/web?passing") == 200
 
 
-def sessions(consul: FakeConsul, *new: str) -> "list[str]":
+def sessions(sim: FakeConsul, *new: str) -> "list[str]":
     """Creates sessions, then returns the names of all."""
-    connection = http.client.HTTPConnection(consul.address, timeout=30)
+    connection = http.client.HTTPConnection(sim.address, timeout=30)
     for name in new:
         connection.request("PUT", "/v1/session/create", json.dumps({"Name": name, "TTL": "10s"}))
         assert connection.getresponse().read()
@@ -161,39 +163,39 @@ def sessions(consul: FakeConsul, *new: str) -> "list[str]":
     return sorted(session["Name"] for session in json.load(connection.getresponse()))
 
 
-def test_an_advance_expires_only_the_sessions_of_dead_clients(consul):
-    consul.clock.pause()
-    assert sessions(consul, "alice", "bob") == ["alice", "bob"]
-    consul.clock.advance("60s", heartbeats="all", dead=["bob"])
-    assert sessions(consul) == ["alice"]
-    consul.clock.advance("60s")
-    assert sessions(consul) == []
+def test_an_advance_expires_only_the_sessions_of_dead_clients(consul_agent):
+    consul_agent.clock.pause()
+    assert sessions(consul_agent, "alice", "bob") == ["alice", "bob"]
+    consul_agent.clock.advance("60s", heartbeats="all", dead=["bob"])
+    assert sessions(consul_agent) == ["alice"]
+    consul_agent.clock.advance("60s")
+    assert sessions(consul_agent) == []
 
 
-def test_a_client_can_sleep_in_virtual_time(consul):
-    consul.clock.pause()
-    sleeper = threading.Thread(target=consul.clock.sleep, args=("10s",), daemon=True)
+def test_a_client_can_sleep_in_virtual_time(consul_agent):
+    consul_agent.clock.pause()
+    sleeper = threading.Thread(target=consul_agent.clock.sleep, args=("10s",), daemon=True)
     sleeper.start()
-    consul.clock.advance("9s")
+    consul_agent.clock.advance("9s")
     assert sleeper.is_alive()
-    consul.wait_until(lambda: consul.clock.advance("1s") and not sleeper.is_alive())
+    consul_agent.wait_until(lambda: consul_agent.clock.advance("1s") and not sleeper.is_alive())
 
 
-def test_a_timeout_mentions_the_paused_clock(consul):
-    consul.clock.pause()
+def test_a_timeout_mentions_the_paused_clock(consul_agent):
+    consul_agent.clock.pause()
     with pytest.raises(TimeoutError, match="within 0.05s. The clock is paused."):
-        consul.wait_until(lambda: False, timeout=0.05)
+        consul_agent.wait_until(lambda: False, timeout=0.05)
 
 
-def test_rules_break_what_clients_see(consul):
-    with consul.wire.add(
+def test_rules_break_what_clients_see(consul_agent):
+    with consul_agent.wire.add(
         actions.delay("1ms"), actions.respond(500, "boom"), path="/v1/kv/*", count=1
     ) as rule:
-        assert send(consul, "GET", "/v1/kv/color") == 500
-        assert send(consul, "GET", "/v1/kv/color") == 404
+        assert send(consul_agent, "GET", "/v1/kv/color") == 500
+        assert send(consul_agent, "GET", "/v1/kv/color") == 404
         assert rule.applied() == 1
-    consul.wire.add(actions.hang(), lifetime="1h", includes_in_flight=True).undo()
-    assert consul.wire.rules() == []
+    consul_agent.wire.add(actions.hang(), lifetime="1h", includes_in_flight=True).undo()
+    assert consul_agent.wire.rules() == []
 
 
 ACTIONS = [
@@ -213,8 +215,8 @@ def arguments(function) -> "dict[str, str]":
     }
 
 
-def test_faults_and_actions_are_those_that_the_simulation_describes(consul):
-    schemas = consul._control.call("GET", "/openapi.json")["components"]["schemas"]
+def test_faults_and_actions_are_those_that_the_simulation_describes(consul_agent):
+    schemas = consul_agent._control.call("GET", "/openapi.json")["components"]["schemas"]
 
     described = defaultdict(set)
     for form in schemas["Fault"]["anyOf"]:
@@ -251,7 +253,7 @@ def test_faults_and_actions_are_those_that_the_simulation_describes(consul):
     assert sent == described
 
 
-def test_every_action_is_accepted(consul):
+def test_every_action_is_accepted(consul_agent):
     examples = {
         actions.random_delay: ("1ms", "2ms"),
         actions.normal_delay: ("2ms", "1ms"),
@@ -264,33 +266,33 @@ def test_every_action_is_accepted(consul):
     }
     for make in ACTIONS:
         if make is not actions.refuse:
-            consul.wire.add(make(*examples.get(make, ())), path="/v1/kv/*").undo()
+            consul_agent.wire.add(make(*examples.get(make, ())), path="/v1/kv/*").undo()
 
-    consul.wire.add(actions.refuse(), agent=next(iter(consul.agents)))
+    consul_agent.wire.add(actions.refuse(), agent=next(iter(consul_agent.agents)))
 
 
-def test_named_failures(consul):
-    assert "index-zero" in consul.failures()
-    with consul.fail("index-zero") as failure:
+def test_named_failures(consul_agent):
+    assert "index-zero" in consul_agent.failures()
+    with consul_agent.fail("index-zero") as failure:
         assert failure.summary
     with pytest.raises(FakeConsulError, match='unknown failure "bad-weather"'):
-        consul.fail("bad-weather")
+        consul_agent.fail("bad-weather")
 
 
-def test_the_journal_verifies_client_requests(consul):
+def test_the_journal_verifies_client_requests(consul_agent):
     for _ in range(3):
-        send(consul, "GET", "/v1/kv/color?raw")
+        send(consul_agent, "GET", "/v1/kv/color?raw")
 
-    consul.journal.verify(exactly=3, path="/v1/kv/*", status=404)
+    consul_agent.journal.verify(exactly=3, path="/v1/kv/*", status=404)
     with pytest.raises(
         AssertionError, match=r"(?s)3 requests.*GET /v1/kv/color\?raw at .*: 404 in"
     ):
-        consul.journal.verify(at_most=1, path="/v1/kv/*")
+        consul_agent.journal.verify(at_most=1, path="/v1/kv/*")
 
-    [last] = consul.journal.requests(limit=1)
+    [last] = consul_agent.journal.requests(limit=1)
     assert (last.method, last.query, last.status) == ("GET", "raw", 404)
-    consul.journal.clear()
-    assert consul.journal.requests() == []
+    consul_agent.journal.clear()
+    assert consul_agent.journal.requests() == []
 
 
 def test_a_rejected_request_has_a_reason(consul_cluster):
@@ -314,8 +316,8 @@ def test_a_start_times_out(monkeypatch, tmp_path):
 
 
 def test_datacenters():
-    with fake_consul.start(datacenters={"dc1": 1, "dc2": "1+1"}, paused=True) as consul:
-        assert [agent.datacenter for agent in consul.agents.values()] == ["dc1", "dc2", "dc2"]
+    with fake_consul.start(datacenters={"dc1": 1, "dc2": "1+1"}, paused=True) as sim:
+        assert [agent.datacenter for agent in sim.agents.values()] == ["dc1", "dc2", "dc2"]
 
 
 def test_a_copy_warns_if_it_differs_from_its_source(tmp_path):
@@ -323,10 +325,10 @@ def test_a_copy_warns_if_it_differs_from_its_source(tmp_path):
     nodes = [{"Node": "alpha", "Role": "server"}, {"Node": "beta", "Failed": True}]
     source.write_text(json.dumps({"Nodes": nodes}))
     with pytest.warns(UserWarning, match="1 agent down, as in the source: beta"):
-        consul = fake_consul.start(copy_of=source)
+        sim = fake_consul.start(from_=source)
 
-    with consul:
-        assert list(consul.agents) == ["alpha", "beta"]
+    with sim:
+        assert list(sim.agents) == ["alpha", "beta"]
 
 
 def test_the_token_of_the_simulation_is_sent():

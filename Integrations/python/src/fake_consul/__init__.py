@@ -3,13 +3,13 @@
 
     import fake_consul
 
-    with fake_consul.start(servers=3) as consul:
-        consul.kv["config/color"] = "blue"
-        with consul.faults.crash("leader"):
-            consul.wait_for_leader()
-            assert consul.kv["config/color"] == b"blue"
+    with fake_consul.start(servers=3) as sim:
+        sim.kv["config/color"] = "blue"
+        with sim.faults.crash("leader"):
+            sim.wait_for_leader()
+            assert sim.kv["config/color"] == b"blue"
 
-With pytest, use the fixtures `consul` and `consul_cluster`.
+With pytest, use the fixtures `consul_agent` and `consul_cluster`.
 """
 
 from . import actions

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 """Actions: what a wire rule does to a request, its response or its connection.
 
-For example, `consul.wire.add(actions.delay("2s"), path="/v1/kv/*", count=3)`.
+For example, `consul_agent.wire.add(actions.delay("2s"), path="/v1/kv/*", count=3)`.
 """
 
 from __future__ import annotations

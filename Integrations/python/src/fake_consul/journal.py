@@ -65,7 +65,7 @@ def _request(entry: Json) -> Request:
 
 
 class Journal:
-    """The last 10,000 requests that clients sent to the agents, including those of `consul.kv`."""
+    """The last 10,000 requests that clients sent to the agents, including those of `kv`."""
 
     def __init__(self, control: Control) -> None:
         self._control = control
@@ -108,9 +108,9 @@ class Journal:
 
         Pass exactly one expectation:
 
-            consul.journal.verify(exactly=1, method="PUT", path="/v1/kv/*")  # one write
-            consul.journal.verify(at_most_per_second=5)  # no retry storm
-            consul.journal.verify(no_index_older_than="10s")  # no blocking query is behind
+            consul_agent.journal.verify(exactly=1, method="PUT", path="/v1/kv/*")  # one write
+            consul_agent.journal.verify(at_most_per_second=5)  # no retry storm
+            consul_agent.journal.verify(no_index_older_than="10s")  # no blocking query is behind
         """
         match = {"method": method, "path": path, "query": query, "agent": agent, "status": status}
         check = {

@@ -19,8 +19,8 @@ class KV(MutableMapping[str, bytes]):
 
     For example:
 
-        consul.kv["config/color"] = "blue"
-        assert consul.kv["config/color"] == b"blue"
+        consul_agent.kv["config/color"] = "blue"
+        assert consul_agent.kv["config/color"] == b"blue"
 
     A key is missing only if Consul responds with 404. Any other error raises `FakeConsulError`.
     """

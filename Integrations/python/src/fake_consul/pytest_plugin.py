@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The fixtures `consul` and `consul_cluster`."""
+"""The fixtures `consul_agent` and `consul_cluster`."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _used = pytest.StashKey[list[FakeConsul]]()
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.getgroup("fake-consul").addoption(
-        "--consul-seed",
+        "--sim-seed",
         type=int,
         metavar="N",
         help="Reproduce a run with the seed from its report.",
@@ -29,8 +29,9 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line(
         "markers",
-        "fake_consul(servers, clients, datacenters, copy_of, instances, consul_version, seed, "
-        "paused, options): start a separate simulation with these arguments of fake_consul.start().",
+        "fake_consul(servers, clients, datacenters, from_, instances, consul_version, seed, "
+        "hcl, paused, options): start a separate simulation with these arguments of "
+        "fake_consul.start().",
     )
 
 
@@ -58,13 +59,13 @@ class _Session:
 
 @pytest.fixture(scope="session")
 def _consul_session(request: pytest.FixtureRequest) -> Iterator[_Session]:
-    session = _Session(request.config.getoption("--consul-seed"))
+    session = _Session(request.config.getoption("--sim-seed"))
     yield session
     session.stop()
 
 
 @pytest.fixture
-def consul(request: pytest.FixtureRequest) -> Iterator[FakeConsul]:
+def consul_agent(request: pytest.FixtureRequest) -> Iterator[FakeConsul]:
     """A simulated Consul agent with no data.
 
     During the test, `CONSUL_HTTP_ADDR` is its address. The tests of a session share one process.
@@ -87,7 +88,7 @@ def consul_cluster(request: pytest.FixtureRequest) -> Iterator[FakeConsul]:
 
 def _start(request: pytest.FixtureRequest, **arguments: Any) -> Iterator[FakeConsul]:
     """Starts a simulation for one test, with the arguments of its marker."""
-    arguments["seed"] = request.config.getoption("--consul-seed")
+    arguments["seed"] = request.config.getoption("--sim-seed")
     marker = request.node.get_closest_marker("fake_consul") or pytest.mark.fake_consul.mark
     simulation = start(*marker.args, **{**arguments, **marker.kwargs})
     try:
@@ -123,9 +124,7 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
 
 
 def _describe(simulation: FakeConsul, test: str) -> str:
-    lines = [
-        f"Seed {simulation.seed}. To reproduce: pytest '{test}' --consul-seed={simulation.seed}"
-    ]
+    lines = [f"Seed {simulation.seed}. To reproduce: pytest '{test}' --sim-seed={simulation.seed}"]
     try:
         lines += [f"Fault: {fault!r}" for fault in simulation.faults.active()]
         requests = [f"  {request}" for request in simulation.journal.requests(limit=10)]

@@ -316,16 +316,17 @@ def start(
     servers: int = 1,
     clients: int | None = None,
     datacenters: Mapping[str, int | str] | None = None,
-    copy_of: str | os.PathLike[str] | None = None,
+    from_: str | os.PathLike[str] | None = None,
     instances: Mapping[str, int] | None = None,
     consul_version: str | None = None,
     seed: int | None = None,
+    hcl: str | None = None,
     paused: bool = False,
     options: Sequence[str] = (),
 ) -> FakeConsul:
     """Starts a simulation. Stop it with `stop()`, or use it in a `with` block:
 
-        with fake_consul.start(servers=3) as consul:
+        with fake_consul.start(servers=3) as sim:
             ...
 
     As in production, a cluster has a client agent for your application to talk to, so a server
@@ -333,28 +334,29 @@ def start(
 
     - `datacenters`: replaces `servers` and `clients`. `{"dc1": 3, "dc2": "3+1"}` has three servers
       in each datacenter, and a client agent in dc2.
-    - `copy_of`: a snapshot, a topology file or the URL of an agent. The simulation is then a copy
+    - `from_`: a snapshot, a topology file or the URL of an agent. The simulation is then a copy
       of that datacenter, and `servers` and `clients` are ignored. Its tokens get new secrets,
       unless `options` has `-sim-keep-tokens`.
     - `instances`: the number of simulated instances per service: `{"web": 5, "db": 2}`.
     - `consul_version`: the Consul release to simulate, such as `"1.22"`.
     - `seed`: reproduces a run. Random by default.
+    - `hcl`: settings for all agents, such as `"acl { enabled = true }"`.
     - `paused`: starts with the clock paused.
-    - `options`: flags of `fake-consul agent`, such as `["-hcl", "acl { enabled = true }"]`.
+    - `options`: other flags of `fake-consul agent`, such as `["-config-file", "consul.hcl"]`.
     """
     if datacenters is not None:
         topology = [
             "-sim-datacenters",
             ",".join(f"{name}={size}" for name, size in datacenters.items()),
         ]
-    elif copy_of is None:
+    elif from_ is None:
         clients = int(servers > 1) if clients is None else clients
         topology = ["-sim-servers", str(servers), "-sim-clients", str(clients)]
     else:
         topology = []
 
-    if copy_of is not None:
-        topology += ["-sim-from", os.fspath(copy_of)]
+    if from_ is not None:
+        topology += ["-sim-from", os.fspath(from_)]
     if instances:
         topology += [
             "-sim-instances",
@@ -363,6 +365,8 @@ def start(
 
     if consul_version is not None:
         topology += ["-sim-consul-version", consul_version]
+    if hcl is not None:
+        topology += ["-hcl", hcl]
     if paused:
         topology.append("-sim-paused")
 
