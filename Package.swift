@@ -1,16 +1,21 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
+// Set FAKE_CONSUL_NO_UNSAFE_FLAGS=1 if your toolchain rejects one of the flags below. They only save time.
+func unsafeFlags(_ flags: [String], in configuration: BuildConfiguration) -> [SwiftSetting] {
+    guard Context.environment["FAKE_CONSUL_NO_UNSAFE_FLAGS"] != "1" else { return [] }
+    return [.unsafeFlags(flags, .when(configuration: configuration))]
+}
+
 // Tests use debug builds, so these must be fast too. See "Debug builds" in ARCHITECTURE.md.
-let lean: [SwiftSetting] = [
-    .unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .debug)),
-    .unsafeFlags(["-Xfrontend", "-gline-tables-only"], .when(configuration: .debug)),
-    .unsafeFlags(["-Xfrontend", "-disable-debugger-shadow-copies"], .when(configuration: .debug)),
-]
-let optimized: [SwiftSetting] = lean + [.unsafeFlags(["-O", "-assert-config", "Debug"], .when(configuration: .debug))]
+let lean =
+    unsafeFlags(["-enforce-exclusivity=unchecked"], in: .debug)
+    + unsafeFlags(["-Xfrontend", "-gline-tables-only"], in: .debug)
+    + unsafeFlags(["-Xfrontend", "-disable-debugger-shadow-copies"], in: .debug)
+let optimized = lean + unsafeFlags(["-O", "-assert-config", "Debug"], in: .debug)
 // Lets other targets specialize Raft. `-cross-module-optimization` would ignore `package` symbols. Only one target can
 // have this flag, because two would define the same specializations.
-let inlinable: [SwiftSetting] = [.unsafeFlags(["-enable-cmo-everything"], .when(configuration: .release))]
+let inlinable = unsafeFlags(["-enable-cmo-everything"], in: .release)
 
 let package = Package(
     name: "fake-consul",

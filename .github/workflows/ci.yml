@@ -25,6 +25,45 @@ jobs:
           persist-credentials: false
       - run: .ci/run
 
+  oldest-swift:
+    runs-on: ubuntu-24.04
+    container: swift:6.2-bookworm
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - run: swift test
+
+  # SwiftPM has stricter rules for a dependency on a version than on a path, for example about unsafe flags.
+  consumer:
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { swift: "6.2", no-unsafe-flags: "0" }
+          - { swift: "6.3", no-unsafe-flags: "0" }
+          - { swift: "6.3", no-unsafe-flags: "1" }
+    runs-on: ubuntu-24.04
+    container: swift:${{ matrix.swift }}-bookworm
+    timeout-minutes: 60
+    env:
+      FAKE_CONSUL_NO_UNSAFE_FLAGS: ${{ matrix.no-unsafe-flags }}
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          path: fake-consul
+          fetch-depth: 0
+          persist-credentials: false
+      - name: Make a copy of Examples depend on a tag
+        run: |
+          git -C fake-consul tag v999.0.0
+          cp -R fake-consul/Examples consumer
+          sed -i "s|name: \"fake-consul\", path: \"..\"|url: \"file://$PWD/fake-consul\", exact: \"999.0.0\"|" consumer/Package.swift
+          swift package --package-path consumer resolve
+          grep -F 999.0.0 consumer/Package.resolved
+      - run: swift test --package-path consumer
+
   macos:
     runs-on: macos-26
     timeout-minutes: 60
