@@ -87,7 +87,7 @@ chromium = (
     shutil.which("chromium") or shutil.which("chromium-browser") or shutil.which("google-chrome")
 )
 if not chromium:
-    print("HTML reports: skipped, Chromium is not installed")
+    print("SKIPPED: Chromium is not installed")
     sys.exit()
 
 with tempfile.TemporaryDirectory() as directory:

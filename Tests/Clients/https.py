@@ -195,7 +195,7 @@ def check_auto_encrypt(binary, folder):
 def main(binary):
     for tool in ["openssl", "curl"]:
         if shutil.which(tool) is None:
-            print(f"HTTPS: skipped, {tool} is not installed")
+            print(f"SKIPPED: {tool} is not installed")
             return
 
     with tempfile.TemporaryDirectory() as folder:

@@ -16,4 +16,4 @@ ln -s "$(realpath "$1")" "$folder/bin/fake-consul"
 # Some tests sleep for 50 ms and then expect a check's result, which a busy machine can miss.
 cd "$folder"
 PATH=$folder/bin:$PATH fake-consul run -hcl 'enable_script_checks = true' -sim-consul-version 1.16,1.22,2.0 -- \
-    python -m pytest -q -c /dev/null --rootdir . --reruns 5 tests/api
+    python -m pytest -q -ra -c /dev/null --rootdir . --reruns 5 tests/api

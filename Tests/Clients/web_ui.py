@@ -363,7 +363,7 @@ def show_host_names(browser, cluster):
 
 
 if not IS_INSTALLED:
-    print("web UI: skipped, Chromium or chromedriver is not installed")
+    print("SKIPPED: Chromium or chromedriver is not installed")
     sys.exit()
 
 with tempfile.TemporaryDirectory() as folder, Browser() as browser:
