@@ -119,7 +119,8 @@ def test_nothing_outlives_a_killed_run(pytester):
         import pathlib, time
 
         def test_waits(consul_agent, consul_cluster):
-            pathlib.Path("addresses").write_text(f"{consul_agent.address} {consul_cluster.address}\\n")
+            addresses = f"{consul_agent.address} {consul_cluster.address}\\n"
+            pathlib.Path("addresses").write_text(addresses)
             time.sleep(60)
         """
     )
