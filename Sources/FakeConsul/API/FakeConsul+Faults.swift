@@ -41,14 +41,20 @@ extension FakeConsul {
     ///   positive.
     @discardableResult
     public func inject(_ failure: FailureMode, for lifetime: Duration? = nil) throws(FakeConsulError) -> FaultHandle {
-        let host = try runningHost()
-        if let lifetime, lifetime <= .zero {
-            throw FakeConsulError("must be greater than zero, not \(GoDuration.format(lifetime))", field: "for")
+        let input = Input.control("POST", "/sim/v1/failures") { json in
+            json.object { json in
+                json.member("name", failure.name)
+                if let lifetime {
+                    json.member("for", lifetime)
+                }
+            }
         }
 
-        let serial = try host.inject(failure, for: lifetime)
-        return makeHandle(id: failure.name) { host in
-            host.change(as: nil) { _ in host.endFailure(failure.name, serial: serial) }
+        let id = try runningHost().change(as: input) { (world) throws(FakeConsulError) in
+            try world.fail(failure, for: lifetime)
+        }
+        return makeHandle(id: id.description) { host in
+            host.change(as: .control("DELETE", "/sim/v1/failures/\(id)")) { $0.endFailure(id) }
         }
     }
 
@@ -150,7 +156,7 @@ extension FakeConsul {
 
 /// A handle to an injected fault, failure mode or wire rule.
 public struct FaultHandle: Sendable {
-    /// The ID of a fault (`f1`) or of a wire rule, or the name of a failure mode.
+    /// The ID of a fault or a failure mode (`f1`), or of a wire rule.
     public let id: String
     /// The names of the agents and service instances that a fault affects. Empty for failure modes and wire rules.
     public let agents: [String]

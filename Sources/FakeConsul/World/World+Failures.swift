@@ -2,26 +2,42 @@
 
 extension World {
     /// The names of the active failures, in the order in which they were produced.
-    var activeFailures: [String] { failures.map(\.name).unique }
+    var activeFailures: [String] { failures.map(\.mode.name).unique }
 
-    /// Produces a failure, which can then be ended by its name.
-    func fail(_ failure: FailureMode) throws(FakeConsulError) {
+    /// Injects a failure, and returns the ID with which this injection alone can be ended.
+    ///
+    /// - Parameter lifetime: the time after which it ends; nil if it lasts until it is ended.
+    func fail(_ failure: FailureMode, for lifetime: Duration? = nil) throws(FakeConsulError) -> FaultID {
+        if let lifetime, lifetime <= .zero {
+            throw FakeConsulError("must be greater than zero, not \(GoDuration.format(lifetime))", field: "for")
+        }
+
         let setup = try produce(failure)
-        failures.append(setup)
+        let id = cluster.faults.allocateID()
+        let expiry = lifetime.map { lifetime in
+            cluster.schedule(after: lifetime, owner: self) { $0.endFailure(id) }
+        }
+
+        failures.append(ActiveFailure(id: id, mode: failure, setup: setup, expiry: expiry))
         history.recordStart(setup)
+        return id
     }
 
-    /// Ends a failure, even if it was produced several times.
-    ///
-    /// - Returns: False if it was not active.
-    @discardableResult
-    func endFailure(_ name: String) -> Bool {
-        let ended = failures.filter { $0.name == name }
-        failures.removeAll { $0.name == name }
-        for setup in ended.reversed() {
-            end(setup)
+    /// Ends one injection of a failure. Does nothing if it has already ended.
+    func endFailure(_ id: FaultID) {
+        guard let index = failures.firstIndex(where: { $0.id == id }) else { return }
+
+        var ended = failures.remove(at: index)
+        if let expiry = ended.expiry {
+            cluster.machines.cancel(expiry)
         }
-        return !ended.isEmpty
+
+        // Injections of one failure share their changes to Consul, such as maintenance mode. The last one reverts them.
+        if activeFailures.contains(ended.mode.name) {
+            ended.setup.requests = []
+        }
+
+        end(ended.setup)
     }
 
     /// Repairs everything: undoes all faults, ends all failures, removes all wire rules.
@@ -30,8 +46,8 @@ extension World {
     @discardableResult
     func healAll() -> [FaultState] {
         let undone = cluster.healAll()
-        for name in activeFailures {
-            endFailure(name)
+        for failure in failures {
+            endFailure(failure.id)
         }
 
         removeAllRules()
@@ -71,7 +87,7 @@ extension World {
             sendInternal(request)
         }
 
-        if let flap = setup.flap {
+        if let flap = setup.flap, !failures.contains(where: { $0.setup.flap === flap }) {
             if let next = flap.next {
                 cluster.machines.cancel(next)
             }
@@ -154,6 +170,10 @@ extension World {
             let first = cluster.agents[0].identity.datacenter
             try inject(.partition([[AgentSelector.all.in(first)]]), into: &setup)
         case .action(.flapGossip):
+            // A second timer would restore the gossip that the first one has stopped.
+            setup.flap = failures.compactMap(\.setup.flap).first
+            guard setup.flap == nil else { return }
+
             let members = cluster.directory.members
             let flap = GossipFlap(of: members.firstIndex { !$0.isServer } ?? members.firstIndex { !$0.isLeader } ?? 0)
             setup.flap = flap

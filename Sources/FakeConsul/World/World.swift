@@ -11,7 +11,7 @@ package final class World {
     var wire: Wire
     var wireRandom: SeededRandom
     /// The active known failures, in the order in which they were produced.
-    var failures: [FailureSetup] = []
+    var failures: [ActiveFailure] = []
     /// The serial of the last request that the simulation itself sent to an agent.
     var lastInternalRequest: UInt64 = 0
     /// The agents whose listeners are closed by a rule.

@@ -170,7 +170,7 @@ private struct RecordedSteps {
     private var allSteps: [Step] = []
     private var start: Duration?
     /// The steps that have not been healed yet, each with the path that ends it, such as `faults/f1`.
-    private var active: [(collection: Substring, id: String, step: String)] = []
+    private var active: [(collection: Substring, ids: [String], step: String)] = []
     /// The names that steps have, or must not have.
     private var stepNames: Set<String> = ["", Action.everything]
     /// The latest step for each kind of heartbeat, with the times of its first and last heartbeat.
@@ -252,7 +252,8 @@ private struct RecordedSteps {
             add(.fault(injection.fault), at: request.time, named: name, for: injection.lifetime)
         case "failures":
             if let failure = FailureMode.named(body.text("name")) {
-                add(.fail(failure), at: request.time, named: nameStep(parts[2], failure.name))
+                let name = nameStep(parts[2], failure.name, createdID)
+                add(.fail(failure), at: request.time, named: name, for: try? GoDuration.parse(body.text("for")))
             }
         case "wire":
             if let rule = try? WireRule(json: body.json) {
@@ -264,13 +265,15 @@ private struct RecordedSteps {
     }
 
     /// Returns a unique name for the step that starts a fault, a failure or a wire rule.
-    private mutating func nameStep(_ collection: Substring, _ id: String) -> String {
-        var name = id
+    ///
+    /// - Parameter ids: the names and IDs by which a request can end it. The step is named after the first.
+    private mutating func nameStep(_ collection: Substring, _ ids: String...) -> String {
+        var name = ids[0]
         while !stepNames.insert(name).inserted {
             name += "-\(allSteps.count + 1)"
         }
 
-        active.append((collection, id, name))
+        active.append((collection, ids, name))
         return name
     }
 
@@ -281,7 +284,7 @@ private struct RecordedSteps {
             return add(.heal(Action.everything), at: time)
         }
 
-        let ended = active.filter { $0.collection == collection && $0.id == id ?? $0.id }.map(\.step)
+        let ended = active.filter { $0.collection == collection && id.map($0.ids.contains) != false }.map(\.step)
         active.removeAll { ended.contains($0.step) }
         for name in ended {
             add(.heal(name), at: time)

@@ -73,9 +73,9 @@ final class ActionRunner {
                 of: step,
                 for: time,
                 done
-            ) { [self] _ in
+            ) { [self] response in
                 injected([])
-                return (failure.name, show("failure", failure.name))
+                return (response.text("id"), show("failure", failure.name))
             }
         case .wire(var rule):
             rule.lifetime = rule.lifetime ?? time

@@ -42,6 +42,10 @@ extension Subcommand {
 
     private static func fail(_ call: CommandCall) throws {
         let words = call.arguments
+        if call.values["for"] != nil, words.count != 1 || words == ["clear"] {
+            throw CommandError("-for: requires the name of a failure to start")
+        }
+
         switch (words.first, words.count) {
         case (nil, _):
             try call.report("GET", "/sim/v1/failures") { $0.elements.map(failure) }
@@ -50,10 +54,15 @@ extension Subcommand {
         case ("clear", 1):
             try call.report("DELETE", "/sim/v1/failures") { $0.elements.map { "Ended: \(failure($0))" } }
         case (let name?, 1):
-            let body = JSONValue.object([("name", .string(name))])
-            try call.report("POST", "/sim/v1/failures", body: body.json) { ["Started: \(failure($0))"] }
+            var members = [("name", JSONValue.string(name))]
+            if let lifetime = call.values["for"] {
+                members.append(("for", .string(lifetime)))
+            }
+            try call.report("POST", "/sim/v1/failures", body: JSONValue.object(members).json) {
+                ["Started: \($0.text("id")) \(failure($0))"]
+            }
         default:
-            throw CommandError("Expected the name of a failure, `end NAME`, `clear` or no arguments")
+            throw CommandError("Expected the name of a failure, `end NAME`, `end ID`, `clear` or no arguments")
         }
     }
 

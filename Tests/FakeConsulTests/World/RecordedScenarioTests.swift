@@ -122,16 +122,16 @@ struct RecordedScenarioTests {
         recorded.send("POST", "/sim/v1/failures", #"{"name":"no-leader"}"#)
         let slow = recorded.send("POST", "/sim/v1/faults", #"{"kind":"slow","selector":"s1","latency":"1ms"}"#)
         let id = try require(JSONValue.reading(slow?.body ?? [])).text("id")
-        expectEqual(id, "f2")
+        expectEqual(id, "f3")
 
         recorded.send("POST", "/sim/v1/wire", rule)
         recorded.send("DELETE", "/sim/v1/wire")
         recorded.send("DELETE", "/sim/v1/failures")
-        recorded.send("DELETE", "/sim/v1/faults/f2")
+        recorded.send("DELETE", "/sim/v1/faults/f3")
 
         let steps = try scenario(of: recorded).steps
-        expectEqual(steps.prefix(3).map(\.name), ["no-leader", "f2", "rule-1"])
-        expectEqual(steps.dropFirst(3).map { $0.json.text("heal") }, ["rule-1", "no-leader", "f2"])
+        expectEqual(steps.prefix(3).map(\.name), ["no-leader", "f3", "rule-1"])
+        expectEqual(steps.dropFirst(3).map { $0.json.text("heal") }, ["rule-1", "no-leader", "f3"])
     }
 
     @Test func step_thatFailsInTheScenario_isOmitted_andListed() throws {

@@ -18,6 +18,17 @@ struct ScenarioRunTests {
         }
     }
 
+    @Test func failure_lasts_whenAShorterOneOfTheSameNameEnds() throws {
+        let text = """
+            clients = 1
+            load "orders" { writers = 1  keys = "orders/" }
+            step { at = "5s"  fail = "no-leader"  for = "120s" }
+            step { at = "6s"  fail = "no-leader"  for = "2s" }
+            expect { that = "outage of orders > 115s" }
+            """
+        try expectEqual(Scenario(parsing: text).run(seed: 1).failures, [])
+    }
+
     /// Leftover timers used to leak 2 MB for each run of a seed search.
     @Test func testbed_isFreed_afterARun() throws {
         weak var testbed: Testbed?

@@ -38,7 +38,7 @@ class Faults:
     all instances of a service (`web`). Each method returns a `Fault`, which a `with` block undoes
     on exit:
 
-        with consul.faults.crash("leader"):
+        with consul_cluster.faults.crash("leader"):
             ...
 
     With a `lifetime`, the fault is undone after that much virtual time.

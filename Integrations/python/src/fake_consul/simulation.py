@@ -120,7 +120,7 @@ class Failure(Undoable):
     """A named failure that is active until `undo()` or the end of its `with` block."""
 
     def __init__(self, control: Control, response: dict[str, Any]) -> None:
-        super().__init__(control, "failures", response["name"])
+        super().__init__(control, "failures", response["id"])
         self.name: str = response["name"]
         self.summary: str = response["summary"]
         """What a client sees."""

@@ -33,7 +33,7 @@ class Wire:
 
     For example:
 
-        with consul.wire.add(actions.reset(), method="GET", path="/v1/kv/*"):
+        with consul_agent.wire.add(actions.reset(), method="GET", path="/v1/kv/*"):
             ...
     """
 

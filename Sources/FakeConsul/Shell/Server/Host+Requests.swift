@@ -89,50 +89,9 @@ extension Host {
         }
     }
 
-    /// Starts a failure mode, and returns the serial number for `endFailure`.
-    func inject(_ failure: FailureMode, for lifetime: Duration?) throws(FakeConsulError) -> Int {
-        let input = Input.control("POST", "/sim/v1/failures") { json in
-            json.object { $0.member("name", failure.name) }
-        }
-
-        return try change(as: input) { (world) throws(FakeConsulError) in
-            try world.fail(failure)
-            lastFailureSerial += 1
-            let serial = lastFailureSerial
-            let expiry = lifetime.map { world.cluster.now + $0 }
-            injectedFailures[failure.name] = (serial, expiry)
-
-            if let expiry {
-                _ = clock.schedule(at: expiry) { [weak self] in self?.endFailure(failure.name, serial: serial) }
-            }
-            return serial
-        }
-    }
-
-    /// Ends a failure mode, unless it has been injected again since. The world only knows it by its name.
-    func endFailure(_ name: String, serial: Int) {
-        guard injectedFailures[name]?.serial == serial else { return }
-
-        injectedFailures[name] = nil
-        if let input = Input.control("DELETE", "/sim/v1/failures/" + PercentEncoding.encodePath(name)) {
-            world.recorder?.record(input)
-        }
-        world.endFailure(name)
-    }
-
-    /// The failure mode whose lifetime ends first.
-    var nextFailureExpiry: (name: String, serial: Int, time: Instant)? {
-        guard !injectedFailures.isEmpty else { return nil }
-
-        return
-            injectedFailures
-            .compactMap { name, failure in failure.expiry.map { (name: name, serial: failure.serial, time: $0) } }
-            .min { ($0.time, $0.serial) < ($1.time, $1.serial) }
-    }
-
     /// Brings the world up to date, changes it, and performs the resulting effects.
     ///
-    /// - Parameter input: the equivalent control API request, for recordings. Nil if `change` only reads.
+    /// - Parameter input: the equivalent control API request, for recordings.
     @discardableResult
     func change<Result, Failure: Error>(
         as input: @autoclosure () -> Input?,

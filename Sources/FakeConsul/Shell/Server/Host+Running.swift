@@ -91,17 +91,6 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
         let deadline = clock.virtual.time(at: now) + (isPaused ? Self.maxSettleTime : Cluster.maxClockLead)
         let includesDelays = autoAdvanceCount > 0 && isPaused
 
-        // The end of a failure mode is not one of the cluster's events, so the cluster would run past it.
-        while let expiry = nextFailureExpiry, expiry.time <= deadline {
-            world.cluster.settleRequests(upTo: expiry.time, includingDelays: includesDelays)
-            guard world.cluster.nextStepOfRequests(upTo: deadline, includingDelays: includesDelays) != nil else {
-                break
-            }
-
-            world.cluster.advance(to: expiry.time)
-            endFailure(expiry.name, serial: expiry.serial)
-        }
-
         world.cluster.settleRequests(upTo: deadline, includingDelays: includesDelays)
         clock.catchUp(with: world.cluster.now, at: now)
     }

@@ -52,9 +52,6 @@ package final class Host {
     var autoAdvanceCount = 0
     /// False if time must only pass from event to event, and not run ahead to complete a request.
     var completesRequestsEarly = true
-    /// The latest in-process injection of each failure mode, keyed by its name.
-    var injectedFailures: [String: (serial: Int, expiry: Instant?)] = [:]
-    var lastFailureSerial = 0
     private(set) var resetCount = 0
 
     /// Starts a world. Clients can reach it after `listen`, once the loop runs.
@@ -141,7 +138,6 @@ package final class Host {
     /// back.
     func reset() {
         resetCount += 1
-        injectedFailures = [:]
         cancelPendingWork()
         listeners.closeInstances()
         wipeStorage()

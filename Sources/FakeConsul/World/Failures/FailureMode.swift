@@ -257,6 +257,15 @@ enum FailureStep: Sendable {
     }
 }
 
+/// One injection of a failure.
+struct ActiveFailure {
+    let id: FaultID
+    let mode: FailureMode
+    var setup: FailureSetup
+    /// The timer that ends its lifetime.
+    let expiry: EventID?
+}
+
 /// The rules and faults of an active failure, and the requests that undo it.
 struct FailureSetup {
     let name: String

@@ -48,32 +48,33 @@ enum SimFailureEndpoint {
     private static func produce(_ call: SimCall) throws -> SimResult {
         var fields = try call.fields()
         let name = try fields.text("name")
+        let lifetime = try fields.duration("for", in: .nanoseconds(Int64.min) ... .nanoseconds(Int64.max))
         try fields.finish()
         let failure = try find(try fields.required("name", name))
 
-        do throws(FakeConsulError) {
-            try call.world.fail(failure)
-        } catch {
-            throw FakeConsulError(error.description)
-        }
-
-        return .json(failure.state(isActive: true))
+        let id = try call.world.fail(failure, for: lifetime)
+        return .json(["id": id.description, "name": failure.name, "summary": failure.summary, "active": true])
     }
 
     private static func endAll(_ call: SimCall) -> SimResult {
         let ended = call.world.activeFailures.compactMap { FailureMode.named($0) }
-        for failure in ended {
-            call.world.endFailure(failure.name)
+        for failure in call.world.failures {
+            call.world.endFailure(failure.id)
         }
         return .json(ended.map { $0.state(isActive: false) })
     }
 
+    /// Ends one injection by its ID, or all injections of a failure by its name.
     private static func end(_ call: SimCall) throws -> SimResult {
-        let failure = try find(call.tail)
-        guard call.world.endFailure(failure.name) else {
-            throw ConsulError.notFound("failure \(failure.name) is not active")
+        let id = FaultID(call.tail)
+        let name = id == nil ? try find(call.tail).name : nil
+        let ended = call.world.failures.filter { $0.id == id || $0.mode.name == name }
+        guard let mode = ended.first?.mode else { throw ConsulError.notFound("failure \(call.tail) is not active") }
+
+        for failure in ended.reversed() {
+            call.world.endFailure(failure.id)
         }
-        return .json(failure.state(isActive: false))
+        return .json(mode.state(isActive: call.world.activeFailures.contains(mode.name)))
     }
 
     private static func find(_ name: String) throws -> FailureMode {

@@ -26,6 +26,26 @@ struct SimFailureEndpointTests {
         expectEqual(world.text("GET", "/v1/kv/a").status, 404)
     }
 
+    @Test(arguments: [
+        ("acl-not-found", "/v1/kv/a", "ACL not found"),
+        ("maintenance", "/v1/agent/checks", "_node_maintenance"),
+    ])
+    func failure_lasts_untilItsLastInjectionEnds(_ name: String, _ path: String, _ symptom: String) throws {
+        let world = try TestWorld()
+        let ids = try ["120s", "2s", "1h"].map { lifetime in
+            let response = world.text("POST", "/sim/v1/failures", #"{"name":"\#(name)","for":"\#(lifetime)"}"#)
+            return try require(JSONValue.reading(Array(response.text.utf8))).text("id")
+        }
+
+        expectEqual(world.text("DELETE", "/sim/v1/failures/" + ids[2]).status, 200)
+        world.advance(by: .seconds(119))
+        expectEqual(world.text("DELETE", "/sim/v1/failures/" + ids[1]).status, 404)
+        expect(world.text("GET", path).text, contains: symptom)
+
+        world.advance(by: .seconds(2))
+        expect(!world.text("GET", path).text.contains(symptom))
+    }
+
     @Test func allFailures_areEndedTogether() throws {
         let world = try TestWorld()
         for name in ["index-zero", "slow-responses"] {
@@ -48,6 +68,7 @@ struct SimFailureEndpointTests {
     }
 
     @Test(arguments: [
+        (#"{"name":"no-leader","for":"0s"}"#, 400, "for: must be greater than zero"),
         ("{}", 400, "name: is required"),
         (#"{"name":"nonsense"}"#, 404, "index-goes-back"),
         (#"{"name":"gossip-flap"}"#, 400, "multiple servers"),
