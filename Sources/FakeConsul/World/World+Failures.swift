@@ -12,6 +12,10 @@ extension World {
             throw FakeConsulError("must be greater than zero, not \(GoDuration.format(lifetime))", field: "for")
         }
 
+        guard failures.count < FaultTable.maxActiveFaults else {
+            throw FakeConsulError("too many active failures (limit \(FaultTable.maxActiveFaults)): end some first")
+        }
+
         let setup = try produce(failure)
         let id = cluster.faults.allocateID()
         let expiry = lifetime.map { lifetime in
@@ -93,8 +97,6 @@ extension World {
             }
             setGossip(of: flap.agent, isOn: true)
         }
-
-        cluster.settle()
     }
 
     private func steps(of failure: FailureMode) throws(FakeConsulError) -> [FailureStep] {

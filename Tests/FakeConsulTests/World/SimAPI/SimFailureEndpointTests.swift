@@ -46,6 +46,18 @@ struct SimFailureEndpointTests {
         expect(!world.text("GET", path).text.contains(symptom))
     }
 
+    @Test func failures_areLimited_andCanAllExpireAtOnce() throws {
+        let world = try TestWorld()
+        for _ in 0..<FaultTable.maxActiveFaults {
+            _ = try world.world.fail(.watchesAbandoned, for: .seconds(1))
+        }
+
+        let response = world.text("POST", "/sim/v1/failures", #"{"name":"watches-abandoned"}"#)
+        expect(response.text, contains: "too many active failures")
+        world.advance(by: .seconds(1))
+        expectEqual(world.world.activeFailures, [])
+    }
+
     @Test func allFailures_areEndedTogether() throws {
         let world = try TestWorld()
         for name in ["index-zero", "slow-responses"] {
