@@ -34,7 +34,7 @@ let package = Package(
             cSettings: [
                 .headerSearchPath("../FakeConsul/Shell/WebUI"),
                 .headerSearchPath("../FakeConsul/Tables"),
-                .headerSearchPath("../FakeConsul/World/Failures"),
+                .headerSearchPath("../FakeConsul/Base/Faults"),
                 .headerSearchPath("../Scenarios"),
                 .headerSearchPath("../Scenarios/Exam"),
                 .headerSearchPath("../fake-consul"),
@@ -56,7 +56,7 @@ let package = Package(
                 "CFakeConsulFiles",
                 .target(name: "CFakeConsulEpoll", condition: .when(platforms: [.linux])),
             ],
-            exclude: ["Shell/WebUI", "Tables", "World/Failures/failures.json"]
+            exclude: ["Shell/WebUI", "Tables", "Base/Faults/failures.json"]
                 + ["API", "Shell", "World", "Mesh", "Consul", "Base"].map { $0 + "/README.md" },
             swiftSettings: lean
         ),

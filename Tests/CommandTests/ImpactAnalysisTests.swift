@@ -26,11 +26,11 @@ struct ImpactAnalysisTests {
         allowing allowed: [String] = [],
         racks: [String] = ["r1", "r2", "r3", "r1", "r1", "r3"],
         configuration: String = configuration,
-        prepare: @escaping @Sendable (Testbed) -> Void = { _ in }
+        prepare: @escaping @Sendable (EmbeddedTestbed) -> Void = { _ in }
     ) throws -> ImpactAnalysis {
-        let loaded = try Testbed.configuration(configuration, simulation: .null)
+        let loaded = try EmbeddedTestbed.configuration(configuration, simulation: .null)
         return try ImpactAnalysis(by: keys, allowing: allowed) {
-            let testbed = Testbed(loaded, seed: 1, isObserved: false)
+            let testbed = EmbeddedTestbed(loaded, seed: 1, isObserved: false)
             for (agent, rack) in zip(testbed.cluster.agents, racks) {
                 agent.identity.nodeMeta = ["rack": rack]
             }
@@ -70,9 +70,14 @@ struct ImpactAnalysisTests {
         expect(analysis.failures.allSatisfy(\.keepsQuorum))
 
         // The same failure as a fault, observed through the HTTP API.
-        let testbed = try Testbed(simulation: .null, configuration: Self.configuration, seed: 1, isObserved: false)
+        let testbed = try EmbeddedTestbed(
+            simulation: .null,
+            configuration: Self.configuration,
+            seed: 1,
+            isObserved: false
+        )
         testbed.advance(by: .seconds(15))
-        _ = try testbed.cluster.inject(Injection(.crash("machine:s1,machine:c1,machine:c2")))
+        try testbed.perform(.inject(Injection(.crash("machine:s1,machine:c1,machine:c2"))))
         let listed = {
             var count: Int?
             testbed.send("GET", "/v1/health/service/api?passing&stale", to: 1, within: .seconds(1)) {
@@ -119,7 +124,7 @@ struct ImpactAnalysisTests {
 
     @Test func agentsThatAreDownAlready_provideNoRedundancy() throws {
         var analysis = try Self.analysis(by: ["node"]) { testbed in
-            testbed.crashMachines(of: [2, 4])
+            _ = try? testbed.perform(.destroyMachines([2, 4]))
             testbed.advance(by: .seconds(30))
         }
         analysis.measure()
@@ -160,7 +165,7 @@ struct ImpactAnalysisTests {
         expect(Self.errorMessage { try Self.analysis(by: []) }, hasPrefix: "no node has the metadata key")
         expect(Self.errorMessage { try Self.analysis(configuration: "") }, hasPrefix: "no service has a healthy")
         expect(
-            Self.errorMessage { try Self.analysis { $0.crashMachines(of: [0, 1]) } },
+            Self.errorMessage { try Self.analysis { _ = try? $0.perform(.destroyMachines([0, 1])) } },
             hasPrefix: "dc1 has no leader"
         )
     }

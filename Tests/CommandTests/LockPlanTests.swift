@@ -8,10 +8,10 @@ import Testing
 @testable import fake_consul
 
 struct LockPlanTests {
-    private let testbed: Testbed
+    private let testbed: EmbeddedTestbed
 
     init() throws {
-        testbed = try Testbed(simulation: ["clients": .number(1)], configuration: "", seed: 1)
+        testbed = try EmbeddedTestbed(simulation: ["clients": .number(1)], configuration: "", seed: 1)
     }
 
     private func plan(limit: Int = 1) -> LockPlan {
@@ -192,14 +192,14 @@ struct LockPlanChaosTests {
 private final class LockScenario {
     /// The maximum number of commands that ran concurrently.
     private(set) var mostAtOnce = 0
-    private let testbed: Testbed
+    private let testbed: EmbeddedTestbed
     private let limit: Int
     private var random: SeededRandom
     private var locks: [SimulatedPlanRunner] = []
     private var starts = 0
 
     init(limit: Int, seed: UInt64) throws {
-        testbed = try Testbed(
+        testbed = try EmbeddedTestbed(
             simulation: ["servers": .number(3), "clients": .number(2)],
             configuration: "",
             seed: seed

@@ -30,7 +30,7 @@ final class SimulatedPlanRunner {
     private(set) var status: Int32?
     var hasChild: Bool { child != nil }
 
-    private unowned let testbed: Testbed
+    private unowned let testbed: EmbeddedTestbed
     private let agent: Int
     private let advance: (CommandEvent, Instant) -> (actions: [CommandAction], alarm: Instant?)
     private var alarm: Instant?
@@ -38,7 +38,7 @@ final class SimulatedPlanRunner {
     private var lastChild: Int32 = 0
 
     /// - Parameter agent: the number of the agent that gets the requests.
-    init(_ plan: some CommandPlan, on testbed: Testbed, agent: Int = 0) {
+    init(_ plan: some CommandPlan, on testbed: EmbeddedTestbed, agent: Int = 0) {
         var plan = plan
         advance = { (plan.handle($0, at: $1), plan.pendingWork.nextDeadline) }
         self.testbed = testbed
@@ -128,7 +128,7 @@ final class SimulatedPlanRunner {
     }
 }
 
-extension Testbed {
+extension EmbeddedTestbed {
     /// Sends a request and waits for the response.
     ///
     /// - Parameter agent: the agent's number; nil for the simulation's own API.
@@ -147,7 +147,7 @@ extension Testbed {
 
     /// Injects a fault. A fault that is impossible now is skipped, such as a crash of the leader while there is none.
     func inject(_ injection: Injection) {
-        send("POST", "/sim/v1/faults", injection.json.json, to: nil, within: .seconds(1)) { _ in }
+        _ = try? perform(.inject(injection))
     }
 }
 

@@ -17,7 +17,7 @@ struct WatchPlanTests {
     }
 
     @Test func withoutHandler_theStateIsPrintedOnce() throws {
-        let testbed = try Testbed(simulation: ["servers": .number(1)], configuration: "", seed: 1)
+        let testbed = try EmbeddedTestbed(simulation: ["servers": .number(1)], configuration: "", seed: 1)
         testbed.request("PUT", "/v1/kv/counter", "1")
         let watch = SimulatedPlanRunner(WatchPlan(subject: try Self.key(), hasHandler: false), on: testbed)
         watch.handle(.started)
@@ -29,7 +29,7 @@ struct WatchPlanTests {
     }
 
     @Test func watch_exits_whenItsHandlerFails() throws {
-        let testbed = try Testbed(simulation: ["servers": .number(1)], configuration: "", seed: 1)
+        let testbed = try EmbeddedTestbed(simulation: ["servers": .number(1)], configuration: "", seed: 1)
         let watch = SimulatedPlanRunner(WatchPlan(subject: try Self.service(), hasHandler: true), on: testbed)
         watch.onStart = { input, _ in
             expectEqual(input, "[]\n")
@@ -43,7 +43,7 @@ struct WatchPlanTests {
     }
 
     @Test func serviceOfAnAgent_isFollowedByItsHash() throws {
-        let testbed = try Testbed(simulation: ["servers": .number(1)], configuration: "", seed: 1)
+        let testbed = try EmbeddedTestbed(simulation: ["servers": .number(1)], configuration: "", seed: 1)
         let subject = try WatchSubject("agent_service", ["service_id": "web-1"], tags: [])
         let watch = SimulatedPlanRunner(WatchPlan(subject: subject, hasHandler: true), on: testbed)
         var ports: [String] = []
@@ -74,7 +74,7 @@ struct WatchPlanTests {
         "cut-json",
     ])
     func watch_continues_afterAConsulFailure_withFewRequests(_ failure: String) throws {
-        let testbed = try Testbed(simulation: ["servers": .number(3)], configuration: "", seed: 1)
+        let testbed = try EmbeddedTestbed(simulation: ["servers": .number(3)], configuration: "", seed: 1)
         var values: [String] = []
         let watch = SimulatedPlanRunner(WatchPlan(subject: try Self.key(), hasHandler: true), on: testbed)
         watch.onStart = { input, _ in
@@ -85,7 +85,7 @@ struct WatchPlanTests {
 
         testbed.request("PUT", "/v1/kv/counter", "1")
         expectEqual(
-            testbed.request("POST", "/sim/v1/failures", #"{"name":"\#(failure)"}"#, to: nil)?.status,
+            testbed.request("POST", "/sim/v1/faults", #"{"kind":"fail","name":"\#(failure)"}"#, to: nil)?.status,
             200
         )
 
@@ -93,7 +93,7 @@ struct WatchPlanTests {
         testbed.advance(by: .seconds(60))
         expectAtMost(watch.requests, 3 * 60)
 
-        testbed.request("DELETE", "/sim/v1/failures", to: nil)
+        testbed.request("DELETE", "/sim/v1/faults", to: nil)
         testbed.advance(by: .seconds(40))
         expectEqual(testbed.request("PUT", "/v1/kv/counter", "2")?.status, 200)
         expect(testbed.advance(within: .seconds(70)) { values.last == "2" })
@@ -119,13 +119,13 @@ private final class WatchScenario {
     }
 
     private(set) var watches: [Watch] = []
-    private let testbed: Testbed
+    private let testbed: EmbeddedTestbed
     private var random: SeededRandom
     private var counter = 0
     private var isOver = false
 
     init(_ subjects: [WatchSubject], seed: UInt64) throws {
-        testbed = try Testbed(
+        testbed = try EmbeddedTestbed(
             simulation: ["servers": .number(3), "clients": .number(1)],
             configuration: "",
             seed: seed

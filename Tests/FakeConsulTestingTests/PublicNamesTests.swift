@@ -73,7 +73,6 @@ struct PublicNamesTests {
             WireInvalidTokenResponse.self,
             WireRateLimit.self,
             WireRule.self,
-            WireRuleState.self,
         ]
 
         let modules = Set(types.map { String(reflecting: $0).prefix { $0 != "." } })

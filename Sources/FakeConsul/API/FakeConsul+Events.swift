@@ -20,7 +20,7 @@ extension FakeConsul {
             /// The leader of an agent's datacenter sees the agent with another gossip status. Changes during an
             /// election are reported when there is a leader again.
             case memberChanged(String, MemberState.Status)
-            /// A fault has been injected, on its own or as part of a failure mode. Wire rules have no events.
+            /// A fault has been injected. This includes failure modes and wire rules.
             case faultInjected(FaultState)
             /// A fault has been undone or has expired. Faults that take no time, such as `scale`, have no such event.
             case faultEnded(FaultState)
@@ -238,7 +238,7 @@ final class EventFeed {
         guard !subscribers.isEmpty else { return }
 
         switch observation {
-        case .fault(let fault, let isOver):
+        case .fault(let fault, let isOver) where !fault.isPart:
             let state = cluster.state(of: fault)
             emit(isOver ? .faultEnded(state) : .faultInjected(state), in: cluster)
         case .process(let number, let condition):

@@ -49,11 +49,7 @@ extension FakeConsul {
 
         /// Removes all entries. The numbering of entries is not reset.
         public func clear() async throws {
-            try await consul.run { consul in
-                try consul.runningHost().change(as: .control("DELETE", "/sim/v1/journal")) {
-                    $0.cluster.journal.clear()
-                }
-            }
+            try await consul.run { _ = try $0.runningHost().perform(.clearJournal) }
         }
     }
 }

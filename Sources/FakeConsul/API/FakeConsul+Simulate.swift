@@ -95,8 +95,7 @@ extension FakeConsul {
         }
 
         let cluster = world.cluster
-        guard cluster.journal.total == 0, cluster.faults.active.isEmpty, world.failures.isEmpty, wireRules.isEmpty
-        else {
+        guard cluster.journal.total == 0, cluster.faults.active.isEmpty else {
             throw FakeConsulError("simulate starts a new cluster, so set up data and faults inside its body")
         }
     }

@@ -101,7 +101,7 @@ public struct RandomFault: Sendable {
     /// A wire rule, at random times and for random durations. Its ID and its lifetime are ignored.
     public static func wireRule(_ rule: WireRule) -> RandomFault {
         var rule = rule
-        rule.id = ""
+        rule.name = ""
         return RandomFault(kind: .fixed(.wireRule(rule)))
     }
 }

@@ -1,101 +1,42 @@
 // SPDX-License-Identifier: MIT
 
+/// Named failures. Each consists of other faults, which it owns, and of requests to Consul.
 extension World {
-    /// The names of the active failures, in the order in which they were produced.
-    var activeFailures: [String] { failures.map(\.mode.name).unique }
-
-    /// Injects a failure, and returns the ID with which this injection alone can be ended.
+    /// Starts the parts of a failure.
     ///
-    /// - Parameter lifetime: the time after which it ends; nil if it lasts until it is ended.
-    func fail(_ failure: FailureMode, for lifetime: Duration? = nil) throws(FakeConsulError) -> FaultID {
-        if let lifetime, lifetime <= .zero {
-            throw FakeConsulError("must be greater than zero, not \(GoDuration.format(lifetime))", field: "for")
-        }
-
-        guard failures.count < FaultTable.maxActiveFaults else {
-            throw FakeConsulError("too many active failures (limit \(FaultTable.maxActiveFaults)): end some first")
-        }
-
-        let setup = try produce(failure)
-        let id = cluster.faults.allocateID()
-        let expiry = lifetime.map { lifetime in
-            cluster.schedule(after: lifetime, owner: self) { $0.endFailure(id) }
-        }
-
-        failures.append(ActiveFailure(id: id, mode: failure, setup: setup, expiry: expiry))
-        history.recordStart(setup)
-        return id
-    }
-
-    /// Ends one injection of a failure. Does nothing if it has already ended.
-    func endFailure(_ id: FaultID) {
-        guard let index = failures.firstIndex(where: { $0.id == id }) else { return }
-
-        var ended = failures.remove(at: index)
-        if let expiry = ended.expiry {
-            cluster.machines.cancel(expiry)
-        }
-
-        // Injections of one failure share their changes to Consul, such as maintenance mode. The last one reverts them.
-        if activeFailures.contains(ended.mode.name) {
-            ended.setup.requests = []
-        }
-
-        end(ended.setup)
-    }
-
-    /// Repairs everything: undoes all faults, ends all failures, removes all wire rules.
-    ///
-    /// - Returns: the faults that were active.
-    @discardableResult
-    func healAll() -> [FaultState] {
-        let undone = cluster.healAll()
-        for failure in failures {
-            endFailure(failure.id)
-        }
-
-        removeAllRules()
-        cluster.settle()
-        return undone
-    }
-
-    /// Sets up a failure.
-    ///
-    /// - Throws: `FakeConsulError` if this cluster cannot have the failure. Nothing has changed in this case.
-    func produce(_ failure: FailureMode) throws(FakeConsulError) -> FailureSetup {
-        var setup = FailureSetup(name: failure.name)
+    /// - Throws: `FakeConsulError` if this cluster cannot have the failure. Parts that have started are undone.
+    func startFailure(_ failure: FailureMode, as fault: inout ActiveFault) throws(FakeConsulError) {
         do throws(FakeConsulError) {
-            for step in try steps(of: failure) {
-                try perform(step, of: failure, into: &setup)
+            for (index, step) in try steps(of: failure).enumerated() {
+                try perform(step, of: failure, as: fault.id.child(index + 1), undoRequests: &fault.undoRequests)
             }
         } catch {
-            end(setup)
+            end(fault.id)
+            endFailure(failure, sending: fault.undoRequests)
             throw error
         }
 
-        cluster.settle()
-        return setup
+        fault.setAgents(cluster.faults.children(of: fault.id).flatMap(\.agents).unique)
     }
 
-    /// Undoes what a failure has set up. Its effects on the state remain.
-    func end(_ setup: FailureSetup) {
-        for rule in setup.rules {
-            removeRule(rule)
-        }
+    /// Reverts what all injections of a failure share, such as maintenance mode, unless one of them is still active.
+    func endFailure(_ failure: FailureMode, sending undoRequests: [Request]) {
+        guard !cluster.faults.active.contains(where: { $0.fault == .fail(failure) }) else { return }
 
-        for fault in setup.faults.reversed() {
-            cluster.undo(fault)
-        }
-
-        for request in setup.requests {
-            sendInternal(request)
-        }
-
-        if let flap = setup.flap, !failures.contains(where: { $0.setup.flap === flap }) {
-            if let next = flap.next {
-                cluster.machines.cancel(next)
-            }
+        if failure == .gossipFlap, let flap = gossipFlap.take() {
+            cluster.machines.cancel(flap.next)
             setGossip(of: flap.agent, isOn: true)
+        }
+
+        // Another fault must not swallow the requests, or the failure would outlast its injection.
+        let agent = cluster.agents[defaultAgent]
+        guard undoRequests.isEmpty || cluster.links[agent.machine] == .running && agent.faults.gray == nil else {
+            cluster.schedule(after: .seconds(1), owner: self) { $0.endFailure(failure, sending: undoRequests) }
+            return
+        }
+
+        for request in undoRequests {
+            sendInternal(request)
         }
     }
 
@@ -126,22 +67,23 @@ extension World {
     private func perform(
         _ step: FailureStep,
         of failure: FailureMode,
-        into setup: inout FailureSetup
+        as id: FaultID,
+        undoRequests: inout [Request]
     ) throws(FakeConsulError) {
         switch step {
         case .rule(var rule):
-            rule.id = unusedRuleName(failure.name)
+            rule.name = failure.name
             let datacenter = cluster.agents[0].identity.datacenter
             rule.match.query = rule.match.query.map { condition in
                 condition.rule == .equal("{datacenter}") ? .equal(condition.name, datacenter) : condition
             }
-            setup.rules.append(try addRule(rule))
+            try start(Injection(.wire(rule)), as: id, isPart: true)
         case .fault(let fault):
-            try inject(fault, into: &setup)
+            try start(Injection(fault), as: id, isPart: true)
         case .request(let method, let target, let body, let undo):
             sendInternal(method, target, body)
             if let undo, let request = undoRequest(method, target, undo) {
-                setup.requests.append(request)
+                undoRequests.append(request)
             }
         case .action(.forgetRegistrations):
             forgetRegistrations()
@@ -170,16 +112,13 @@ extension World {
             try lowerIndexes(for: failure)
         case .action(.cutDatacenters):
             let first = cluster.agents[0].identity.datacenter
-            try inject(.partition([[AgentSelector.all.in(first)]]), into: &setup)
+            try start(Injection(.partition([[AgentSelector.all.in(first)]])), as: id, isPart: true)
         case .action(.flapGossip):
             // A second timer would restore the gossip that the first one has stopped.
-            setup.flap = failures.compactMap(\.setup.flap).first
-            guard setup.flap == nil else { return }
+            guard gossipFlap == nil else { return }
 
             let members = cluster.directory.members
-            let flap = GossipFlap(of: members.firstIndex { !$0.isServer } ?? members.firstIndex { !$0.isLeader } ?? 0)
-            setup.flap = flap
-            flapGossip(flap, isOn: false)
+            flapGossip(of: members.firstIndex { !$0.isServer } ?? members.firstIndex { !$0.isLeader } ?? 0, isOn: false)
         case .action(.deposeLeaders):
             deposeLeaders()
         }
@@ -209,9 +148,10 @@ extension World {
     }
 
     /// Stops or restores an agent's gossip, and schedules the opposite.
-    private func flapGossip(_ flap: GossipFlap, isOn: Bool) {
-        setGossip(of: flap.agent, isOn: isOn)
-        flap.next = cluster.schedule(after: GossipFlap.interval, owner: self) { $0.flapGossip(flap, isOn: !isOn) }
+    private func flapGossip(of agent: Int, isOn: Bool) {
+        setGossip(of: agent, isOn: isOn)
+        let next = cluster.schedule(after: GossipFlap.interval, owner: self) { $0.flapGossip(of: agent, isOn: !isOn) }
+        gossipFlap = GossipFlap(agent: agent, next: next)
     }
 
     private func setGossip(of number: Int, isOn: Bool) {
@@ -236,27 +176,6 @@ extension World {
                 throw FakeConsulError("\(failure.name) requires a cluster that accepts writes: \(errorMessage)")
             }
         }
-    }
-
-    private func inject(_ fault: Fault, into setup: inout FailureSetup) throws(FakeConsulError) {
-        do throws(FakeConsulError) {
-            setup.faults.append(try cluster.inject(Injection(fault)).id)
-        } catch {
-            throw FakeConsulError(error.description)
-        }
-    }
-
-    private func unusedRuleName(_ name: String) -> String {
-        if wire.ruleTable.entry(name) == nil {
-            return name
-        }
-
-        var number = 2
-        while wire.ruleTable.entry("\(name)-\(number)") != nil {
-            number += 1
-        }
-
-        return "\(name)-\(number)"
     }
 
     private func forgetRegistrations() {
@@ -317,4 +236,12 @@ extension World {
                 body: Array(undo.utf8)
             )
     }
+}
+
+/// An agent whose gossip is interrupted for half of the time.
+struct GossipFlap {
+    static let interval = Duration.seconds(20)
+    let agent: Int
+    /// The timer at which gossip next stops or resumes.
+    let next: EventID
 }

@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: MIT
 
-/// The wire faults of a world: the rules, and the requests that matched one.
+/// The requests that wire rules affect, or may yet affect. The rules are in the fault table.
 struct Wire {
-    var ruleTable: WireRuleTable
     var interceptions: [RequestID: WireInterception] = [:]
     /// The in-flight requests that no rule has matched, with their agents. A new rule may apply to them.
     var waiting: [RequestID: (request: Request, agent: Int)] = [:]
-
-    var isIdle: Bool { ruleTable.isEmpty && interceptions.isEmpty }
 
     mutating func removeCompleted(after effect: Effect) {
         switch effect {
@@ -51,23 +48,22 @@ extension Sequence<RequestID> {
 extension World {
     // MARK: Rules
 
-    var rules: [WireRuleTable.Entry] { wire.ruleTable.entries }
+    var isWireIdle: Bool { cluster.faults.rules.isEmpty && wire.interceptions.isEmpty }
 
-    /// Adds a rule after the others.
-    ///
-    /// - Returns: The rule's name.
-    func addRule(_ rule: WireRule) throws(FakeConsulError) -> String {
+    /// Adds the rule of a fault after the others.
+    func addRule(_ rule: WireRule, as fault: inout ActiveFault) throws(FakeConsulError) {
         try rule.match.check(among: cluster.agents.map(\.name), cluster.instances.all.map(\.name))
-        let entry = try wire.ruleTable.add(rule, at: cluster.now)
-        if let lifetime = entry.rule.lifetime {
-            cluster.schedule(after: lifetime, owner: self) { world in
-                if let entry = world.wire.ruleTable.remove(serial: entry.serial) {
-                    world.ruleEnded(entry)
-                }
-            }
+        var rule = rule
+        if rule.name.isEmpty {
+            rule.name = fault.id.description
         }
 
-        history.recordStart(entry)
+        let entry = try cluster.faults.rules.add(rule, random: cluster.random.fork("wire"))
+        fault.ruleSerial = entry.serial
+        if rule.match.agent != nil {
+            fault.setAgents(receivers.filter { rule.match.appliesTo(cluster.name(of: $0)) })
+        }
+
         if entry.refuses {
             updateListeners()
         }
@@ -79,29 +75,13 @@ extension World {
                 }
             }
         }
-
-        return entry.rule.id
     }
 
     /// Removes a rule. Requests that it left hanging are reset, and responses that it delayed still arrive. Later
     /// responses are not affected.
-    ///
-    /// - Returns: False if there is no such rule.
-    @discardableResult
-    func removeRule(_ id: String) -> Bool {
-        guard let entry = wire.ruleTable.remove(id) else { return false }
-        ruleEnded(entry)
-        return true
-    }
+    func removeRule(_ serial: UInt64) {
+        guard let entry = cluster.faults.rules.remove(serial: serial) else { return }
 
-    func removeAllRules() {
-        for entry in wire.ruleTable.entries {
-            removeRule(entry.rule.id)
-        }
-    }
-
-    func ruleEnded(_ entry: WireRuleTable.Entry) {
-        history.recordEnd(entry, at: cluster.now)
         if entry.refuses {
             updateListeners()
         }
@@ -126,10 +106,13 @@ extension World {
         }
     }
 
+    /// The numbers of all agents and service instances.
+    private var receivers: [Int] { Array(cluster.agents.indices) + cluster.instances.all.map(\.number) }
+
     /// Notifies the shell of the agents whose listeners must close or open.
     private func updateListeners() {
-        for agent in Array(cluster.agents.indices) + cluster.instances.all.map(\.number) {
-            let refuses = wire.ruleTable.refuses(cluster.name(of: agent), isInstance: agent >= Instance.first)
+        for agent in receivers {
+            let refuses = cluster.faults.rules.refuses(cluster.name(of: agent), isInstance: agent >= Instance.first)
             if refuses == refusingAgents.contains(agent) {
                 continue
             }
@@ -166,7 +149,7 @@ extension World {
         at agent: Int,
         only serial: UInt64? = nil
     ) -> Bool {
-        let match = wire.ruleTable.match(
+        let match = cluster.faults.rules.match(
             request,
             agent: cluster.name(of: agent),
             isInstance: agent >= Instance.first,

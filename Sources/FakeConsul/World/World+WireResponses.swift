@@ -43,7 +43,7 @@ extension World {
         guard interception.phase == .dispatched else { return }
         wire.interceptions[id] = nil
         if let key = interception.match.cacheKey {
-            wire.ruleTable.cache(response, as: key, serial: interception.match.serial)
+            cluster.faults.rules.cache(response, as: key, serial: interception.match.serial)
         }
         respond(with: interception.substitute ?? response, to: interception, id)
     }

@@ -7,11 +7,10 @@ package final class World {
     package private(set) var cluster: Cluster
     private(set) var api: API
     private(set) var dns: DNSResponder
-    /// The faults between the agents and their clients.
-    var wire: Wire
+    var wire = Wire()
     var wireRandom: SeededRandom
-    /// The active known failures, in the order in which they were produced.
-    var failures: [ActiveFailure] = []
+    /// The state of `gossip-flap`, which all its injections share.
+    var gossipFlap: GossipFlap?
     /// The serial of the last request that the simulation itself sent to an agent.
     var lastInternalRequest: UInt64 = 0
     /// The agents whose listeners are closed by a rule.
@@ -56,7 +55,6 @@ package final class World {
         api = API(cluster: cluster, router: Self.router)
         dns = DNSResponder(cluster: cluster)
         wireRandom = cluster.random.fork("wire")
-        wire = Wire(ruleTable: WireRuleTable(random: wireRandom))
 
         cluster.instances.useAddresses(plan.instanceAddresses)
         if warmUp == .zero {
@@ -101,7 +99,7 @@ package final class World {
         dns = DNSResponder(cluster: new)
         new.addObserver { [history] in history.record($1, in: $0) }
         wireRandom = new.random.fork("wire")
-        wire = Wire(ruleTable: WireRuleTable(random: wireRandom))
+        wire = Wire()
         history.begin(new)
         recorder?.cluster = new
     }
@@ -211,10 +209,11 @@ package final class World {
     /// Applies an input from a recording or from the replicated log. Inputs that only control a replay are ignored.
     package func apply(_ input: Input) throws(FormatError) {
         switch input {
-        case .request(let request, let id, let agent?):
+        case .request(let request, let id, let agent):
             received(request, id: id, at: agent)
-        case .request(let request, let id, nil):
-            receivedControl(request, id: id)
+        case .control(let operation, let request):
+            // A rejection is a valid outcome, and the request gets it as its response.
+            _ = try? perform(operation, for: request)
         case .dns, .resolverAnswer, .probe, .command, .relay, .fetched, .effectCompleted, .listenFailed:
             report(input)
         case .hangUp(let id):
@@ -262,7 +261,7 @@ package final class World {
         }
 
         cluster.journal.recordStart(request, id: id, at: agent, now: cluster.now)
-        if wire.isIdle {
+        if isWireIdle {
             dispatch(request, id: id, at: agent)
         } else {
             receivedOnWire(request, id: id, at: agent)
@@ -275,18 +274,6 @@ package final class World {
     }
 
     func receivedControl(_ request: Request, id: RequestID, access: SimAccess = SimAccess()) {
-        if let replicate, request.method != .get, access.rejectionReason(of: request) == nil {
-            return replicate(.request(request.withoutHeaders, id, agent: nil))
-        }
-
-        if let recorder,
-            request.method != .get,
-            request.bodyError == nil,
-            access.rejectionReason(of: request) == nil
-        {
-            recorder.record(.request(request.withoutHeaders, id, agent: nil))
-        }
-
         SimAPI.received(request, id: id, access: access, world: self)
         cluster.settle()
     }
@@ -481,14 +468,5 @@ package final class World {
         default:
             break
         }
-    }
-}
-
-extension Request {
-    /// The request without its headers, which a control request no longer needs once it is authorized.
-    fileprivate var withoutHeaders: Request {
-        var request = self
-        request.headers = HTTPHeaders()
-        return request
     }
 }

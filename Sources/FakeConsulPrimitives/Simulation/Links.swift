@@ -73,7 +73,7 @@ package enum LinkOutcome: Equatable, Sendable {
 package final class Links {
     /// A change to the quality of some links. It applies until it is undone.
     private struct Change: Sendable {
-        let id: Int
+        let id: String
         let links: LinkSet
         let apply: @Sendable (inout LinkQuality) -> Void
     }
@@ -99,12 +99,12 @@ package final class Links {
     }
 
     /// Changes the quality of some links, on top of all earlier changes.
-    package func change(_ links: LinkSet, id: Int, _ apply: @escaping @Sendable (inout LinkQuality) -> Void) {
+    package func change(_ links: LinkSet, id: String, _ apply: @escaping @Sendable (inout LinkQuality) -> Void) {
         changes.append(Change(id: id, links: links, apply: apply))
         revision += 1
     }
 
-    package func undoChange(_ id: Int) {
+    package func undoChange(_ id: String) {
         changes.removeAll { $0.id == id }
         revision += 1
     }

@@ -73,13 +73,13 @@ final class ExamCaseRun {
         self.subject = subject
         self.finish = finish
         agent = testbed.agents(for: nil)[0]
-        lastRequest = testbed.newestRequest
+        lastRequest = testbed.journal.newestRequest
         observed = Observations(start: testbed.now, end: testbed.now)
-        testbed.setJournalCapacity(200_000)
+        testbed.journal.setCapacity(200_000)
     }
 
     func begin() {
-        if testbed.copy != nil, !testCase.datacenters.isEmpty {
+        if testbed.state.copy != nil, !testCase.datacenters.isEmpty {
             return end(with: .skipped("it needs its own datacenters, so it can't run on a copy"))
         }
         if testCase.datacenters.isEmpty, testCase.servers > 1, testbed.agents.count(where: \.isServer) == 1 {
@@ -100,7 +100,7 @@ final class ExamCaseRun {
 
     private func startSubject() {
         enter(.starting, at: testbed.now)
-        lastRequest = testbed.newestRequest
+        lastRequest = testbed.journal.newestRequest
         recordResources()
         testbed.holdRequests { [weak self] in self?.prepare(method: $0, path: $1, query: $2) ?? true }
 
@@ -202,7 +202,7 @@ final class ExamCaseRun {
     private var timeInPhase: Duration { testbed.now - observed.start - min(overload.lostTime, Self.maxExtension) }
 
     private func awaitFirstRequest() {
-        if let first = testbed.requests(after: lastRequest).first {
+        if let first = testbed.journal.requests(after: lastRequest).first {
             return enter(.baseline, at: first.at)
         }
 
@@ -247,7 +247,10 @@ final class ExamCaseRun {
     }
 
     private func recordResources() {
-        let found = Observations.Resources(locks: testbed.lockedKeys(in: datacenter), services: services.registered)
+        let found = Observations.Resources(
+            locks: testbed.state.lockedKeys(in: datacenter),
+            services: services.registered
+        )
         if found != observed.resources.last?.found {
             observed.resources.append((testbed.now, found))
         }
@@ -277,7 +280,7 @@ final class ExamCaseRun {
 
     private func recordHealth() {
         // While its agent is down, the program can't learn that the instances on the same node count as unhealthy.
-        guard ![.frozen, .down, .gone].contains(testbed.phase(of: agent).phase) else { return }
+        guard ![.frozen, .down, .gone].contains(testbed.state.phase(of: agent).phase) else { return }
 
         let healthy = services.healthyInstances
         observed.serviceOfInstance = services.serviceOfInstance
@@ -289,12 +292,12 @@ final class ExamCaseRun {
     // MARK: The run
 
     private var usage: FeatureUsage {
-        let calls = testbed.calls(after: lastRequest)
+        let calls = testbed.journal.calls(after: lastRequest)
         let called = Set(calls.map { observed.service(of: $0.agent) })
         let healthy = Dictionary(grouping: observed.health.last?.instances ?? [], by: observed.service(of:))
         let own = Set(services.registered)
         return FeatureUsage(
-            requests: testbed.requests(after: lastRequest),
+            requests: testbed.journal.requests(after: lastRequest),
             calledInstances: Set(calls.map(\.agent)),
             services: services.lookedUp.map {
                 FeatureUsage.Service(
@@ -329,7 +332,7 @@ final class ExamCaseRun {
         ])
 
         if scenario.token.isEmpty {
-            scenario.token = testbed.managementToken
+            scenario.token = testbed.state.managementToken
         }
 
         // In a copy, a node can have the service's name, and that name would select its agent.
@@ -408,8 +411,8 @@ final class ExamCaseRun {
         guard let run else { return }
 
         observed.end = testbed.now
-        observed.requests = testbed.requests(after: lastRequest)
-        observed.calls = testbed.calls(after: lastRequest)
+        observed.requests = testbed.journal.requests(after: lastRequest)
+        observed.calls = testbed.journal.calls(after: lastRequest)
         let began = run.startedAt
         let steps = run.timeline.steps.map { (at: began + $0.at, step: run.scenario.steps[$0.step]) }
         let faults = steps.filter { $0.step.action.isDisruptive }
@@ -519,8 +522,8 @@ extension Scenario {
 extension Action {
     /// True if the action erases all of Consul's data.
     fileprivate var erasesData: Bool {
-        if case .fail(let failure) = self {
-            failure.name == FailureMode.startsEmpty.name
+        if case .fault(.fail(.startsEmpty)) = self {
+            true
         } else {
             false
         }
@@ -529,7 +532,7 @@ extension Action {
     /// True if the action disrupts Consul or its clients. Other actions only change data.
     fileprivate var isDisruptive: Bool {
         switch self {
-        case .fault, .fail, .wire, .restore, .request: true
+        case .fault, .restore, .request: true
         default: false
         }
     }

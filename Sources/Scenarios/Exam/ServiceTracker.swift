@@ -14,7 +14,7 @@ final class ServiceTracker {
     private let datacenter: String
     private var known: Set<String> = []
     /// The simulated instances by the lowercased name of their service, because Consul ignores its case.
-    private var instances: [String: [Testbed.ServiceInstance]] = [:]
+    private var instances: [String: [ClusterInspector.ServiceInstance]] = [:]
     private var instanceCount = 0
     /// The services that a program finds if it lists all of them.
     private var listed: [String] = []
@@ -32,16 +32,16 @@ final class ServiceTracker {
         self.testbed = testbed
         self.agent = agent
         datacenter = testbed.agents[agent].datacenter
-        foreignIDs = Set(testbed.localServices(of: agent).map(\.id))
+        foreignIDs = Set(testbed.state.localServices(of: agent).map(\.id))
         updateInstances()
         listed = Array((instances.keys.sorted() + ["web", "api"]).unique.prefix(2))
     }
 
     private func updateInstances() {
-        guard instanceCount != testbed.instanceCount else { return }
+        guard instanceCount != testbed.state.instanceCount else { return }
 
-        instanceCount = testbed.instanceCount
-        let all = testbed.instances(since: testbed.now).filter { $0.datacenter == datacenter }
+        instanceCount = testbed.state.instanceCount
+        let all = testbed.state.instances(since: testbed.now).filter { $0.datacenter == datacenter }
         instances = Dictionary(grouping: all) { $0.service.lowercased() }
         serviceOfInstance = Dictionary(all.map { ($0.name, $0.service) }) { first, _ in first }
     }
@@ -65,7 +65,9 @@ final class ServiceTracker {
 
             guard let deadline = deadlines[key] else { continue }
 
-            if testbed.now >= deadline || testbed.allServersList(Self.instancesPerService, of: name, in: datacenter) {
+            if testbed.now >= deadline
+                || testbed.state.allServersList(Self.instancesPerService, of: name, in: datacenter)
+            {
                 deadlines[key] = nil
             } else {
                 isReady = false
@@ -76,7 +78,7 @@ final class ServiceTracker {
     }
 
     private func exists(_ service: String) -> Bool {
-        instances[service.lowercased()] != nil || testbed.isInCatalog(service, in: datacenter)
+        instances[service.lowercased()] != nil || testbed.state.isInCatalog(service, in: datacenter)
             || registered.contains(service)
     }
 
@@ -84,7 +86,9 @@ final class ServiceTracker {
     func startInstances(of service: String, tags: [String] = []) {
         updateInstances()
         if !exists(service) {
-            testbed.startInstances(Self.instancesPerService, of: service, tags: tags, in: datacenter)
+            // Few of an exam's faults affect the leader. At the limit of instances, the service stays empty.
+            let host = testbed.state.leader(of: datacenter) ?? 0
+            _ = try? testbed.perform(.addInstances(Self.instancesPerService, service: service, tags: tags, agent: host))
             updateInstances()
         }
     }
@@ -92,7 +96,7 @@ final class ServiceTracker {
     /// The names of the services that the program has registered with its agent, sorted.
     var registered: [String] {
         updateInstances()
-        let own = testbed.localServices(of: agent).filter {
+        let own = testbed.state.localServices(of: agent).filter {
             !foreignIDs.contains($0.id) && serviceOfInstance[$0.id] == nil
         }
         return Set(own.map(\.name)).sorted()
@@ -106,7 +110,7 @@ final class ServiceTracker {
     /// The simulated instances whose checks all pass, of the services that the program looks up.
     var healthyInstances: Set<String> {
         updateInstances()
-        return Set(lookedUp.flatMap { testbed.passingInstances(of: $0, in: datacenter) })
+        return Set(lookedUp.flatMap { testbed.state.passingInstances(of: $0, in: datacenter) })
     }
 }
 

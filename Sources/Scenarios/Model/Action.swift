@@ -7,12 +7,8 @@ import FakeConsul
 /// Requests go to the first running client agent or, if there is none, to the first running server. They are retried
 /// every second until the cluster can execute them.
 public enum Action: Sendable {
-    /// Injects a fault.
+    /// Injects a fault, which can also be a known failure or a wire rule.
     case fault(Fault)
-    /// Starts a known failure, such as `no-leader`.
-    case fail(FailureMode)
-    /// Adds a wire rule, which modifies responses.
-    case wire(WireRule)
     /// Reverts the step with this name, or all steps if the name is `everything`.
     case heal(String)
     /// Sets a key.
@@ -70,25 +66,6 @@ extension Action: CodecRepresentable {
     static let everything = "everything"
 
     private static let simulationCodecs: [Codec<Action>] = [
-        Codec(
-            "fail",
-            "Starts a known failure, such as no-leader",
-            .failure("fail", "The failure's name."),
-            make: { .fail($0) }
-        ) {
-            if case .fail(let failure) = $0 {
-                failure
-            } else {
-                nil
-            }
-        },
-        Codec("wire", "Adds a wire rule", .wireRule("wire", "The rule."), make: { .wire($0) }) {
-            if case .wire(let rule) = $0 {
-                rule
-            } else {
-                nil
-            }
-        },
         Codec(
             "heal",
             "Reverts a step",
@@ -269,24 +246,10 @@ extension Action: CodecRepresentable {
         switch self {
         case .fault(let fault):
             fault.takesLifetime
-        case .fail, .wire, .stop:
+        case .stop:
             true
         case .heal, .put, .delete, .register, .deregister, .mark, .request, .save, .restore, .advance, .run:
             false
-        }
-    }
-}
-
-extension Field<FailureMode> {
-    fileprivate static func failure(_ name: String, _ summary: String) -> Self {
-        Field<String>.text(name, summary).converted { (text) throws(FakeConsulError) in
-            do throws(FakeConsulError) {
-                return try FailureMode.find(text)
-            } catch {
-                throw FakeConsulError(error.reason, field: name)
-            }
-        } back: {
-            $0.name
         }
     }
 }

@@ -14,10 +14,21 @@ extension Scenario {
     package init(_ recording: Recording) throws(FakeConsulError) {
         var recorded = RecordedSteps(agents: try recording.agents(), isCopy: recording.copy != nil)
         let replay = try Replay(recording)
+        // The operations, by the number of requests before them. A request's outcome is only known at the end.
+        var operations: [Int: [(ControlOperation, ControlResult, Duration)]] = [:]
+        replay.onOperation = { [unowned replay] in
+            operations[replay.successes.count, default: []].append(($0, $1, replay.elapsed))
+        }
         while try replay.step() {}
 
-        for (position, request) in recording.requests.enumerated() where replay.successes[position] {
-            recorded.add(request, createdID: replay.createdIDs[position] ?? "")
+        let requests = recording.requests
+        for position in 0...requests.count {
+            for (operation, result, time) in operations[position] ?? [] {
+                recorded.add(operation, result, at: time)
+            }
+            if position < requests.count, replay.successes[position] {
+                recorded.add(requests[position])
+            }
         }
 
         let datacenters = recorded.datacenters
@@ -101,11 +112,12 @@ extension Scenario {
         let testbed = try makeTestbed(seed: 1, isObserved: false)
         defer { testbed.cancelTimers() }
 
+        let validator = StepValidator(testbed)
         var errors: [Int: String] = [:]
         for (position, step) in steps.enumerated() {
             do throws(FakeConsulError) {
                 _ = try Step(step.json, at: "")
-                try ResolvedScenario.check(step.action, at: "", on: testbed)
+                try ResolvedScenario.check(step.action, at: "", with: validator)
             } catch {
                 errors[position] = error.reason
             }
@@ -169,10 +181,6 @@ private struct RecordedSteps {
     private var names: [String: String] = [:]
     private var allSteps: [Step] = []
     private var start: Duration?
-    /// The steps that have not been healed yet, each with the path that ends it, such as `faults/f1`.
-    private var active: [(collection: Substring, ids: [String], step: String)] = []
-    /// The names that steps have, or must not have.
-    private var stepNames: Set<String> = ["", Action.everything]
     /// The latest step for each kind of heartbeat, with the times of its first and last heartbeat.
     private var heartbeats: [String: (step: Int, first: Duration, last: Duration)] = [:]
     /// Everything that clients have sent, used to recognize the IDs that they chose themselves.
@@ -231,63 +239,28 @@ private struct RecordedSteps {
         allSteps.append(Step(named: name, at: at, action, for: duration))
     }
 
-    /// - Parameter createdID: the ID of the fault or wire rule that the request has created.
-    mutating func add(_ request: Recording.Request, createdID: String) {
-        guard request.method != "GET", request.method != "HEAD" else { return }
-        guard request.agent == nil else { return addWrite(request, request.target.split(separator: "/")) }
-
-        let parts = request.target.prefix { $0 != "?" }.split(separator: "/", maxSplits: 3)
-        guard parts.count > 2, parts[0] == "sim" else { return }
-
-        if request.method == "DELETE" {
-            let id = parts.count > 3 ? PercentEncoding.decodePath(parts[3].utf8).flatMap(Self.text) : nil
-            return heal(parts[2], id, at: request.time)
+    mutating func add(_ request: Recording.Request) {
+        if request.method != "GET", request.method != "HEAD" {
+            addWrite(request, request.target.split(separator: "/"))
         }
+    }
 
-        let body = renamingAgents(in: JSONValue.reading(request.body) ?? .null)
-        switch parts[2] {
-        case "faults":
-            guard let injection = try? Injection(body: body.json) else { return }
-            let name = nameStep(parts[2], createdID)
-            add(.fault(injection.fault), at: request.time, named: name, for: injection.lifetime)
-        case "failures":
-            if let failure = FailureMode.named(body.text("name")) {
-                let name = nameStep(parts[2], failure.name, createdID)
-                add(.fail(failure), at: request.time, named: name, for: try? GoDuration.parse(body.text("for")))
+    /// Adds the step for an operation, if there is one. A fault's step is named after its ID.
+    mutating func add(_ operation: ControlOperation, _ result: ControlResult, at time: Duration) {
+        let name = result.faults.first?.id.description ?? ""
+        switch operation {
+        case .inject(let injection):
+            if let renamed = try? Injection(body: renamingAgents(in: injection.json).json) {
+                add(.fault(renamed.fault), at: time, named: name, for: renamed.lifetime)
             }
-        case "wire":
-            if let rule = try? WireRule(json: body.json) {
-                add(.wire(rule), at: request.time, named: nameStep(parts[2], createdID))
+        case .undo:
+            if !name.isEmpty, allSteps.contains(where: { $0.name == name }) {
+                add(.heal(name), at: time)
             }
-        default:
+        case .heal:
+            add(.heal(Action.everything), at: time)
+        case .elect, .addInstances, .destroyMachines, .clearJournal:
             break
-        }
-    }
-
-    /// Returns a unique name for the step that starts a fault, a failure or a wire rule.
-    ///
-    /// - Parameter ids: the names and IDs by which a request can end it. The step is named after the first.
-    private mutating func nameStep(_ collection: Substring, _ ids: String...) -> String {
-        var name = ids[0]
-        while !stepNames.insert(name).inserted {
-            name += "-\(allSteps.count + 1)"
-        }
-
-        active.append((collection, ids, name))
-        return name
-    }
-
-    /// Adds the steps that end one fault, failure or wire rule, or all of a collection if `id` is nil.
-    private mutating func heal(_ collection: Substring, _ id: String?, at time: Duration) {
-        if collection == "faults", id == nil {
-            active = []
-            return add(.heal(Action.everything), at: time)
-        }
-
-        let ended = active.filter { $0.collection == collection && id.map($0.ids.contains) != false }.map(\.step)
-        active.removeAll { ended.contains($0.step) }
-        for name in ended {
-            add(.heal(name), at: time)
         }
     }
 
@@ -321,8 +294,8 @@ private struct RecordedSteps {
     }
 
     private mutating func addWrite(_ request: Recording.Request, _ parts: [Substring]) {
-        guard let agent = request.agent,
-            agents.indices.contains(agent),
+        let agent = request.agent
+        guard agents.indices.contains(agent),
             isRepeatable(request, parts),
             let body = Self.text(request.body)
         else {

@@ -156,7 +156,7 @@ extension ScenarioRun {
         ]
     }
 
-    private func instance(_ instance: Testbed.ServiceInstance) -> JSONValue {
+    private func instance(_ instance: ClusterInspector.ServiceInstance) -> JSONValue {
         let states = instance.states.map { since, phase, term in
             Timeline.State(since: max(.zero, since - startedAt), phase: phase, term: term, server: nil).json
         }

@@ -2,7 +2,7 @@
 
 import FakeConsul
 
-/// Performs the actions of a run by sending requests to the agents and to the simulation.
+/// Performs the actions of a run as requests to the agents and operations on the simulation.
 final class ActionRunner {
     private unowned let run: RunningScenario
     private var testbed: Testbed { run.testbed }
@@ -21,10 +21,7 @@ final class ActionRunner {
             self.body = body
         }
 
-        init(_ method: String, _ target: String, _ body: JSONValue) {
-            self.init(method, target, body.json)
-        }
-
+        /// True if a `request` step names a path of the control API.
         var isForSimulation: Bool { target.hasPrefix("/sim/") }
     }
 
@@ -36,7 +33,7 @@ final class ActionRunner {
     private var deployments: Set<Int> = []
     private var snapshots: [String: [UInt8]] = [:]
 
-    /// The maximum number of retries, one per second, for a request that the cluster cannot execute.
+    /// The maximum number of retries, one per second, for a request or a fault that the cluster cannot execute.
     private static let maxRetries = 60
 
     init(_ run: RunningScenario) {
@@ -51,39 +48,17 @@ final class ActionRunner {
     ///   - step: the index of the action's step; nil during setup.
     ///   - time: the time after which the action is reverted.
     ///   - done: called once, with an error message if the action failed.
-    ///   - injected: called once a fault, failure or wire rule is in effect, with the agents that a fault affects.
+    ///   - injected: called once a fault is in effect.
     func perform(
         _ action: Action,
         of step: Int?,
         for time: Duration?,
         done: @escaping Completion,
-        injected: @escaping (_ agents: [String]) -> Void = { _ in }
+        injected: @escaping (FaultState) -> Void = { _ in }
     ) {
         switch action {
         case .fault(let fault):
-            inject(fault, of: step, for: time, done, injected)
-        case .fail(let failure):
-            if failure.name == FailureMode.startsEmpty.name {
-                forgetLogs()
-            }
-
-            start(
-                "/sim/v1/failures",
-                ["name": .string(failure.name)],
-                of: step,
-                for: time,
-                done
-            ) { [self] response in
-                injected([])
-                return (response.text("id"), show("failure", failure.name))
-            }
-        case .wire(var rule):
-            rule.lifetime = rule.lifetime ?? time
-            start("/sim/v1/wire", rule.json, of: step, done) { [self] response in
-                injected([])
-                let agents = rule.match.agent.map { [$0] } ?? []
-                return (response.text("id"), show("wire rule", rule.detail, on: agents, for: rule.lifetime))
-            }
+            inject(Injection(fault, lifetime: time), of: step, done, injected)
         case .heal(let name):
             if let step = run.scenario.steps.firstIndex(where: { $0.name == name }) {
                 undo(step)
@@ -107,13 +82,7 @@ final class ActionRunner {
 
             done(nil)
         case .advance(let time):
-            send(
-                ActionRequest(
-                    "POST",
-                    "/sim/v1/clock/advance",
-                    ["by": .string(GoDuration.format(time))]
-                )
-            ) { done($0.errorMessage) }
+            testbed.controlClock(.advance(by: time, .lapse), completion: run.ifAlive(done))
         case .run(let command):
             testbed.run(command) { done($0) }
         case .save(let name):
@@ -156,56 +125,77 @@ final class ActionRunner {
     }
 
     private func inject(
-        _ fault: Fault,
+        _ injection: Injection,
         of step: Int?,
-        for time: Duration?,
+        attemptsLeft: Int = maxRetries,
         _ done: @escaping Completion,
-        _ injected: @escaping (_ agents: [String]) -> Void
+        _ injected: @escaping (FaultState) -> Void
     ) {
-        if case .transferLeadership(let to?) = fault,
-            testbed.agents(for: to).allSatisfy(testbed.isLeader)
+        if case .transferLeadership(let to?) = injection.fault,
+            testbed.agents(for: to).allSatisfy(testbed.state.isLeader)
         {
             return done(nil)
         }
 
-        var losesLogs = if case .restart(_, wipingData: true, _, _, _) = fault { true } else { false }
-        if case .upgrade(_, let release, _, _) = fault, !release.has(.writeAheadLog) {
-            losesLogs = (run.scenario.consulVersion ?? .defaultRelease).has(.writeAheadLog)
-        }
-        if losesLogs {
+        if losesLogs(injection.fault) {
             forgetLogs()
         }
 
-        var shown: (id: String, end: () -> Void) = ("", {})
-        start("/sim/v1/faults", Injection(fault, lifetime: time).json, of: step) { [self] errorMessage in
-            // The step does not wait for a deployment, but the report shows when it finished.
-            if case .deploy = fault, errorMessage == nil {
-                awaitEnd(of: fault.kind, shown.id, until: testbed.now + .seconds(3600)) { timeout in
-                    if timeout == nil {
-                        shown.end()
-                    }
+        do throws(FakeConsulError) {
+            guard let state = try testbed.perform(.inject(injection)).faults.first else {
+                return done("scenarios can't inject faults into a multi-process cluster")
+            }
+
+            injected(state)
+            track(state, of: step, for: injection.lifetime, done)
+        } catch {
+            guard attemptsLeft > 0 else { return done(error.reason) }
+            run.after(.seconds(1)) { [self] in
+                inject(injection, of: step, attemptsLeft: attemptsLeft - 1, done, injected)
+            }
+        }
+    }
+
+    /// Shows a fault in the timeline until it ends, and lets its step undo it.
+    private func track(_ state: FaultState, of step: Int?, for time: Duration?, _ done: @escaping Completion) {
+        let fault = state.fault
+        let end = show(fault.kind, fault.detail, on: state.agents, for: time)
+        if fault.isInstantaneous {
+            end()
+        }
+
+        undo(step, after: nil) { [self] in
+            end()
+            if testbed.state.isActive(state.id) {
+                _ = try? testbed.perform(.undo(state.id))
+            }
+        }
+
+        // The step does not wait for a deployment, but the report shows when it finished.
+        if case .deploy = fault {
+            awaitEnd(of: state, until: testbed.now + .seconds(3600)) { timeout in
+                if timeout == nil {
+                    end()
                 }
             }
+        }
 
-            guard let limit = fault.longestWait, errorMessage == nil, time == nil else {
-                return done(errorMessage.map(fault.inScenario))
-            }
+        guard let limit = fault.longestWait, time == nil else { return done(nil) }
 
-            awaitEnd(of: fault.kind, shown.id, until: testbed.now + limit) { errorMessage in
-                shown.end()
-                done(errorMessage)
-            }
-        } show: { [self] response in
-            let agents = response["agents"]?.elements.map(\.text) ?? []
-            let end = show(fault.kind, fault.detail, on: agents, for: time)
-            injected(agents)
+        awaitEnd(of: state, until: testbed.now + limit) { errorMessage in
+            end()
+            done(errorMessage)
+        }
+    }
 
-            if fault.isInstantaneous {
-                end()
-            }
-
-            shown = (response.text("id"), end)
-            return shown
+    private func losesLogs(_ fault: Fault) -> Bool {
+        switch fault {
+        case .restart(_, wipingData: true, _, _, _), .fail(.startsEmpty):
+            true
+        case .upgrade(_, let release, _, _):
+            !release.has(.writeAheadLog) && (run.scenario.consulVersion ?? .defaultRelease).has(.writeAheadLog)
+        default:
+            false
         }
     }
 
@@ -215,35 +205,10 @@ final class ActionRunner {
         run.timeline.forgetLeaders()
     }
 
-    private func awaitEnd(of kind: String, _ id: String, until limit: Instant, _ done: @escaping Completion) {
-        guard testbed.isActive(fault: id) else { return done(nil) }
-        guard testbed.now < limit else { return done("the \(kind) did not finish within an hour") }
-        run.after(.milliseconds(100)) { [self] in awaitEnd(of: kind, id, until: limit, done) }
-    }
-
-    /// Starts a fault, failure or wire rule, which ends when its path is deleted.
-    ///
-    /// - Parameter show: receives the response and adds an entry to the timeline. Returns the last path component, and
-    ///   a closure to call when the entry ends.
-    private func start(
-        _ path: String,
-        _ body: JSONValue,
-        of step: Int?,
-        for time: Duration? = nil,
-        _ done: @escaping Completion,
-        show: @escaping (JSONValue) -> (id: String, end: () -> Void)
-    ) {
-        send(ActionRequest("POST", path, body)) { [self] response in
-            if response.errorMessage == nil {
-                let (id, end) = show(response.json)
-                undo(step, after: time) { [self] in
-                    end()
-                    remove("\(path)/\(PercentEncoding.encodePath(id))")
-                }
-            }
-
-            done(response.errorMessage)
-        }
+    private func awaitEnd(of state: FaultState, until limit: Instant, _ done: @escaping Completion) {
+        guard testbed.state.isActive(state.id) else { return done(nil) }
+        guard testbed.now < limit else { return done("the \(state.fault.kind) did not finish within an hour") }
+        run.after(.milliseconds(100)) { [self] in awaitEnd(of: state, until: limit, done) }
     }
 
     private func clients(of load: String, upTo count: Int?) -> [Client] {
@@ -296,7 +261,7 @@ final class ActionRunner {
             request.agent = to.flatMap { testbed.agents(for: $0).first }
             request.token = token
             return [request]
-        case .fault, .fail, .wire, .heal, .stop, .advance, .run, .save, .restore:
+        case .fault, .heal, .stop, .advance, .run, .save, .restore:
             return []
         }
     }
@@ -304,7 +269,7 @@ final class ActionRunner {
     /// In a copy, replaces `"Node": "c1"` by the name of the first client agent. Otherwise, Consul would ignore the
     /// deregistration of that node, and the scenario would pass without its fault.
     private func resolvingNode(in body: [UInt8]) -> [UInt8] {
-        guard testbed.copy != nil,
+        guard testbed.state.copy != nil,
             var members = JSONValue.reading(body)?.members,
             let index = members.firstIndex(where: { $0.name.lowercased() == "node" }),
             let node = testbed.nodeName(aliased: members[index].value.text)
@@ -376,12 +341,7 @@ final class ActionRunner {
 
     func healAll() {
         undoAll()
-        remove("/sim/v1/faults")
-    }
-
-    /// Removes a fault, failure or wire rule, which may already have ended.
-    private func remove(_ target: String) {
-        send(ActionRequest("DELETE", target), attemptsLeft: 0)
+        _ = try? testbed.perform(.heal)
     }
 
     // MARK: Requests

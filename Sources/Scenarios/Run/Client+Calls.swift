@@ -34,7 +34,7 @@ extension Client {
 
     /// Looks up the instances in DNS. A records have no ports, so they suffice only if all instances have the same.
     private func resolve(service: String, within limit: Duration, then: @escaping ([String]) -> Void) {
-        let type = run.testbed.hasSeveralPorts(service) ? "SRV" : "A"
+        let type = run.testbed.state.hasSeveralPorts(service) ? "SRV" : "A"
         resolve(service + ".service.consul", type, within: limit) { found, _ in then(found ?? []) }
     }
 

@@ -156,7 +156,7 @@ struct ExpectationCheck {
 
             untestedReason = untestedReason(expected, in: run.scenario)
         } else if case .journal(let match, let expectation) = assertion {
-            let verdict = run.testbed.verify(JournalCheck(match, expectation))
+            let verdict = run.testbed.journal.verify(JournalCheck(match, expectation))
             measuredValue = verdict.reason
             if !verdict.passed {
                 failedAt = run.now
@@ -197,7 +197,7 @@ extension RunningScenario {
         switch condition.measure {
         case .value:
             guard case .text(let bound) = condition.bound else { break }
-            let value = testbed.value(of: condition.subject, in: datacenter)
+            let value = testbed.state.value(of: condition.subject, in: datacenter)
             return ConditionState(
                 holds: value.map { condition.comparison.holds($0, bound) } ?? (condition.comparison == .unequal),
                 measuredValue: value.map(GoQuote.quote) ?? "no such key"
@@ -207,7 +207,7 @@ extension RunningScenario {
             return compare(condition, requestMetric(condition, stats))
         case .leaders:
             let all = condition.datacenter.map { [$0] } ?? testbed.datacenters
-            let leaderless = all.filter { testbed.leader(of: $0) == nil }
+            let leaderless = all.filter { testbed.state.leader(of: $0) == nil }
             let found = leaderless.isEmpty ? "a leader" : "no leader in " + leaderless.joined(separator: ", ")
             guard case .number(let bound, _) = condition.bound else { break }
             return ConditionState(
@@ -215,19 +215,19 @@ extension RunningScenario {
                 measuredValue: found
             )
         case .instances:
-            return compare(condition, testbed.passingCount(condition.subject, in: datacenter))
+            return compare(condition, testbed.state.passingCount(condition.subject, in: datacenter))
         case .missing:
             guard let load,
                 case .registrars(let count, let service, _, _) = scenario.loads[load].clients
             else {
                 break
             }
-            let passing = testbed.datacenters.reduce(0) { $0 + testbed.passingCount(service, in: $1) }
+            let passing = testbed.datacenters.reduce(0) { $0 + testbed.state.passingCount(service, in: $1) }
             return compare(condition, max(0, count - passing))
         case .elections:
             return compare(condition, timeline.elections(in: datacenter))
         case .index:
-            return compare(condition, Int(clamping: testbed.index(of: datacenter)))
+            return compare(condition, Int(clamping: testbed.state.index(of: datacenter)))
         case .holders:
             return compare(condition, clients.count { $0.load == load && $0.holdsLock && !$0.isStopped })
         case .backends:
@@ -255,7 +255,7 @@ extension RunningScenario {
             return Double(stats.peakRate)
         default:
             let isPath = condition.subject.hasPrefix("/")
-            return Double(isPath ? testbed.requests(to: condition.subject) : stats.requests)
+            return Double(isPath ? testbed.journal.requests(to: condition.subject) : stats.requests)
         }
     }
 
@@ -306,16 +306,16 @@ extension RunningScenario {
     private func expectedResult(for client: Client.View, of load: Int) -> Client.WatchResult? {
         switch scenario.loads[load].clients {
         case .watchers(_, let service, _):
-            .instances(testbed.passing(service, in: client.datacenter))
+            .instances(testbed.state.passing(service, in: client.datacenter))
         case .like(_, _, let service):
             // Some well-known clients watch something other than instances.
             if case .instances = client.lastResult {
-                .instances(testbed.passing(service, in: client.datacenter))
+                .instances(testbed.state.passing(service, in: client.datacenter))
             } else {
                 nil
             }
         case .keyWatchers(_, let key, _):
-            .value(testbed.value(of: key, in: client.datacenter))
+            .value(testbed.state.value(of: key, in: client.datacenter))
         default:
             nil
         }

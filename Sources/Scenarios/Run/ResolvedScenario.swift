@@ -60,7 +60,7 @@ struct ResolvedScenario {
     var watchesRequests: Bool { !watched.isDisjoint(with: [.errors, .requests, .slowest, .outage]) }
 
     /// The data whose changes can affect a condition.
-    var watchedData: Testbed.WatchedData {
+    var watchedData: ChangeObserver.WatchedData {
         let watchesKeys = scenario.loads.contains {
             if case .keyWatchers = $0.clients {
                 true
@@ -155,14 +155,15 @@ struct ResolvedScenario {
             try checkServices()
         }
 
+        let validator = StepValidator(testbed)
         for (index, load) in scenario.loads.enumerated() {
-            if case .callers(_, let service, _, _, _) = load.clients, !testbed.hasInstances(of: service) {
+            if case .callers(_, let service, _, _, _) = load.clients, !testbed.state.hasInstances(of: service) {
                 let message =
                     "the service has no instances to call; add instances \(GoQuote.quote(service)) { count = 3 }"
                 throw FakeConsulError(message, field: "load[\(index)].service")
             }
             guard let via = load.via else { continue }
-            try Self.at("load[\(index)].via") { () throws(FakeConsulError) in try testbed.check(via) }
+            try Self.at("load[\(index)].via") { () throws(FakeConsulError) in try validator.check(via) }
         }
 
         let actions =
@@ -171,13 +172,13 @@ struct ResolvedScenario {
 
         // Scaling comes first, because steps don't have to be in chronological order.
         for (path, action) in actions.filter(\.1.isScaling) + actions.filter({ !$1.isScaling }) {
-            try Self.check(action, at: path, on: testbed)
+            try Self.check(action, at: path, with: validator)
         }
 
         for (index, expectation) in scenario.expectations.enumerated() {
             guard case .journal(let match, _) = expectation.assertion else { continue }
             try Self.at("expect[\(index)].journal") { () throws(FakeConsulError) in
-                try testbed.check(match)
+                try testbed.journal.check(match)
             }
         }
 
@@ -202,14 +203,12 @@ struct ResolvedScenario {
     }
 
     /// Validates the agents and instances that an action names.
-    static func check(_ action: Action, at path: String, on testbed: Testbed) throws(FakeConsulError) {
+    static func check(_ action: Action, at path: String, with validator: StepValidator) throws(FakeConsulError) {
         switch action {
         case .fault(let fault):
-            try at("\(path).\(fault.kind)") { () throws(FakeConsulError) in try testbed.check(fault) }
+            try at("\(path).\(fault.kind)") { () throws(FakeConsulError) in try validator.check(fault) }
         case .request(_, _, let to?, _):
-            try at(path + ".to") { () throws(FakeConsulError) in try testbed.check(to) }
-        case .wire(let rule):
-            try at(path + ".wire") { () throws(FakeConsulError) in try testbed.check(rule) }
+            try at(path + ".to") { () throws(FakeConsulError) in try validator.check(to) }
         default:
             break
         }

@@ -10,6 +10,7 @@ package final class RunningScenario {
     let resolved: ResolvedScenario
     var scenario: Scenario { resolved.scenario }
     let testbed: Testbed
+    private let observer: ChangeObserver
 
     private(set) var clients: [Client] = []
     /// For each load, the number of clients with each view of the cluster.
@@ -80,6 +81,7 @@ package final class RunningScenario {
         self.command = command
         isCommandOver = command == nil
         self.testbed = testbed
+        observer = ChangeObserver(testbed)
         self.startCommand = startCommand
         self.finish = finish
         startedAt = testbed.now
@@ -121,8 +123,8 @@ package final class RunningScenario {
         if requests.count == Self.maxEvents {
             end(with: (.aborted, "more than \(Self.maxEvents / 2) requests"))
         }
-        if testbed.watchesRequests {
-            testbed.changed()
+        if observer.watchesRequests {
+            observer.changed()
         }
 
         return now
@@ -132,12 +134,12 @@ package final class RunningScenario {
         let left = (viewCounts[client.load]?[old] ?? 0) - 1
         viewCounts[client.load]?[old] = left > 0 ? left : nil
         viewCounts[client.load]?[client.view, default: 0] += 1
-        testbed.changed()
+        observer.changed()
     }
 
     func lockChanged(_ client: Client) {
         timeline.lockChanged(of: client, scenario.loads[client.load], at: max(now, .zero))
-        testbed.changed()
+        observer.changed()
     }
 
     private func startClients(of number: Int) {
@@ -155,8 +157,8 @@ package final class RunningScenario {
 
         guard now >= .zero else { return }
 
-        testbed.changed()
-        testbed.after(timing.warmUpTime) { [self] in testbed.changed() }
+        observer.changed()
+        testbed.after(timing.warmUpTime) { [self] in observer.changed() }
 
         if scenario.duration == nil {
             finishIfAllStepsRan()
@@ -195,13 +197,13 @@ package final class RunningScenario {
 
     private func begin() {
         // Reports show the callers of each instance.
-        if !testbed.instances(since: startedAt).isEmpty {
-            testbed.setJournalCapacity(200_000)
+        if !testbed.state.instances(since: startedAt).isEmpty {
+            testbed.journal.setCapacity(200_000)
         }
 
-        testbed.watchedData = resolved.watchedData
-        testbed.watchesRequests = resolved.watchesRequests
-        testbed.onChange = { [weak self] in self?.evaluate() }
+        observer.watchedData = resolved.watchedData
+        observer.watchesRequests = resolved.watchesRequests
+        observer.onChange = { [weak self] in self?.evaluate() }
 
         for (step, trigger) in resolved.triggers.enumerated() {
             if case .at(let time) = trigger {
@@ -255,7 +257,7 @@ package final class RunningScenario {
                 }
             }
 
-            testbed.changed()
+            observer.changed()
         }
     }
 
@@ -275,8 +277,8 @@ package final class RunningScenario {
             return testbed.after(time == nil ? action.downTime : .zero) { done(nil) }
         }
 
-        actions.perform(action, of: position.step, for: time, done: done) { agents in
-            faultFilter.record(number, action, at: position, affecting: agents, for: time)
+        actions.perform(action, of: position.step, for: time, done: done) { fault in
+            faultFilter.record(number, fault, at: position)
         }
     }
 
@@ -303,7 +305,7 @@ package final class RunningScenario {
             }
         }
 
-        testbed.changed()
+        observer.changed()
         if scenario.duration == nil {
             finishIfAllStepsRan()
         }
@@ -375,7 +377,7 @@ package final class RunningScenario {
     private func evaluate() {
         guard !isOver else { return }
 
-        timeline.sample(at: testbed, now)
+        timeline.sample(at: testbed, now, changed: observer.takeChangedAgents())
         for step in progress.indices {
             if let condition = condition(for: step), isTriggered(condition, after: step - 1) {
                 startStep(step)
@@ -410,13 +412,7 @@ package final class RunningScenario {
 
         heal(isEarly: true)
         // Only the command needs real time. Speed up the clock for the time that the simulated clients still need.
-        testbed.send(
-            "PUT",
-            "/sim/v1/clock",
-            Array(#"{"mode":"running","rate":20}"#.utf8),
-            to: nil,
-            within: .seconds(15)
-        ) { _ in }
+        testbed.controlClock(.resume(rate: 20))
     }
 
     /// The event that a meaningful run requires, if it has not happened yet.
@@ -465,7 +461,7 @@ package final class RunningScenario {
         guard !isOver, let healedAt else { return }
 
         evaluate()
-        let pendingReason = testbed.convergenceProblem ?? checks.lazy.compactMap(\.pending).first
+        let pendingReason = testbed.state.convergenceProblem ?? checks.lazy.compactMap(\.pending).first
         if !isCommandOver || pendingReason != nil && now < healedAt + scenario.convergenceTimeout {
             return testbed.after(.seconds(1)) { [self] in awaitConvergence() }
         }
@@ -479,7 +475,7 @@ package final class RunningScenario {
 
     /// Waits until all servers have the same data, now that the clients have stopped writing.
     private func awaitEqualState() {
-        guard let difference = testbed.difference else { return readBack(kvHistory.keys.sorted()[...]) }
+        guard let difference = testbed.state.difference else { return readBack(kvHistory.keys.sorted()[...]) }
         if now > (healedAt ?? .zero) + scenario.convergenceTimeout + .seconds(10) {
             return end(with: (.notConverged, difference))
         }
@@ -502,7 +498,7 @@ package final class RunningScenario {
 
     private func end(with problem: (outcome: ScenarioRun.Outcome, reason: String)?) {
         isOver = true
-        testbed.onChange = {}
+        observer.onChange = {}
 
         if problem == nil {
             for (index, expectation) in scenario.expectations.enumerated() {

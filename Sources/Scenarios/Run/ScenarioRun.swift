@@ -55,7 +55,7 @@ public struct ScenarioRun: Sendable {
     let consulRequestCount: Int
     let links: [(at: Duration, changed: [[String]])]
     let agents: [Testbed.Agent]
-    let instances: [Testbed.ServiceInstance]
+    let instances: [ClusterInspector.ServiceInstance]
     /// The calls to each instance.
     let calls: [String: [JournalEntry]]
     package let duration: Duration
@@ -67,7 +67,7 @@ public struct ScenarioRun: Sendable {
     init(_ running: RunningScenario, _ problem: (outcome: Outcome, reason: String)?) {
         scenario = running.scenario
         seed = running.testbed.seed
-        raftMultiplier = running.testbed.raftMultiplier
+        raftMultiplier = running.testbed.state.raftMultiplier
         self.problem = problem
         let texts = zip(running.scenario.expectations, running.checks).compactMap { expectation, check in
             let what = expectation.text
@@ -93,14 +93,14 @@ public struct ScenarioRun: Sendable {
         }
 
         consulRequestCount = running.lookups + requests.count { $0.response == nil && !callers[$0.load] }
-        links = running.testbed.changedLinks(since: startedAt)
+        links = running.testbed.state.changedLinks(since: startedAt)
         agents = running.testbed.agents
-        instances = running.testbed.instances(since: startedAt)
-        calls = instances.isEmpty ? [:] : Dictionary(grouping: running.testbed.calls(after: 0), by: \.agent)
+        instances = running.testbed.state.instances(since: startedAt)
+        calls = instances.isEmpty ? [:] : Dictionary(grouping: running.testbed.journal.calls(after: 0), by: \.agent)
         duration = running.now
         commandUnderTest = running.command
         healedAt = running.healedAt
-        traceHash = running.testbed.traceHash
+        traceHash = running.testbed.state.traceHash
     }
 }
 
@@ -145,7 +145,7 @@ extension Scenario {
 
     /// - Parameter onStepFailure: receives the steps that can't be executed; nil to abort the run at the first one.
     func run(
-        on testbed: Testbed,
+        on testbed: EmbeddedTestbed,
         onStepFailure: ((_ step: Int, _ errorMessage: String) -> Void)? = nil
     ) throws(FakeConsulError) -> ScenarioRun {
         var (run, isOver): (ScenarioRun?, Bool) = (nil, false)
@@ -177,14 +177,14 @@ extension Scenario {
         begin: @escaping () -> Void = {},
         finish: @escaping (ScenarioRun) -> Void
     ) throws(FakeConsulError) -> RunningScenario {
-        if let error = testbed.copyError {
+        if let error = testbed.state.copyError {
             throw FakeConsulError(error)
         }
 
         // A scenario that was written for a cluster without ACLs must also work on a copy that has them.
         var scenario = self
-        if token.isEmpty, testbed.copy != nil {
-            scenario.token = testbed.managementToken
+        if token.isEmpty, testbed.state.copy != nil {
+            scenario.token = testbed.state.managementToken
         }
 
         let resolved = try withErrorLocations { () throws(FakeConsulError) in
@@ -212,13 +212,13 @@ extension Scenario {
         seed: UInt64,
         recording: RecordingTarget? = nil,
         isObserved: Bool = true
-    ) throws(FakeConsulError) -> Testbed {
+    ) throws(FakeConsulError) -> EmbeddedTestbed {
         if let shortage = Memory.shortage(of: minimumMemory) {
             throw FakeConsulError(shortage)
         }
 
         return try withErrorLocations { () throws(FakeConsulError) in
-            try Testbed(
+            try EmbeddedTestbed(
                 simulation: simulationSettings,
                 configuration: settings,
                 seed: seed,
@@ -287,7 +287,7 @@ struct Timeline {
         var to: Duration?
 
         /// The kind of fault, plus its target if that is not an agent: `wire rule: reset, path /v1/kv/*`.
-        var name: String { agents.isEmpty && !detail.isEmpty ? "\(what): \(detail)" : what }
+        var name: String { what == "fail" || agents.isEmpty && !detail.isEmpty ? "\(what): \(detail)" : what }
     }
 
     private let agents: [Testbed.Agent]
@@ -312,16 +312,16 @@ struct Timeline {
         states = testbed.agents.map { _ in [] }
     }
 
-    mutating func sample(at testbed: Testbed, _ now: Duration) {
-        var changed = testbed.takeChangedAgents()
+    mutating func sample(at testbed: Testbed, _ now: Duration, changed: [Int]) {
+        var changed = changed.filter(agents.indices.contains)
         if agents.count <= Self.maxAgentsInDetail || now >= nextFullSample {
             changed = Array(agents.indices)
             nextFullSample = now + .milliseconds(500)
         }
 
         for agent in changed {
-            let (phase, term) = testbed.phase(of: agent)
-            let server = testbed.preferredServer(of: agent)
+            let (phase, term) = testbed.state.phase(of: agent)
+            let server = testbed.state.preferredServer(of: agent)
             if let last = states[agent].last,
                 last.phase == phase,
                 last.term == term,

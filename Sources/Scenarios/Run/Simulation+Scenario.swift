@@ -194,29 +194,16 @@ final class FaultFilter {
         return number
     }
 
-    func record(_ number: Int, _ action: Action, at position: Position, affecting agents: [String], for time: Duration?)
-    {
-        var parts: [String] =
-            switch action {
-            case .fault(let fault):
-                [fault.kind, agents.joined(separator: ", "), fault.detail.isEmpty ? "" : "(\(fault.detail))"]
-            case .fail(let failure): ["failure mode", failure.name]
-            case .wire(let rule): ["wire rule (\(rule.detail))"]
-            default: [action.kindName]
-            }
-
-        if let time {
-            parts.append("for " + GoDuration.format(time))
-        }
-        run.recordFault(number, "\(position): " + parts.filter { !$0.isEmpty }.joined(separator: " "))
+    func record(_ number: Int, _ fault: FaultState, at position: Position) {
+        let lifetime = fault.until.map { " for " + GoDuration.format($0 - fault.since) } ?? ""
+        run.recordFault(number, "\(position): \(fault.summary)\(lifetime)")
     }
 }
 
 extension Action {
-    /// True for a fault, a failure mode or a wire rule.
     var isFault: Bool {
         switch self {
-        case .fault, .fail, .wire: true
+        case .fault: true
         default: false
         }
     }

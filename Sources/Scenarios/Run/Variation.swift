@@ -92,7 +92,7 @@ package struct Variation: Sendable {
 
     /// Returns the paths of the Consul settings that match the components.
     private static func settings(matching components: [String]) -> [[String]] {
-        let paths = Testbed.settings(named: components.last ?? "").map { ["config"] + $0 }
+        let paths = EmbeddedTestbed.settings(named: components.last ?? "").map { ["config"] + $0 }
         return paths.filter { $0.contains(inOrder: components) }
     }
 

@@ -62,7 +62,7 @@ struct AlertTest: Sendable {
         let scenario = prepared(scenario)
         let testbed = try scenario.makeTestbed(seed: seed)
         defer { testbed.cancelTimers() }
-        let token = scenario.token.isEmpty && testbed.copy != nil ? testbed.managementToken : scenario.token
+        let token = scenario.token.isEmpty && testbed.state.copy != nil ? testbed.state.managementToken : scenario.token
         let log = ScrapeLog(testbed, plan(token: token))
         let start = testbed.now
         testbed.advance(by: quietPeriod)

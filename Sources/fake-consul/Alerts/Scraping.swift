@@ -295,8 +295,7 @@ final class ScrapeLog {
         self.plan = plan
         targets = plan.scraping.jobs.flatMap { Self.targets(of: $0, on: testbed, token: plan.token) }
         latest = targets.map { _ in [] }
-        testbed.exposeDiskMetrics()
-        testbed.exposedMetrics = plan.metrics.map(MetricCatalog.metrics)
+        testbed.exposeMetrics(plan.metrics.map(MetricCatalog.metrics))
         scrape()
     }
 

@@ -20,7 +20,7 @@ extension Subcommand {
         let release = cluster.release ?? ClusterOptions.releaseOfEnvironment
         let configuration: AgentConfiguration
         do throws(FakeConsulError) {
-            configuration = try Testbed.configuration(
+            configuration = try EmbeddedTestbed.configuration(
                 cluster.settings.compact,
                 simulation: .object(release.map { [("consul_version", .string($0.description))] } ?? []),
                 readDatacenter: DatacenterSource.read
@@ -31,7 +31,7 @@ extension Subcommand {
 
         let names = { (flag: String) in call.list(flag).flatMap { $0.split(separator: ",").map(String.init) } }
         var analysis = try ImpactAnalysis(by: call.values["by"] == nil ? nil : names("by"), allowing: names("allow")) {
-            Testbed(configuration, seed: seed, isObserved: false)
+            EmbeddedTestbed(configuration, seed: seed, isObserved: false)
         }
 
         ProgressReporter.show(Progress(total: analysis.simulationCount, unit: "simulation")) {

@@ -13,7 +13,7 @@ struct ImpactAnalysis: Sendable {
     struct Failure: Sendable {
         let key: String
         let value: String
-        let nodes: [Testbed.CatalogNode]
+        let nodes: [ClusterInspector.CatalogNode]
         /// The services that lose their last healthy instance.
         let servicesDown: [String]
         /// The number of healthy instances that die.
@@ -28,7 +28,7 @@ struct ImpactAnalysis: Sendable {
     }
 
     let keys: [String]
-    let nodes: [Testbed.CatalogNode]
+    let nodes: [ClusterInspector.CatalogNode]
     /// The services that may go down, in lowercase.
     let allowed: Set<String>
     let raftMultiplier: Int
@@ -38,7 +38,7 @@ struct ImpactAnalysis: Sendable {
     private(set) var unhealthyServices: [String] = []
     /// All failures, worst first.
     private(set) var failures: [Failure] = []
-    private let start: @Sendable () -> Testbed
+    private let start: @Sendable () -> EmbeddedTestbed
 
     /// The service under which Consul registers its servers. It stands for the quorum.
     static let consul = "consul"
@@ -57,22 +57,22 @@ struct ImpactAnalysis: Sendable {
     init(
         by keys: [String]?,
         allowing allowed: [String] = [],
-        start: @escaping @Sendable () -> Testbed
+        start: @escaping @Sendable () -> EmbeddedTestbed
     ) throws(FakeConsulError) {
         let testbed = start()
-        if let error = testbed.copyError {
+        if let error = testbed.state.copyError {
             throw FakeConsulError(error)
         }
 
         testbed.advance(by: Self.settlingTime)
-        let nodes = testbed.datacenters.map(testbed.nodes)
+        let nodes = testbed.datacenters.map(testbed.state.nodes)
         let known = Set(nodes.joined().flatMap(\.meta.keys)).union(["node"])
         self.keys = keys?.unique ?? ["node", "rack", "zone"].filter(known.contains)
         self.nodes = Array(nodes.joined())
         self.allowed = Set(allowed.map { $0.lowercased() })
         self.start = start
-        raftMultiplier = testbed.raftMultiplier
-        isOfCopy = testbed.copy != nil
+        raftMultiplier = testbed.state.raftMultiplier
+        isOfCopy = testbed.state.copy != nil
 
         if let key = self.keys.isEmpty ? "" : self.keys.first(where: { !known.contains($0) }) {
             let names = abbreviated(known.sorted()) { $0 }
@@ -80,7 +80,7 @@ struct ImpactAnalysis: Sendable {
         }
 
         for (datacenter, nodes) in zip(testbed.datacenters, nodes) {
-            guard let quorum = testbed.quorum(of: datacenter) else {
+            guard let quorum = testbed.state.quorum(of: datacenter) else {
                 throw FakeConsulError("\(datacenter) has no leader, even without a failure")
             }
             addFailures(of: nodes, quorum: quorum)
@@ -94,7 +94,7 @@ struct ImpactAnalysis: Sendable {
         sortFailures()
     }
 
-    private mutating func addFailures(of nodes: [Testbed.CatalogNode], quorum: Int) {
+    private mutating func addFailures(of nodes: [ClusterInspector.CatalogNode], quorum: Int) {
         let healthy = Self.instancesByService(on: nodes)
         let voters = nodes.count(where: \.isVoter)
         unhealthyServices += nodes.flatMap(\.instances).map(\.service).filter {
@@ -125,7 +125,9 @@ struct ImpactAnalysis: Sendable {
     }
 
     /// Groups the healthy instances by service. As in Consul, the case of names doesn't matter.
-    private static func instancesByService(on nodes: [Testbed.CatalogNode]) -> [String: [Testbed.CatalogInstance]] {
+    private static func instancesByService(
+        on nodes: [ClusterInspector.CatalogNode]
+    ) -> [String: [ClusterInspector.CatalogInstance]] {
         Dictionary(grouping: nodes.flatMap(\.healthyInstances)) { $0.service.lowercased() }
     }
 
@@ -208,9 +210,13 @@ struct ImpactAnalysis: Sendable {
     }
 
     /// - Returns: nil as `listedFor` if some instances of the crashed agents are still listed at the time limit.
-    private static func simulate(_ failure: Failure, on testbed: Testbed) -> (hasLeader: Bool, listedFor: Duration?) {
+    private static func simulate(
+        _ failure: Failure,
+        on testbed: EmbeddedTestbed
+    ) -> (hasLeader: Bool, listedFor: Duration?) {
         testbed.advance(by: settlingTime)
-        testbed.crashMachines(of: failure.nodes.compactMap(\.agent))
+        // This operation is never rejected.
+        _ = try? testbed.perform(.destroyMachines(failure.nodes.compactMap(\.agent)))
 
         var listed = failure.nodes.filter { $0.agent != nil }.flatMap { node in
             node.healthyInstances.map { (id: $0.id, node: node) }
@@ -220,8 +226,8 @@ struct ImpactAnalysis: Sendable {
         let crashedAt = testbed.now
         while !listed.isEmpty || !hasLeader, testbed.now - crashedAt < timeLimit {
             testbed.advance(by: resolution)
-            hasLeader = testbed.leader(of: failure.datacenter) != nil
-            while let last = listed.last, !testbed.isPassing(last.id, on: last.node) {
+            hasLeader = testbed.state.leader(of: failure.datacenter) != nil
+            while let last = listed.last, !testbed.state.isPassing(last.id, on: last.node) {
                 listed.removeLast()
                 listedFor = testbed.now - crashedAt
             }
@@ -231,8 +237,8 @@ struct ImpactAnalysis: Sendable {
     }
 }
 
-extension Testbed.CatalogNode {
-    fileprivate var healthyInstances: [Testbed.CatalogInstance] {
+extension ClusterInspector.CatalogNode {
+    fileprivate var healthyInstances: [ClusterInspector.CatalogInstance] {
         instances.filter { $0.isPassing && $0.service != ImpactAnalysis.consul }
     }
 

@@ -93,7 +93,7 @@ extension ReplicationTransport {
     func runStandalone() {
         host.world.replicate = nil
         let names = host.ownAgents.map { AgentSelector(stringLiteral: $0.name) }
-        _ = try? host.inject(Injection(.partition([names])))
+        _ = try? host.perform(.inject(Injection(.partition([names]))))
         host.world.stepDownLeaders(of: host.ownAgents)
         host.writeLog(.warn, "Lost contact with a majority of processes")
     }

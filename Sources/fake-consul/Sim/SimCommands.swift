@@ -235,18 +235,16 @@ extension Subcommand {
     }
 
     /// The subcommands that inject and undo faults. There is one for each kind of fault, derived from its schema.
+    /// `fail` and `wire` take no selector, and are in `wireCommands`.
     static let faultCommands =
-        Fault.names.map(inject) + [
+        Fault.names.filter { !["fail", "wire"].contains($0) }.map(inject) + [
             sim("undo") { call in
                 let id = try call.requiredArgument("a fault's ID, such as f1")
                 try call.report("DELETE", "/sim/v1/faults/" + id.escaped) { [undone($0)] }
             },
             sim("heal") { call in
-                let rules =
-                    call.isJSON ? [] : JSONValue.reading(try call.send("GET", "/sim/v1/wire").body)?.elements ?? []
                 try call.report("DELETE", "/sim/v1/faults") { response in
-                    let lines = response.elements.map(undone) + rules.map { "Removed: \(rule($0))" }
-                    return lines.isEmpty ? ["No active faults"] : lines
+                    response.elements.isEmpty ? ["No active faults"] : response.elements.map(undone)
                 }
             },
         ]
@@ -398,7 +396,7 @@ extension Subcommand {
 
     /// Returns the longest time, in seconds, for which one of a fault's datacenters had no leader during the fault.
     private static func longestTimeWithoutLeader(during id: String, in history: JSONValue) -> Double {
-        guard let fault = history.list("faults").last(where: { $0.text("id") == "faults/" + id }),
+        guard let fault = history.list("faults").last(where: { $0.text("id") == id }),
             let start = Double(fault.text("from")),
             let end = Double(fault.text("to"))
         else {
@@ -489,11 +487,10 @@ extension Subcommand {
             return "\(value.text("service")): \(value.count("count", of: "instance"))"
         }
 
-        let agents = abbreviated(value.list("agents"), name: \.text)
         let until = value["until"].map { " until \($0.text)" } ?? ""
-        let name = "\(value.text("id")) \(value.text("kind"))"
         let wait = value["waits_for"].map { ", waiting for \($0.text)" } ?? ""
-        return name + (agents.isEmpty ? "" : " on \(agents)") + until + wait
+        let counters = value["matched"].map { ": matched \($0.text), applied \(value.text("applied"))" } ?? ""
+        return "\(value.text("id")) \(value.text("summary"))\(until)\(wait)\(counters)"
     }
 
     /// Describes a fault that was undone. A deployment or an upgrade only stops; it is not rolled back.

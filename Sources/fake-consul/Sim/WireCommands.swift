@@ -10,64 +10,27 @@ extension Subcommand {
     ]
 
     private static func wire(_ call: CommandCall) throws {
-        let words = call.arguments
-        if call.isOn("in-flight"), words.first != "add" {
-            throw CommandError("-in-flight requires `add RULE`")
-        }
-
-        switch (words.first, words.count) {
-        case (nil, _):
-            try call.report("GET", "/sim/v1/wire") { response in
-                response.elements.isEmpty ? ["No rules"] : response.elements.map(rule)
-            }
-        case ("add", 2):
-            var body = Array(words[1].utf8)
-            if call.isOn("in-flight"), case .object(var members)? = JSONValue.reading(body) {
-                members.append(("includes_in_flight", .bool(true)))
-                body = JSONValue.object(members).json
-            }
-            try call.report("POST", "/sim/v1/wire", body: body) { [rule($0)] }
-        case ("remove", 2):
-            try call.report("DELETE", "/sim/v1/wire/" + words[1].escaped) { ["Removed: \(rule($0))"] }
-        case ("clear", 1):
-            try call.report("DELETE", "/sim/v1/wire") { $0.elements.map { "Removed: \(rule($0))" } }
-        default:
-            throw CommandError("Expected `add RULE`, `remove ID`, `clear` or no arguments")
-        }
-    }
-
-    static func rule(_ value: JSONValue) -> String {
-        "\(value.text("id")): matched \(value.text("matched")), applied \(value.text("applied"))"
+        var rule = try WireRule(json: Array(try call.requiredArgument("a rule in JSON").utf8))
+        rule.includesInFlight = rule.includesInFlight || call.isOn("in-flight")
+        try inject(.wire(rule), call)
     }
 
     private static func fail(_ call: CommandCall) throws {
-        let words = call.arguments
-        if call.values["for"] != nil, words.count != 1 || words == ["clear"] {
-            throw CommandError("-for: requires the name of a failure to start")
+        if call.arguments.isEmpty, call.values["for"] == nil {
+            return try call.report("GET", "/sim/v1/failures") { failures in
+                failures.elements.map { "\($0.text("name")): \($0.text("summary"))" }
+            }
         }
 
-        switch (words.first, words.count) {
-        case (nil, _):
-            try call.report("GET", "/sim/v1/failures") { $0.elements.map(failure) }
-        case ("end", 2):
-            try call.report("DELETE", "/sim/v1/failures/" + words[1].escaped) { ["Ended: \(failure($0))"] }
-        case ("clear", 1):
-            try call.report("DELETE", "/sim/v1/failures") { $0.elements.map { "Ended: \(failure($0))" } }
-        case (let name?, 1):
-            var members = [("name", JSONValue.string(name))]
-            if let lifetime = call.values["for"] {
-                members.append(("for", .string(lifetime)))
-            }
-            try call.report("POST", "/sim/v1/failures", body: JSONValue.object(members).json) {
-                ["Started: \($0.text("id")) \(failure($0))"]
-            }
-        default:
-            throw CommandError("Expected the name of a failure, `end NAME`, `end ID`, `clear` or no arguments")
-        }
+        try inject(.fail(FailureMode.find(call.requiredArgument("the name of a failure"))), call)
     }
 
-    private static func failure(_ value: JSONValue) -> String {
-        "\(value.text("name")): \(value.text("summary"))"
+    private static func inject(_ new: Fault, _ call: CommandCall) throws {
+        var members = Injection(new).json.members
+        if let lifetime = call.values["for"] {
+            members.append(("for", .string(lifetime)))
+        }
+        try call.report("POST", "/sim/v1/faults", body: JSONValue.object(members).json) { [fault($0)] }
     }
 
     private static let filters = ["method", "path", "agent", "status", "rule", "limit"]

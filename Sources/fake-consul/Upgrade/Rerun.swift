@@ -88,7 +88,7 @@ final class Rerun {
         }
 
         switch input {
-        case .request(let request, let id, let agent?):
+        case .request(let request, let id, let agent):
             waitForResponses(beforeRequest: responses.count)
             let own = ids.translated(reference?.requests[responses.count] ?? request)
             begin(id, own, at: agent)

@@ -45,8 +45,8 @@ struct UpgradeReport {
         from: ConsulRelease? = nil,
         to: ConsulRelease
     ) throws(FakeConsulError) {
-        for request in recording.requests where request.agent == nil {
-            guard case .upgrade = try? Injection(body: request.body).fault else { continue }
+        for case .inject(let injection) in recording.operations {
+            guard case .upgrade = injection.fault else { continue }
             throw FakeConsulError(
                 "the recording contains an upgrade, so responses cannot be compared: record a run without one"
             )

@@ -73,7 +73,7 @@ struct AlertTestTests {
     }
 
     @Test func series_end_whenTheAgentIsDown() throws {
-        let testbed = try Testbed(
+        let testbed = try EmbeddedTestbed(
             simulation: ["servers": "1", "clients": "1"],
             configuration: #"telemetry { prometheus_retention_time = "1h" disable_hostname = true }"#,
             seed: 1

@@ -107,11 +107,11 @@ struct FakeConsulErrorTests {
             try await consul.inject(.aclNotFound)
             try await consul.inject(rule)
 
-            let count = await consul.wireRules.count
+            let count = await consul.faults.count
             for handle in handles {
                 await handle.undo()
             }
-            await expectEqual(consul.wireRules.count, count)
+            await expectEqual(consul.faults.count, count)
 
             try await consul.reset()
             let pause = try await consul.inject(.pause(.all))

@@ -16,7 +16,7 @@ struct FakeConsulFaultsTests {
         try await consul.setClock(.manual)
         let crash = try await consul.inject(.crash(.leader), for: .seconds(30))
         await expectEqual(consul.cluster.agents.map(\.process), [.dead])
-        await expectEqual(consul.faults.map(\.id.description), [crash.id])
+        await expectEqual(consul.faults.map(\.id), [crash.id])
         expectEqual(crash.agents.count, 1)
 
         await crash.undo()

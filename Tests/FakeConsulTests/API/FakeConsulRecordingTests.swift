@@ -51,11 +51,10 @@ struct FakeConsulRecordingTests {
         expectEqual(replay.traceHash, hash)
 
         let world = replay.world
-        expectEqual(world.cluster.faults.active.count, 1)
-        expectEqual(world.failures.count, 1)
+        expectEqual(world.cluster.faultStates.map(\.fault.kind), ["wire", "fail", "slow"])
         expectEqual(world.journalReader.entries(.all).count, seen)
 
-        let rules = world.wire.ruleTable.entries.map(\.rule.id)
+        let rules = world.cluster.faults.rules.entries.map(\.rule.name)
         expect(rules, contains: "cut")
         expect(!rules.contains("gone"))
     }

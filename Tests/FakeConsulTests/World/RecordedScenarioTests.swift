@@ -119,19 +119,19 @@ struct RecordedScenarioTests {
 
     @Test func steps_healWhatTheRecordingUndid() throws {
         let rule = #"{"match":{"path":"/v1/kv/*"},"action":{"delay":{"fixed":"300ms"}}}"#
-        recorded.send("POST", "/sim/v1/failures", #"{"name":"no-leader"}"#)
+        recorded.send("POST", "/sim/v1/faults", #"{"kind":"fail","name":"no-leader"}"#)
         let slow = recorded.send("POST", "/sim/v1/faults", #"{"kind":"slow","selector":"s1","latency":"1ms"}"#)
         let id = try require(JSONValue.reading(slow?.body ?? [])).text("id")
-        expectEqual(id, "f3")
+        expectEqual(id, "f2")
 
-        recorded.send("POST", "/sim/v1/wire", rule)
-        recorded.send("DELETE", "/sim/v1/wire")
-        recorded.send("DELETE", "/sim/v1/failures")
-        recorded.send("DELETE", "/sim/v1/faults/f3")
+        recorded.send("POST", "/sim/v1/faults", #"{"kind":"wire","rule":\#(rule)}"#)
+        for id in ["f3", "f1", "f2"] {
+            recorded.send("DELETE", "/sim/v1/faults/" + id)
+        }
 
         let steps = try scenario(of: recorded).steps
-        expectEqual(steps.prefix(3).map(\.name), ["no-leader", "f3", "rule-1"])
-        expectEqual(steps.dropFirst(3).map { $0.json.text("heal") }, ["rule-1", "no-leader", "f3"])
+        expectEqual(steps.prefix(3).map(\.name), ["f1", "f2", "f3"])
+        expectEqual(steps.dropFirst(3).map { $0.json.text("heal") }, ["f3", "f1", "f2"])
     }
 
     @Test func step_thatFailsInTheScenario_isOmitted_andListed() throws {
@@ -180,9 +180,11 @@ struct RecordedScenarioTests {
             recorded.send("POST", "/sim/v1/faults", scale)
             recorded.send("POST", "/sim/v1/faults", #"{"kind":\#(kind),"selector":"\#(selector)"}"#)
             recorded.runRandomActions(8, seed: seed * 100 + round)
-            recorded.send("POST", "/sim/v1/failures", #"{"name":"\#(failure)"}"#)
+            recorded.send("POST", "/sim/v1/faults", #"{"kind":"fail","name":"\#(failure)"}"#)
             recorded.send("DELETE", "/sim/v1/faults/f\(random.below(2 * round + 1) + 1)")
-            recorded.send("DELETE", "/sim/v1/" + (try require(random.pick(from: ["faults", "failures", "wire"]))))
+            if random.chance(Ratio(1, in: 2)) {
+                recorded.send("DELETE", "/sim/v1/faults")
+            }
         }
 
         let scenario = try scenario(of: recorded)

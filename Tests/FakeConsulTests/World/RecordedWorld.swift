@@ -62,8 +62,11 @@ struct RecordedWorld {
         ("POST", "/sim/v1/faults", #"{"kind":"slow","selector":"leader","latency":"200ms"}"#),
         ("POST", "/sim/v1/faults", #"{"kind":"lose","selector":"s1","ratio":0.1}"#),
         ("POST", "/sim/v1/faults", #"{"kind":"gray","selector":"s1","stall":"3s"}"#),
-        ("POST", "/sim/v1/wire", #"{"match":{"path":"/v1/kv/*"},"action":{"delay":{"fixed":"300ms"}},"for":"10s"}"#),
-        ("POST", "/sim/v1/failures", #"{"name":"index-goes-back"}"#),
+        (
+            "POST", "/sim/v1/faults",
+            #"{"kind":"wire","rule":{"match":{"path":"/v1/kv/*"},"action":{"delay":{"fixed":"300ms"}}},"for":"10s"}"#
+        ),
+        ("POST", "/sim/v1/faults", #"{"kind":"fail","name":"index-goes-back"}"#),
         ("POST", "/sim/v1/clock/advance", #"{"by":"40s","heartbeats":"keep"}"#),
         ("POST", "/sim/v1/elections", #"{"candidate":"any"}"#),
         ("DELETE", "/sim/v1/faults", ""),

@@ -16,24 +16,22 @@ extension TestWorld {
 
     @discardableResult
     func inject(_ fault: Fault, for lifetime: Duration? = nil) throws -> FaultID {
-        try change { world in
-            let state = try world.cluster.inject(Injection(fault, lifetime: lifetime))
-            world.cluster.settle()
-            return state.id
-        }
+        try perform(.inject(Injection(fault, lifetime: lifetime))).faults[0].id
     }
 
     func undo(_ id: FaultID) {
-        change { world in
-            world.cluster.undo(id)
-            world.cluster.settle()
-        }
+        _ = try? perform(.undo(id))
+    }
+
+    @discardableResult
+    func perform(_ operation: ControlOperation) throws -> ControlResult {
+        try change { try $0.perform(operation) }
     }
 
     /// Returns why a fault is rejected.
     func errorMessage(_ fault: Fault, for lifetime: Duration? = nil) -> String? {
         do throws(FakeConsulError) {
-            _ = try cluster.inject(Injection(fault, lifetime: lifetime))
+            try world.perform(.inject(Injection(fault, lifetime: lifetime)))
             return nil
         } catch {
             return error.description
@@ -41,20 +39,7 @@ extension TestWorld {
     }
 
     @discardableResult
-    func add(_ rule: WireRule) throws -> String {
-        try change { try $0.addRule(rule) }
-    }
-
-    func remove(rule id: String) {
-        change { _ = $0.removeRule(id) }
-    }
-
-    @discardableResult
-    func produce(_ failure: FailureMode) throws -> FailureSetup {
-        try change { try $0.produce(failure) }
-    }
-
-    func end(_ setup: FailureSetup) {
-        change { $0.end(setup) }
+    func add(_ rule: WireRule, for lifetime: Duration? = nil) throws -> FaultID {
+        try inject(.wire(rule), for: lifetime)
     }
 }

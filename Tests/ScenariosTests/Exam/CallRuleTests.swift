@@ -41,7 +41,7 @@ struct CallRuleTests {
             subject.start = { _ in caller.begin() }
             ExamCaseRun(testCase, on: testbed, rules, subject) { result = $0 }.begin()
             expect(testbed.advance(within: .seconds(600)) { result != nil })
-            expectEqual(testbed.instanceCount, existing ?? 3)
+            expectEqual(testbed.state.instanceCount, existing ?? 3)
 
             return try require(result)
         }

@@ -44,7 +44,7 @@ struct ExamCaseRunTests {
         )
         program.testbed.advance(by: .seconds(5))
         _ = try program.examine { program.send("GET", "/v1/health/service/db") }
-        expectEqual(program.testbed.instanceCount, 0)
+        expectEqual(program.testbed.state.instanceCount, 0)
     }
 
     @Test(arguments: ["gone", "empty-list"])
@@ -96,7 +96,7 @@ struct ExamCaseRunTests {
         )
         let result = try program.examine { program.send("GET", "/v1/status/leader") }
         expectNil(result.failure)
-        expectEqual(program.testbed.value(of: "color", in: "dc1"), "blue")
+        expectEqual(program.testbed.state.value(of: "color", in: "dc1"), "blue")
     }
 
     @Test func stepThatFails_failsTheTestCase() throws {
@@ -235,7 +235,7 @@ struct ExamScheduleTests {
 
 /// A program that a test writes as closures, and the test case that examines it.
 private final class ScriptedProgram {
-    let testbed: Testbed
+    let testbed: EmbeddedTestbed
     let agent: Int
     var subject = ExamCaseRun.Subject()
     /// The output of the state command; nil for an exam without one.

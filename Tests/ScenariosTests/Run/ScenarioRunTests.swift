@@ -237,8 +237,8 @@ struct ScenarioRunTests {
         let rule = WireRule("", RequestMatch(path: "/v1/kv/*"), .delay(.fixed(.seconds(1))))
         let run = try Scenario("All kinds of faults.") {
             Load("orders", .writers(2, keys: "a/"))
-            Step(at: .seconds(2), .wire(rule), for: .seconds(3))
-            Step(at: .seconds(2), .fail(.slowResponses), for: .seconds(4))
+            Step(at: .seconds(2), .fault(.wire(rule)), for: .seconds(3))
+            Step(at: .seconds(2), .fault(.fail(.slowResponses)), for: .seconds(4))
             Step(at: .seconds(2), .stop("orders", clients: 1), for: .seconds(5))
             Step(
                 at: .seconds(2),
@@ -253,8 +253,8 @@ struct ScenarioRunTests {
         expectEqual(
             bars,
             [
-                "wire rule|delay fixed 1s, path /v1/kv/*|2|5",
-                "failure|slow-responses|2|6",
+                "wire|delay fixed 1s, path /v1/kv/*|2|5",
+                "fail|slow-responses|2|6",
                 "stop|1 of orders|2|7",
                 "slow_disk|latency 10ms|2|8",
             ]
@@ -298,7 +298,7 @@ struct ScenarioRunTests {
         let run = try Scenario("Consul lies.") {
             Load("orders", .writers(2, keys: "orders/"))
             Load("audit", .readers(2, keys: "orders/", .consistent))
-            Step(.wire(lie), for: .seconds(20))
+            Step(.fault(.wire(lie)), for: .seconds(20))
         }.run()
         expectEqual(run.outcome, .failed)
         expectEqual(

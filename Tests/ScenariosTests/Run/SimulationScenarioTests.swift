@@ -9,8 +9,8 @@ struct SimulationScenarioTests {
     private static let faults = Scenario("Faults of every kind.", servers: 3, clients: 2) {
         Given(.put("color", value: "blue"))
         Step(at: .seconds(5), .fault(.pause("c2")), for: .seconds(10))
-        Step(.wire(WireRule("", RequestMatch(method: "DELETE"), .reset())), for: .seconds(10))
-        Step(.fail(.indexGoesBack), for: .seconds(10))
+        Step(.fault(.wire(WireRule("", RequestMatch(method: "DELETE"), .reset()))), for: .seconds(10))
+        Step(.fault(.fail(.indexGoesBack)), for: .seconds(10))
         Step(.fault(.crash("c1")), for: .seconds(10))
         Expect("leader elected")
     }
@@ -19,7 +19,6 @@ struct SimulationScenarioTests {
         let report = try await simulate(Self.faults.options) { sim in
             try await sim.run(Self.faults)
             expectEqual(await sim.consul.faults, [])
-            expectEqual(await sim.consul.wireRules.count, 0)
         }
 
         expectEqual(report.faults.map(\.number), [1, 2, 3, 4])

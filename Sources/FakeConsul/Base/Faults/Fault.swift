@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// A failure of agents, or of the network between them.
+/// A failure of agents, of the network between them, or of their connections to clients.
 ///
 /// A fault lasts until its lifetime ends or until it is undone. If faults overlap, their common effect lasts until all
 /// of them have ended. `resume` and `transferLeadership` are instantaneous and cannot be undone. A `restart` ends when
@@ -9,8 +9,8 @@ public enum Fault: Hashable, Sendable {
     /// Kills agents: their ports close and open connections are reset. Undoing the fault starts them again with their
     /// data.
     case crash(AgentSelector)
-    /// Stops agents and starts them again, by default like `kill -9`. This also starts agents that an earlier fault has
-    /// crashed. Client agents can get another address, as if their machine had been replaced.
+    /// Stops agents and starts them again, by default like `kill -9`. Client agents can get another address, as if
+    /// their machine had been replaced. Without `down`, this also ends a crash, leave or pause that has no lifetime.
     ///
     /// - `graceful`: true to stop them with SIGTERM, as `systemctl restart` does. An agent with `leave_on_terminate`
     ///   leaves the cluster first, which is the default of client agents. Service instances deregister.
@@ -68,6 +68,10 @@ public enum Fault: Hashable, Sendable {
     /// - `waits`: false to continue as soon as an agent is running again, without waiting until it is a healthy voter.
     /// - `down`: how long each agent is down. Nil for 20 s if several servers are upgraded, otherwise 1 s.
     case upgrade(AgentSelector, to: ConsulRelease, waits: Bool = true, down: Duration? = nil)
+    /// Reproduces a known failure of Consul. Undoing it doesn't bring back data that it has destroyed.
+    indirect case fail(FailureMode)
+    /// Adds a wire rule after the existing ones. Undoing it resets the connections that it blocks with `.hang`.
+    indirect case wire(WireRule)
 
     /// How instances are replaced.
     public struct Deployment: Hashable, Sendable {
@@ -154,6 +158,8 @@ public enum Fault: Hashable, Sendable {
             try scaleTarget(service, to: count, creates: creates, in: resolver.directory)
         case .deploy(let selector, _):
             FaultTarget(agents: try instances(selector, &resolver))
+        case .fail, .wire:
+            FaultTarget()
         }
     }
 
@@ -206,8 +212,21 @@ public enum Fault: Hashable, Sendable {
             graceful || down != nil ? .onAgents { _ in } : .instantaneous
         case .resume, .transferLeadership, .scale, .recover:
             .instantaneous
+        case .fail, .wire:
+            .appliedByWorld
         }
     }
+
+    var isAppliedByCluster: Bool {
+        if case .appliedByWorld = effect {
+            false
+        } else {
+            true
+        }
+    }
+
+    var endsProcesses: Bool { AgentFaults([self]).isDown }
+    var freezes: Bool { AgentFaults([self]).isFrozen }
 
     /// True if the fault is instantaneous, so that it cannot be undone.
     package var isInstantaneous: Bool {
@@ -233,6 +252,8 @@ enum FaultEffect {
     case partition
     /// The fault is instantaneous. `Control/Cluster+Faults` performs it.
     case instantaneous
+    /// The fault acts through wire rules or through other faults. `World+Control` applies it.
+    case appliedByWorld
 }
 
 struct AgentFaults: Equatable, Sendable {
@@ -263,7 +284,7 @@ extension AgentFaults {
 
 /// The definition of every kind of fault. Its JSON coding, its schema and its command are derived from its `Codec`.
 extension Fault: CodecRepresentable {
-    package static let codecs = processCodecs + networkCodecs + serverCodecs + instanceCodecs
+    package static let codecs = processCodecs + networkCodecs + serverCodecs + instanceCodecs + clientCodecs
 
     private static let agents = Field.selector("selector", "")
     private static let to = Field.optional(.selector("to", "Only the links to these agents."))
@@ -608,6 +629,23 @@ extension Fault: CodecRepresentable {
         ) {
             if case .deploy(let agents, let plan) = $0 {
                 (agents, plan.deregisters, plan.drain, plan.startup, plan.parallel, plan.tags)
+            } else {
+                nil
+            }
+        },
+    ]
+
+    private static let clientCodecs: [Codec<Fault>] = [
+        Codec("fail", "Reproduces a known failure of Consul by name", .failure("name"), make: { .fail($0) }) {
+            if case .fail(let failure) = $0 {
+                failure
+            } else {
+                nil
+            }
+        },
+        Codec("wire", "Adds a rule that breaks client requests", .wireRule("rule", "The rule."), make: { .wire($0) }) {
+            if case .wire(let rule) = $0 {
+                rule
             } else {
                 nil
             }

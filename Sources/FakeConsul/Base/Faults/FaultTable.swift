@@ -31,12 +31,8 @@ extension Injection: JSONWritable {
 
     /// Parses the JSON form, and rejects invalid values. Selectors are checked later, against the `AgentDirectory`.
     package init(body: [UInt8]) throws(FakeConsulError) {
-        do throws(FakeConsulError) {
-            var object = try StrictObject(body)
-            try self.init(reading: &object)
-        } catch {
-            throw FakeConsulError(error.description)
-        }
+        var object = try StrictObject(body)
+        try self.init(reading: &object)
     }
 
     init(reading object: inout StrictObject) throws(FakeConsulError) {
@@ -65,16 +61,27 @@ extension Injection: JSONWritable {
 
     /// Throws if the value has no valid JSON form.
     func validate() throws(FakeConsulError) {
+        if case .wire(let rule) = fault {
+            _ = try WirePlan(rule)
+        }
+        _ = try Injection(body: body)
+    }
+
+    /// The encoded JSON form.
+    var body: [UInt8] {
         var json = JSONWriter()
         write(to: &json)
-        _ = try Injection(body: json.bytes)
+        return json.bytes
     }
 }
 
-/// The active faults. The table describes the intended state; the cluster applies it.
+/// The active faults of all kinds. The table describes the intended state; the cluster applies it.
 final class FaultTable {
     private(set) var active: [ActiveFault] = []
-    private(set) var lastNumber = 0
+    /// The number in the ID of the latest fault that has no owner.
+    var lastNumber = 0
+    /// The rules of the `wire` faults, with their counters.
+    var rules = WireRuleTable()
     /// The pending restarts of agents and service instances, by number.
     private(set) var restarts: [Int: PendingRestart] = [:]
 
@@ -91,14 +98,13 @@ final class FaultTable {
         }
     }
 
-    func allocateID() -> FaultID {
-        lastNumber += 1
-        return FaultID(lastNumber)
+    func children(of id: FaultID) -> [ActiveFault] {
+        active.filter { $0.id.owner == id }
     }
 
-    /// Continues the numbering of a checkpoint.
-    func resume(after number: Int) {
-        lastNumber = number
+    /// Returns a fault that keeps a process down or frozen for a set time. No restart may cut that time short.
+    func timedOutage(of number: Int) -> ActiveFault? {
+        active.first { $0.id == restarts[number]?.fault || $0.until != nil && $0.stops(number) }
     }
 
     func insert(_ fault: ActiveFault) {
@@ -179,6 +185,8 @@ struct PendingRestart: Sendable {
     var hasNewAddress = false
     /// The timer for the start; nil until the old process has exited.
     var timer: EventID?
+    /// True if the downtime has passed, but a crash or a leave still keeps the process down.
+    var isOverdue = false
 }
 
 extension Ratio {
@@ -189,32 +197,37 @@ extension Ratio {
     }
 }
 
-/// The ID of an injected fault: `f1`, `f2` ... in the order of injection.
+/// The ID of an injected fault: `f1`, `f2` ... in the order of injection. The faults that `f2` creates are `f2.1`,
+/// `f2.2` and so on, and end with it.
 public struct FaultID: Hashable, Comparable, Sendable, CustomStringConvertible {
-    let number: Int
+    let path: [Int]
+
+    init(path: [Int]) {
+        self.path = path
+    }
 
     init(_ number: Int) {
-        self.number = number
+        path = [number]
     }
 
     init?(_ text: String) {
-        guard text.hasPrefix("f"),
-            let number = Int(text.dropFirst()),
-            number > 0,
-            text == "f\(number)"
-        else {
-            return nil
-        }
+        path = text.dropFirst().split(separator: ".").compactMap { Int($0) }
+        guard !path.isEmpty, path.allSatisfy({ $0 > 0 }), text == description else { return nil }
+    }
 
-        self.number = number
+    /// The fault that has created this one; nil if a user has injected it.
+    package var owner: FaultID? { path.count > 1 ? FaultID(path: Array(path.dropLast())) : nil }
+
+    func child(_ number: Int) -> FaultID {
+        FaultID(path: path + [number])
     }
 
     /// The ID as text, such as `f1`.
-    public var description: String { "f\(number)" }
+    public var description: String { "f" + path.map { String($0) }.joined(separator: ".") }
 
-    /// Returns true if the first fault was injected before the second.
+    /// Orders IDs by their numbers: `f1`, `f1.1`, `f2`.
     public static func < (a: FaultID, b: FaultID) -> Bool {
-        a.number < b.number
+        a.path.lexicographicallyPrecedes(b.path)
     }
 }
 
@@ -222,28 +235,41 @@ struct ActiveFault: Sendable {
     let id: FaultID
     let injection: Injection
     let since: Instant
-    let until: Instant?
+    /// True for a part of a named failure. Users see and undo only the whole.
+    let isPart: Bool
     /// The numbers of the affected agents, in order. For network faults, these are the selected agents.
-    private(set) var agents: [Int]
+    private(set) var agents: [Int] = []
     /// The same numbers, for lookups. A fault can affect thousands of machines.
-    private var affected: Set<Int>
+    private var affected: Set<Int> = []
     /// The links that are cut, slow or lose messages.
     var links: LinkSet?
     var expiry: EventID?
+    /// The entry of a wire rule in `FaultTable.rules`.
+    var ruleSerial: UInt64?
+    /// The requests that revert a named failure's changes to Consul, such as maintenance mode.
+    var undoRequests: [Request] = []
     /// The progress of an upgrade: see `FaultState`.
     var waitsFor: String?
     var advisories: [String] = []
 
     var fault: Fault { injection.fault }
+    var until: Instant? { injection.lifetime.map { since + $0 } }
 
-    init(id: FaultID, injection: Injection, since: Instant, until: Instant?, agents: [Int], links: LinkSet? = nil) {
+    init(id: FaultID, injection: Injection, since: Instant, isPart: Bool = false) {
         self.id = id
         self.injection = injection
         self.since = since
-        self.until = until
-        self.agents = agents
-        self.links = links
-        affected = Set(agents)
+        self.isPart = isPart
+    }
+
+    mutating func setAgents(_ numbers: [Int]) {
+        agents = numbers
+        affected = Set(numbers)
+    }
+
+    /// Returns true if the fault has killed or frozen this process.
+    func stops(_ number: Int) -> Bool {
+        affects(number) && (fault.endsProcesses || fault.freezes)
     }
 
     func affects(_ agent: Int) -> Bool {

@@ -40,14 +40,15 @@ extension Fault {
         let named = try resolver.agents(selector)
         let servers = named.filter { resolver.directory.members[$0].isServer }
         guard servers.isEmpty else { return servers }
-        throw FakeConsulError("\(kind): only works on servers, not on \(resolver.directory.names(of: named))")
+        throw FakeConsulError("only works on servers, not on \(resolver.directory.names(of: named))", field: kind)
     }
 
     func instances(_ selector: AgentSelector, _ resolver: inout SelectorResolver) throws(FakeConsulError) -> [Int] {
         let named = try resolver.agents(selector)
         guard let agent = named.first(where: resolver.directory.members.indices.contains) else { return named }
         throw FakeConsulError(
-            "\(kind): only works on service instances, and \(resolver.directory.name(of: agent)) is an agent"
+            "only works on service instances, and \(resolver.directory.name(of: agent)) is an agent",
+            field: kind
         )
     }
 
@@ -96,7 +97,7 @@ extension Fault {
         for group in groups {
             let agents = try resolver.agents(group)
             for agent in agents where !grouped.insert(agent).inserted {
-                throw FakeConsulError("groups: \(resolver.directory.name(of: agent)) is in two groups")
+                throw FakeConsulError("\(resolver.directory.name(of: agent)) is in two groups", field: "groups")
             }
             result.append(agents)
         }
@@ -108,8 +109,8 @@ extension Fault {
         }
 
         guard result.count > 1 else {
-            let message = "groups: all agents are in one group, so nothing is cut"
-            throw FakeConsulError("\(message); the agents are \(resolver.directory.summary)")
+            let message = "all agents are in one group, so nothing is cut"
+            throw FakeConsulError("\(message); the agents are \(resolver.directory.summary)", field: "groups")
         }
 
         return FaultTarget(agents: named, links: .groups(result.map { $0.map(MachineID.init) }))
@@ -123,7 +124,7 @@ extension Fault {
         let sources = try resolver.agents(from)
         let targets = try resolver.agents(to)
         if let agent = Set(sources).intersection(targets).min() {
-            throw FakeConsulError("from and to: \(resolver.directory.name(of: agent)) is in both")
+            throw FakeConsulError("\(resolver.directory.name(of: agent)) is in both", field: "from and to")
         }
 
         return FaultTarget(
@@ -164,7 +165,8 @@ extension Fault {
 
         guard !LinkSet.ends(of: [links], atMost: 1).isEmpty else {
             throw FakeConsulError(
-                "\(kind): there is no link from \(resolver.directory.names(of: selected)) to another agent"
+                "there is no link from \(resolver.directory.names(of: selected)) to another agent",
+                field: kind
             )
         }
 
@@ -184,7 +186,7 @@ extension Fault {
         let named = try candidates(selector, &resolver)
         for agent in named {
             let member = resolver.directory.members[agent]
-            guard !member.isLeader else { throw FakeConsulError("to: \(member.name) is already the leader") }
+            guard !member.isLeader else { throw FakeConsulError("\(member.name) is already the leader", field: "to") }
             let others = resolver.directory.members.filter { $0.datacenter == member.datacenter }
             guard others.contains(where: \.isLeader) else { throw resolver.directory.noLeaderError }
         }
@@ -200,10 +202,10 @@ extension Fault {
         let named = try resolver.agents(selector)
         for agent in named {
             let member = resolver.directory.members[agent]
-            guard member.isServer else { throw FakeConsulError("to: \(member.name) is not a server") }
+            guard member.isServer else { throw FakeConsulError("\(member.name) is not a server", field: "to") }
             if named.contains(where: { $0 != agent && resolver.directory.members[$0].datacenter == member.datacenter })
             {
-                throw FakeConsulError("to: must name one server, not \(resolver.directory.names(of: named))")
+                throw FakeConsulError("must name one server, not \(resolver.directory.names(of: named))", field: "to")
             }
         }
 

@@ -55,8 +55,8 @@ struct WirePlan {
 
         guard rule.after >= 0 else { throw FakeConsulError("must be at least 0", field: "after") }
         guard rule.count ?? 1 > 0 else { throw FakeConsulError("must be at least 1", field: "count") }
-        guard rule.lifetime ?? .zero >= .zero else {
-            throw FakeConsulError("must be at least 0s", field: "for")
+        guard rule.probability.denominator > 0 else {
+            throw FakeConsulError("the denominator must be greater than zero", field: "probability")
         }
         guard !rule.actions.isEmpty else {
             throw FakeConsulError("must have at least one action", field: "actions")
@@ -89,7 +89,7 @@ struct WirePlan {
 
         if case .refuse = handling, !rule.matchesOnlyByAgent {
             throw FakeConsulError(
-                "only works with match.agent and for: a refused connection sends no request",
+                "only works with match.agent: a refused connection sends no request",
                 field: "actions[0].refuse"
             )
         }

@@ -9,8 +9,8 @@
 /// try await consul.inject(slow)
 /// ```
 public struct WireRule: Hashable, Sendable {
-    /// The rule's ID. If it is empty, the rule gets a new one when it is added.
-    public var id: String
+    /// The rule's name in the journal. If it is empty, the journal shows the ID of its fault.
+    public var name: String
     /// The requests that the rule matches.
     public var match: RequestMatch
     /// The rule's effects: at least one, without conflicts.
@@ -21,8 +21,6 @@ public struct WireRule: Hashable, Sendable {
     public var after: Int
     /// The maximum number of requests to which the rule applies; nil for no limit.
     public var count: Int?
-    /// The rule's lifetime in virtual time; nil if it lasts until it is removed.
-    public var lifetime: Duration?
     /// True if Consul still executes requests whose responses are replaced or lost.
     ///
     /// For example, this decides whether a write takes effect if its connection is reset before the response.
@@ -33,23 +31,21 @@ public struct WireRule: Hashable, Sendable {
 
     /// Creates a rule. It is validated when you inject it.
     public init(
-        _ id: String = "",
+        _ name: String = "",
         _ match: RequestMatch = .all,
         _ actions: WireAction...,
         probability: Ratio = .always,
         after: Int = 0,
         count: Int? = nil,
-        for lifetime: Duration? = nil,
         executesRequest: Bool = false,
         includesInFlight: Bool = false
     ) {
-        self.id = id
+        self.name = name
         self.match = match
         self.actions = actions
         self.probability = probability
         self.after = after
         self.count = count
-        self.lifetime = lifetime
         self.executesRequest = executesRequest
         self.includesInFlight = includesInFlight
     }
@@ -63,7 +59,7 @@ public struct WireRule: Hashable, Sendable {
 }
 
 extension Field<WireRule> {
-    package static func wireRule(_ name: String, _ summary: String) -> Self {
+    static func wireRule(_ name: String, _ summary: String) -> Self {
         Self(name, .named("WireRule"), summary, else: nil, write: { $0.write(to: &$1) }) {
             try $0.object(name).map(WireRule.init)
         }
@@ -80,7 +76,7 @@ extension WireRule {
 
     init(_ object: StrictObject) throws(FakeConsulError) {
         var object = object
-        self.init(try object.text("id", upTo: 128) ?? "")
+        self.init(try object.text("name", upTo: 128) ?? "")
 
         if let value = object.take("match") {
             match = try RequestMatch(json: value, at: object.field("match"))
@@ -90,7 +86,6 @@ extension WireRule {
         probability = try object.ratio("probability") ?? .always
         after = try object.integer("after", in: 0...Self.maxRequests) ?? 0
         count = try object.integer("count", in: 1...Self.maxRequests)
-        lifetime = try object.duration("for")
         executesRequest = try object.bool("executes_request") ?? false
         includesInFlight = try object.bool("includes_in_flight") ?? false
         try object.finish()
@@ -121,9 +116,9 @@ extension WireRule {
         json.object { writeFields(to: &$0) }
     }
 
-    func writeFields(to json: inout JSONWriter) {
-        if !id.isEmpty {
-            json.member("id", id)
+    private func writeFields(to json: inout JSONWriter) {
+        if !name.isEmpty {
+            json.member("name", name)
         }
 
         json.member("match", match)
@@ -143,9 +138,6 @@ extension WireRule {
         }
         if let count {
             json.member("count", count)
-        }
-        if let lifetime {
-            json.member("for", lifetime)
         }
         if executesRequest {
             json.member("executes_request", true)

@@ -5,9 +5,7 @@ struct WireRuleTable {
     struct Entry {
         let rule: WireRule
         let plan: WirePlan
-        /// Distinguishes the rule from an earlier one with the same ID.
         let serial: UInt64
-        let addedAt: Instant
         /// The number of requests that matched, including those that were let through.
         fileprivate(set) var matched = 0
         /// The number of requests to which the rule applied.
@@ -25,15 +23,6 @@ struct WireRuleTable {
                 false
             }
         }
-
-        func write(to json: inout JSONWriter) {
-            json.object { json in
-                rule.writeFields(to: &json)
-                json.member("added_at", addedAt)
-                json.member("matched", matched)
-                json.member("applied", applied)
-            }
-        }
     }
 
     struct Match {
@@ -45,65 +34,17 @@ struct WireRuleTable {
     }
 
     private(set) var entries: [Entry] = []
-    private let random: SeededRandom
     private var lastSerial: UInt64 = 0
-    static let maxRules = 1000
-
-    init(random: SeededRandom) {
-        self.random = random
-    }
 
     var isEmpty: Bool { entries.isEmpty }
 
     /// Adds a rule after the existing ones. Throws an error if it is invalid.
-    mutating func add(_ rule: WireRule, at now: Instant) throws(FakeConsulError) -> Entry {
-        var rule = rule
+    mutating func add(_ rule: WireRule, random: SeededRandom) throws(FakeConsulError) -> Entry {
         let plan = try WirePlan(rule)
-        guard rule.probability.denominator > 0 else {
-            throw FakeConsulError("the denominator must be greater than zero", field: "probability")
-        }
-        guard entries.count < Self.maxRules else {
-            throw FakeConsulError("too many rules (limit \(Self.maxRules)): remove some first")
-        }
-
-        if rule.id.isEmpty {
-            rule.id = unusedID()
-        }
-
-        guard entry(rule.id) == nil else {
-            throw FakeConsulError(
-                "rule \(JSONValue.string(rule.id).errorSummary) already exists",
-                field: "id"
-            )
-        }
-
         lastSerial += 1
-        let entry = Entry(
-            rule: rule,
-            plan: plan,
-            serial: lastSerial,
-            addedAt: now,
-            random: random.fork("rule \(lastSerial)")
-        )
-
+        let entry = Entry(rule: rule, plan: plan, serial: lastSerial, random: random.fork("rule \(lastSerial)"))
         entries.append(entry)
         return entry
-    }
-
-    private func unusedID() -> String {
-        var number = lastSerial + 1
-        while entry("rule-\(number)") != nil {
-            number += 1
-        }
-        return "rule-\(number)"
-    }
-
-    func entry(_ id: String) -> Entry? {
-        entries.first { $0.rule.id == id }
-    }
-
-    mutating func remove(_ id: String) -> Entry? {
-        entries.firstIndex { $0.rule.id == id }.map { entries.remove(at: $0) }
     }
 
     mutating func remove(serial: UInt64) -> Entry? {
@@ -160,7 +101,7 @@ struct WireRuleTable {
 
     private mutating func apply(_ index: Int, _ request: Request, at now: Instant) -> Match? {
         let plan = entries[index].plan
-        var match = Match(rule: entries[index].rule.id, serial: entries[index].serial, plan: plan)
+        var match = Match(rule: entries[index].rule.name, serial: entries[index].serial, plan: plan)
         if case .limit(let rate, _) = plan.handling {
             let client = Request.host(of: request.remoteAddress)
             if entries[index].limiter.admits(client, perSecond: rate, at: now) {

@@ -83,30 +83,12 @@ extension Host: HTTPService {
 
 /// Changes the world on behalf of in-process callers.
 extension Host {
-    package func inject(_ injection: Injection) throws(FakeConsulError) -> FaultState {
-        try change(as: .control("POST", "/sim/v1/faults", injection.write(to:))) { (world) throws(FakeConsulError) in
-            try world.cluster.inject(injection)
-        }
-    }
-
-    /// Brings the world up to date, changes it, and performs the resulting effects.
-    ///
-    /// - Parameter input: the equivalent control API request, for recordings.
+    /// Brings the world up to date, and performs an operation and its effects.
     @discardableResult
-    func change<Result, Failure: Error>(
-        as input: @autoclosure () -> Input?,
-        _ change: (World) throws(Failure) -> Result
-    ) throws(Failure) -> Result {
+    package func perform(_ operation: ControlOperation) throws(FakeConsulError) -> ControlResult {
         run()
-        if let recorder = world.recorder, let input = input() {
-            recorder.record(input)
-        }
-        defer {
-            world.cluster.settle()
-            run()
-        }
-
-        return try change(world)
+        defer { run() }
+        return try world.perform(operation)
     }
 }
 

@@ -64,16 +64,13 @@ extension Cluster {
     /// Applies a fault now.
     ///
     /// - Throws: `FakeConsulError` if the fault is invalid. Then nothing has changed, not even the random stream.
-    func inject(_ injection: Injection) throws(FakeConsulError) -> FaultState {
-        try injection.validate()
-        guard faults.active.count < FaultTable.maxActiveFaults else {
-            throw FakeConsulError("too many active faults (limit \(FaultTable.maxActiveFaults)): undo some first")
-        }
-
+    func inject(_ new: ActiveFault) throws(FakeConsulError) -> FaultState {
+        let injection = new.injection
         var resolver = SelectorResolver(at: directory, random: random.faults)
         var target = try injection.fault.target(&resolver)
         target.agents = withoutMachinesDownAsInSource(target.agents)
         try checkProcesses(of: target.agents, for: injection.fault)
+        try checkOverlap(of: new, on: target.agents)
 
         if case .transferLeadership = injection.fault {
             try transferLeadership(to: target.agents)
@@ -85,7 +82,8 @@ extension Cluster {
 
         if case .scale = injection.fault, isMultiProcess, agents.count > 1 {
             throw FakeConsulError(
-                "scale: not supported in a multi-process cluster; run a single process with -sim-clients instead"
+                "not supported in a multi-process cluster; run a single process with -sim-clients instead",
+                field: "scale"
             )
         }
 
@@ -94,14 +92,9 @@ extension Cluster {
         }
 
         random.faults = resolver.stream
-        let fault = ActiveFault(
-            id: faults.allocateID(),
-            injection: injection,
-            since: now,
-            until: injection.lifetime.map { now + $0 },
-            agents: target.agents,
-            links: target.links
-        )
+        var fault = new
+        fault.setAgents(target.agents)
+        fault.links = target.links
 
         record(.fault(fault, isOver: false))
         var state = self.state(of: fault)
@@ -111,34 +104,30 @@ extension Cluster {
         return state
     }
 
-    /// Undoes a fault. Returns nil if it is not active.
-    @discardableResult
-    func undo(_ id: FaultID) -> FaultState? {
-        guard let fault = faults[id] else { return nil }
+    /// Adds a fault to the table that the world has applied.
+    func register(_ fault: ActiveFault) -> FaultState {
+        faults.insert(fault)
+        record(.fault(fault, isOver: false))
+        return state(of: fault)
+    }
 
-        let before = conditions(of: fault.agents)
+    /// Removes a fault from the table, and ends its effects on the cluster. Does nothing if it is not active.
+    func undo(_ id: FaultID) {
+        guard let fault = faults[id] else { return }
+
+        let affected = fault.fault.isAppliedByCluster ? fault.agents : []
+        let before = conditions(of: affected)
         faults.remove(id)
         retire(fault)
-        applyFaults(fault.agents, before: before)
+        applyFaults(affected, before: before)
 
         if case .restart = fault.fault {
             endDowntime(of: fault)
         }
-
-        return state(of: fault)
     }
 
-    /// Undoes all faults, the newest first.
-    ///
-    /// - Returns: the faults that were active, in the order of injection.
-    @discardableResult
-    func healAll() -> [FaultState] {
-        let active = faults.active
-        for fault in active.reversed() {
-            undo(fault.id)
-        }
-        return active.map(state)
-    }
+    /// The active faults as users see them, in the order of injection.
+    var faultStates: [FaultState] { faults.active.filter { !$0.isPart }.map(state) }
 
     func state(of fault: ActiveFault) -> FaultState {
         var state = FaultState(
@@ -150,6 +139,11 @@ extension Cluster {
             waitsFor: fault.waitsFor,
             advisories: fault.advisories
         )
+
+        if let rule = faults.rules.entries.first(where: { $0.serial == fault.ruleSerial }) {
+            state.matched = rule.matched
+            state.applied = rule.applied
+        }
 
         if case .deploy = fault.fault, faults[fault.id] != nil {
             state.waitsFor = fault.agents.lazy.compactMap { [self] in instances[$0]?.deploymentBlocker }.first
@@ -208,36 +202,17 @@ extension Cluster {
             precondition(!fault.fault.isInstantaneous, "unhandled fault kind \(fault.fault.kind)")
             let before = conditions(of: fault.agents)
 
-            // A crash replaces a pause, and a restart that is in progress.
-            if fault.fault.endsProcesses {
-                for number in fault.agents {
-                    release(number, from: \.freezes)
-                }
-                for number in fault.agents {
+            // The restart that follows an undone leave belongs to no fault. This one takes its place.
+            for number in fault.agents where fault.fault.endsProcesses {
+                if let restart = faults.restarts[number], restart.fault == nil, !restart.isOverdue {
                     cancelRestart(of: number)
-                }
-            }
-
-            // A new deployment ends older ones of the same instances.
-            if case .deploy = fault.fault {
-                for older in faults.active where older.fault.kind == fault.fault.kind {
-                    if !Set(older.agents).isDisjoint(with: fault.agents) {
-                        undo(older.id)
-                    }
-                }
-            }
-
-            var fault = fault
-            fault.expiry = fault.until.map {
-                machines.schedule(at: $0) { cluster in
-                    cluster.undo(fault.id)
                 }
             }
 
             faults.insert(fault)
             if let changed = fault.links {
                 if case .onLinks(let change) = fault.fault.effect {
-                    links.change(changed, id: fault.id.number, change)
+                    links.change(changed, id: fault.id.description, change)
                 } else {
                     links.cut(changed)
                 }
@@ -301,7 +276,7 @@ extension Cluster {
         guard let changed = fault.links else { return }
 
         if case .onLinks = fault.fault.effect {
-            links.undoChange(fault.id.number)
+            links.undoChange(fault.id.description)
         } else {
             links.heal(changed)
         }
@@ -328,7 +303,9 @@ extension Cluster {
         let state = faults.state(of: instance.number)
         instance.faults = state
 
-        if before.isDown, !state.isDown, instance.exists {
+        if before.isDown, !state.isDown, faults.restarts[instance.number] != nil {
+            completeRestartIfOverdue(of: instance.number)
+        } else if before.isDown, !state.isDown, instance.exists {
             start(instance)
         } else if state.isDown, !before.isDown {
             if state.hasLeft {
@@ -352,12 +329,14 @@ extension Cluster {
         applyFaultSettings(agent)
 
         if before.isDown, !state.isDown {
-            if links[agent.machine] != .dead, agent.hasBegunLeave {
+            if faults.restarts[agent.number] != nil {
+                completeRestartIfOverdue(of: agent.number)
+            } else if links[agent.machine] != .dead, agent.hasBegunLeave {
                 // A leave cannot be stopped.
                 restartAfterExit(agent, PendingRestart())
             } else {
                 crash(agent)
-                restart(agent)
+                startAgain(agent.number, PendingRestart())
             }
         } else if state.isCrashed, !before.isCrashed {
             crash(agent)
@@ -438,7 +417,7 @@ extension Cluster {
             // A service's name also selects instances that are dead already.
             let isDead = instances[number] == nil ? isDead(number) : allAreDead
             switch fault {
-            case .crash where isDead && !faults.state(of: number).isDown:
+            case .crash where isDead && !faults.state(of: number).isDown && faults.restarts[number] == nil:
                 throw FakeConsulError("\(name(of: number)) cannot crash: it is not running")
             case .pause where isDead, .leave where isDead:
                 throw FakeConsulError("\(name(of: number)) cannot \(fault.kind): it is not running")
@@ -455,18 +434,45 @@ extension Cluster {
     private func checkUpgrade(of numbers: [Int], to release: ConsulRelease) throws(FakeConsulError) {
         guard let first = numbers.first(where: { agents[$0].identity.release != release }) else {
             throw FakeConsulError(
-                "to: \(directory.names(of: numbers)) \(numbers.count == 1 ? "is" : "are") already on \(release)"
+                "\(directory.names(of: numbers)) \(numbers.count == 1 ? "is" : "are") already on \(release)",
+                field: "to"
             )
         }
 
         if let configurationError = agents[first].configuration.validationError(by: release) {
-            throw FakeConsulError("to: Consul \(release) would not start: \(configurationError)")
+            throw FakeConsulError("Consul \(release) would not start: \(configurationError)", field: "to")
+        }
+    }
+
+    /// Throws if a new fault would end another one early.
+    private func checkOverlap(of new: ActiveFault, on numbers: [Int]) throws(FakeConsulError) {
+        let kind = new.fault.kind
+        // A repair revives a process that a fault without a lifetime has stopped.
+        let isRepair: Bool
+        switch new.fault {
+        case .upgrade, .deploy:
+            if let other = faults.active.first(where: { $0.fault.kind == kind && numbers.contains(where: $0.affects) })
+            {
+                let subject = "\(kind) \(other.id) of these \(kind == "deploy" ? "instances" : "agents")"
+                throw FakeConsulError("\(subject) is still in progress: wait for it, or undo it")
+            }
+            return
+        case .restart(_, _, _, _, let down):
+            isRepair = down == nil && new.id.owner == nil
+        case .recover:
+            isRepair = new.id.owner == nil
+        default:
+            return
         }
 
-        let chosen = Set(numbers)
-        if let other = faults.active.first(where: { $0.fault.kind == "upgrade" && !chosen.isDisjoint(with: $0.agents) })
-        {
-            throw FakeConsulError("upgrade \(other.id) of these agents is still in progress: wait for it, or undo it")
+        for number in numbers {
+            if let other = faults.timedOutage(of: number)
+                ?? faults.active.first(where: { !isRepair && $0.stops(number) })
+            {
+                throw FakeConsulError(
+                    "\(name(of: number)) cannot \(kind) during \(other.fault.kind) \(other.id): undo that first"
+                )
+            }
         }
     }
 
@@ -490,7 +496,7 @@ extension Cluster {
             }
 
             if let target, !raft.membership.latest.hasVote(target.server?.id ?? raft.id) {
-                throw FakeConsulError("to: \(target.name) is not a voter, so it cannot become the leader")
+                throw FakeConsulError("\(target.name) is not a voter, so it cannot become the leader", field: "to")
             }
 
             transfers.append((leader, target))
@@ -500,9 +506,4 @@ extension Cluster {
             transferLeadership(from: order.leader, to: order.target?.server?.id) { _, _ in }
         }
     }
-}
-
-extension Fault {
-    fileprivate var endsProcesses: Bool { AgentFaults([self]).isDown }
-    fileprivate var freezes: Bool { AgentFaults([self]).isFrozen }
 }

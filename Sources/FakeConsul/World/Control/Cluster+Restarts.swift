@@ -44,6 +44,9 @@ extension Cluster {
         }
 
         self.restart(agents[number], wipingData: restart.wipesData)
+        if agents[number].faults.isFrozen {
+            freeze(agents[number])
+        }
 
         // A copy's instances stay at the old address, so they can no longer rely on the node's.
         if restart.hasNewAddress {
@@ -94,8 +97,22 @@ extension Cluster {
         faults.setRestartTimer(timer, of: number)
     }
 
+    /// Starts a process whose crash or leave has ended, unless its restart's downtime lasts longer.
+    func completeRestartIfOverdue(of number: Int) {
+        if faults.restarts[number]?.isOverdue == true {
+            completeRestart(of: number)
+        }
+    }
+
     private func completeRestart(of number: Int) {
-        guard let restart = faults.restarts[number] else { return }
+        guard var restart = faults.restarts[number] else { return }
+        guard !faults.state(of: number).isDown else {
+            cancelRestart(of: number)
+            restart.fault = nil
+            restart.isOverdue = true
+            return faults.addRestart(restart, of: number)
+        }
+
         // A service may have been scaled down meanwhile.
         if instances[number]?.exists != false {
             startAgain(number, restart)

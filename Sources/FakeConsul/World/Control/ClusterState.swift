@@ -249,15 +249,46 @@ public struct FaultState: Hashable, Sendable, JSONConvertible, JSONWritable {
     public var waitsFor: String?
     /// The warnings and advice of an upgrade so far, oldest first.
     public var advisories: [String] = []
+    /// The number of requests that a wire rule has matched, including those that it let through; nil for other faults.
+    public var matched: Int?
+    /// The number of requests to which a wire rule was applied; nil for other faults.
+    public var applied: Int?
+
+    /// One line with the fault as it was given and the agents that this has selected: `slow leader (s2), latency 1s`.
+    public var summary: String {
+        let json = Injection(fault).json
+        let groups = json["groups"]?.elements.map { $0.elements.map(\.text).joined(separator: ",") }
+        let selector = groups?.joined(separator: " ") ?? json["selector"]?.text
+        let subject = selector ?? fault.detail
+
+        var text = subject.isEmpty ? fault.kind : "\(fault.kind) \(subject)"
+        if !Set(subject.split { $0 == " " || $0 == "," }.map(String.init)).isSuperset(of: agents) {
+            text += " (\(abbreviated(agents) { $0 }))"
+        }
+        return selector == nil || fault.detail.isEmpty ? text : "\(text), \(fault.detail)"
+    }
 
     var document: JSONValue {
-        let injection = Injection(fault, lifetime: until.map { $0 - since }).json.members
-        let times: JSONMembers = until.map { ["since": since, "until": $0] } ?? ["since": since]
-        let wait: JSONMembers = waitsFor.map { ["waits_for": $0] } ?? [:]
-        return .object(
-            [("id", .string(id.description))] + injection + times.document.members + [("agents", agents.document)]
-                + wait.document.members + (advisories.isEmpty ? [] : [("advisories", advisories.document)])
-        )
+        var members = Injection(fault, lifetime: until.map { $0 - since }).json.members
+        members.insert(("id", .string(id.description)), at: 0)
+        members.append(("since", since.document))
+        if let until {
+            members.append(("until", until.document))
+        }
+
+        members.append(("agents", agents.document))
+        members.append(("summary", .string(summary)))
+        if let waitsFor {
+            members.append(("waits_for", .string(waitsFor)))
+        }
+        if !advisories.isEmpty {
+            members.append(("advisories", advisories.document))
+        }
+        if let matched, let applied {
+            members.append(("matched", matched.document))
+            members.append(("applied", applied.document))
+        }
+        return .object(members)
     }
 }
 
@@ -290,7 +321,7 @@ extension Cluster {
             agents: listed.map { state(of: $0, isLeader: roster.members[$0.number].isLeader) },
             instances: instanceStates,
             links: linkStates(among: listed),
-            faults: faults.active.map(state)
+            faults: faultStates
         )
     }
 

@@ -66,8 +66,8 @@ final class History {
         case .fault(let fault, let isOver):
             linksChangedAt = cluster.now
             if isOver {
-                faults.recordEnd(fault.id.path, at: cluster.now)
-            } else {
+                faults.recordEnd(fault.id.description, at: cluster.now)
+            } else if !fault.isPart {
                 recordStart(fault, in: cluster)
             }
         case .saw(_, let member, _) where !cluster.agents[member].identity.isServer:
@@ -187,45 +187,19 @@ final class History {
     // MARK: Faults
 
     private func recordStart(_ fault: ActiveFault, in cluster: Cluster) {
-        let names = fault.agents.map(cluster.name)
+        let state = cluster.state(of: fault)
         faults.recordStart(
-            fault.id.path,
+            fault.id.description,
             fault.fault.kind,
             detail: fault.fault.detail,
-            names,
+            summary: state.summary,
+            state.agents,
             at: cluster.now,
             until: fault.until
         )
 
         if fault.fault.isInstantaneous {
-            faults.recordEnd(fault.id.path, at: cluster.now)
-        }
-    }
-
-    func recordStart(_ rule: WireRuleTable.Entry) {
-        let until = rule.rule.lifetime.map { rule.addedAt + $0 }
-        let agents = rule.rule.match.agent.map { [$0] } ?? []
-        faults.recordStart(
-            rule.path,
-            "wire rule",
-            detail: rule.rule.detail,
-            agents,
-            at: rule.addedAt,
-            until: until
-        )
-    }
-
-    func recordEnd(_ rule: WireRuleTable.Entry, at now: Instant) {
-        faults.recordEnd(rule.path, at: now)
-    }
-
-    /// Records which faults and rules a known failure consists of.
-    func recordStart(_ failure: FailureSetup) {
-        for id in failure.faults {
-            faults.assign(id.path, to: failure.name)
-        }
-        for rule in failure.rules {
-            faults.assign(WireRuleTable.Entry.path(of: rule), to: failure.name)
+            faults.recordEnd(fault.id.description, at: cluster.now)
         }
     }
 
@@ -255,18 +229,6 @@ final class History {
     }
 }
 
-extension FaultID {
-    fileprivate var path: String { "faults/\(self)" }
-}
-
-extension WireRuleTable.Entry {
-    fileprivate static func path(of id: String) -> String {
-        "wire/" + PercentEncoding.encodePath(id)
-    }
-
-    fileprivate var path: String { Self.path(of: rule.id) }
-}
-
 extension Session {
     /// A display name for the client that holds the session.
     fileprivate var holderName: String { name.isEmpty ? "\(id.prefix(8)) on \(node)" : name }
@@ -294,19 +256,18 @@ extension LinkState {
 /// Time intervals, such as those of faults or locks. Only the newest ones are kept.
 struct IntervalLog {
     struct Interval {
-        /// For a fault or a rule, its path below `/sim/v1/`.
         let id: String
         /// The kind of event, such as `crash`; for a lock, its key.
         let kind: String
         /// Further details of a fault, such as `latency 200ms`.
         let detail: String
+        /// `FaultState.summary`; nil for a lock.
+        let summary: String?
         /// The affected agents; for a lock, its holder.
         let names: [String]
         let from: Instant
         /// The time at which the interval is scheduled to end, if any.
         var until: Instant?
-        /// The known failure that it belongs to; nil for none.
-        fileprivate(set) var failure: String?
         /// The end of the interval; nil while it is open.
         var to: Instant?
         /// The number of the last change to this interval.
@@ -322,6 +283,7 @@ struct IntervalLog {
         _ id: String,
         _ kind: String,
         detail: String = "",
+        summary: String? = nil,
         _ names: [String],
         at now: Instant,
         until: Instant? = nil
@@ -336,6 +298,7 @@ struct IntervalLog {
                 id: id,
                 kind: kind,
                 detail: detail,
+                summary: summary,
                 names: names,
                 from: now,
                 until: until,
@@ -351,13 +314,6 @@ struct IntervalLog {
         all[index].change = changes
     }
 
-    mutating func assign(_ id: String, to failure: String) {
-        guard let index = all.lastIndex(where: { $0.id == id }) else { return }
-        changes += 1
-        all[index].failure = failure
-        all[index].change = changes
-    }
-
     /// Returns the intervals that have changed after the given change number.
     func after(_ change: Int) -> [Interval] {
         change == changes ? [] : all.filter { $0.change > change }
@@ -366,7 +322,13 @@ struct IntervalLog {
 
 extension Fault {
     /// The fault's fields other than its agents, such as `to s2, latency 200ms`.
-    package var detail: String { Injection(self).json.summary(without: ["kind", "selector", "groups"]) }
+    package var detail: String {
+        switch self {
+        case .fail(let failure): failure.name
+        case .wire(let rule): rule.detail
+        default: Injection(self).json.summary(without: ["kind", "selector", "groups"])
+        }
+    }
 }
 
 extension WireRule {

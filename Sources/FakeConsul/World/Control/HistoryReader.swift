@@ -111,8 +111,8 @@ struct HistoryReader {
                     json.member("detail", interval.detail)
                     json.member("names", interval.names)
 
-                    if let failure = interval.failure {
-                        json.member("failure", failure)
+                    if let summary = interval.summary {
+                        json.member("summary", summary)
                     }
 
                     json.member("from", seconds(interval.from))

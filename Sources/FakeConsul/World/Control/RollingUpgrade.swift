@@ -60,7 +60,7 @@ final class RollingUpgrade {
             return replaceClients()
         }
 
-        guard !servers.isEmpty else { return _ = cluster.undo(id) }
+        guard !servers.isEmpty else { return cluster.undo(id) }
         // Start with a server that is already down, because every other step would wait for it.
         let index = servers.firstIndex { !isRunning($0) } ?? servers.firstIndex { !$0.isLeader }
         let agent = servers.remove(at: index ?? 0)
@@ -131,6 +131,15 @@ final class RollingUpgrade {
     /// Stops an agent as SIGTERM does, and restarts it with the new release after the downtime, or immediately if the
     /// upgrade is undone.
     private func replace(_ agent: Agent, after downtime: Duration, then proceed: @escaping () -> Void) {
+        if let outage = cluster.faults.timedOutage(of: agent.number) {
+            cluster.faults[id]?.waitsFor = "\(agent.name), which \(outage.fault.kind) \(outage.id) has stopped"
+            return poll(until: { [self] in cluster.faults.timedOutage(of: agent.number) == nil }) { [self] in
+                if cluster.faults[id] != nil {
+                    replace(agent, after: downtime, then: proceed)
+                }
+            }
+        }
+
         let leaves = isRunning(agent) && agent.configuration.leave.onTerminate && cluster.agents.count > 1
         if leaves {
             cluster.leave(agent)
@@ -153,7 +162,7 @@ final class RollingUpgrade {
             let end = cluster.now + downtime
             poll(until: { [self] in cluster.now >= end || cluster.faults[id] == nil }) { [self] in
                 // Other faults may have been injected in the meantime.
-                if !agent.faults.isDown {
+                if !agent.faults.isDown, cluster.faults.restarts[agent.number] == nil {
                     cluster.restart(agent)
                 }
                 if agent.faults.isFrozen {

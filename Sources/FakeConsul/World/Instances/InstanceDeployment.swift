@@ -67,6 +67,14 @@ final class InstanceDeployment {
     private func replace(_ instance: Instance, at location: String, in cluster: Cluster) {
         // In the meantime, the instance may have been removed by scaling down, or replaced by a newer deployment.
         if instance.exists, instance.location == location {
+            if let outage = cluster.faults.timedOutage(of: instance.number) {
+                instance.deploymentBlocker = "\(instance.name), which \(outage.fault.kind) \(outage.id) has stopped"
+                cluster.machines.schedule(at: cluster.now + .milliseconds(100)) { [self] in
+                    replace(instance, at: location, in: $0)
+                }
+                return
+            }
+
             willReplace(cluster, instance)
             cluster.crash(instance)
             cluster.instances.move(instance)

@@ -43,10 +43,9 @@ extension ReplicatedEvent: BinaryCodable {
 
     /// The ID of the client request that this process received; nil if the event is not a request.
     package var clientRequestID: RequestID? {
-        if case .input(.request(_, let id, _)) = self {
-            id.untagged
-        } else {
-            nil
+        switch self {
+        case .input(.request(_, let id, _)), .input(.control(_, let id?)): id.untagged
+        default: nil
         }
     }
 
@@ -55,6 +54,8 @@ extension ReplicatedEvent: BinaryCodable {
         switch self {
         case .input(.request(let request, let id, let agent)):
             .input(.request(request, id.tagged(joinID), agent: agent))
+        case .input(.control(let operation, let id)):
+            .input(.control(operation, id?.tagged(joinID)))
         case .input(.dns(let packet, let id, let agent, let isTCP, let clientRequestID)):
             .input(.dns(packet, id.tagged(joinID), agent: agent, isTCP: isTCP, client: clientRequestID))
         case .input(.hangUp(let id)):

@@ -10,8 +10,7 @@ extension World {
     @discardableResult
     package func takeCheckpoint() throws(FormatError) -> Checkpoint? {
         recorder?.record(.checkpoint(nil))
-        guard wire.isIdle,
-            failures.isEmpty,
+        guard isWireIdle,
             cluster.faults.active.isEmpty,
             cluster.instances.isEmpty
         else {
@@ -248,7 +247,7 @@ extension Cluster {
         }
 
         probes.resume(after: saved.lastProbe)
-        faults.resume(after: saved.lastFault)
+        faults.lastNumber = saved.lastFault
         try membership.restore(saved.membership) { () throws(FormatError) in try startAgents(from: saved.agents) }
 
         let running = zip(agents, saved.agents).filter { $1.startedAt != nil }

@@ -2,9 +2,9 @@
 
 /// An input to a world. A world's plan and its inputs, with their times, determine everything else.
 package indirect enum Input {
-    /// A request to an agent, or to the simulation if the agent is nil. Calls of the Swift API are recorded as the
-    /// latter.
-    case request(Request, RequestID, agent: Int?)
+    case request(Request, RequestID, agent: Int)
+    /// An operation, with the request to the control API that waits for its result.
+    case control(ControlOperation, RequestID?)
     case dns([UInt8], RequestID, agent: Int, isTCP: Bool, client: String)
     case resolverAnswer(UInt64, [UInt8]?)
     case probe(ProbeID, ProbeResult)
@@ -50,18 +50,6 @@ package indirect enum Input {
         case .dns(_, _, let agent, _, _), .reload(let agent, _, _): agent
         default: nil
         }
-    }
-
-    /// A request to the simulation with a JSON body.
-    static func control(
-        _ method: String,
-        _ target: String,
-        _ write: (inout JSONWriter) -> Void = { _ in }
-    ) -> Input? {
-        var json = JSONWriter()
-        write(&json)
-        let request = Request(method: method, target: target, headers: [], body: json.bytes)
-        return request.map { .request($0, RequestID(.driver, serial: 0), agent: nil) }
     }
 }
 
@@ -130,6 +118,8 @@ extension Input: BinaryCodable {
             writer.enumCase(23, process)
         case .listenFailed(let failures):
             writer.enumCase(24, failures)
+        case .control(let operation, let id):
+            writer.enumCase(25, operation, id)
         }
     }
 
@@ -200,6 +190,8 @@ extension Input: BinaryCodable {
             self = .processTerminating(process: try reader.value())
         case 24:
             self = .listenFailed(try reader.value())
+        case 25:
+            self = .control(try reader.value(), try reader.value())
         case let kind:
             throw reader.decodingError("unknown input type \(kind)")
         }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-// What the command's `Rerun` needs to replay a recording against another release.
+// Support for the command's `Rerun`, which replays a recording against another release.
 
 extension Recording {
     /// Makes the agents start with another release than the recorded one.
@@ -16,7 +16,7 @@ extension Recording {
         let router = Router(World.routes)
         return inputs.map(\.input).compactMap { input -> RequestName? in
             switch input {
-            case .request(let request, _, agent: .some):
+            case .request(let request, _, _):
                 let name = "\(request.method.name) \(Redaction.path(request.rawPath))"
                 guard case .route(let route, _) = router.match(GoPath.clean(request.path)) else {
                     return (name, name)

@@ -3,18 +3,18 @@
 /// The recorded inputs of a world.
 package struct Recording {
     /// The first bytes of every recording, with the version of the format.
-    static let magic = Array("fake-consul recording 5\n".utf8)
+    static let magic = Array("fake-consul recording 6\n".utf8)
 
     var origin: WorldOrigin
     /// Each input with its virtual time and the trace's hash before it.
     private(set) var inputs: [(time: Instant, hash: UInt64, input: Input)] = []
 
-    /// A client's request, or a control request to the simulation.
+    /// A client's request.
     package struct Request: Sendable {
         /// The virtual time since the start of the recording.
         package let time: Duration
-        /// The agent's number; nil for a request to the simulation's own API, `/sim/v1/`.
-        package let agent: Int?
+        /// The agent's number.
+        package let agent: Int
         package let method: String
         /// The path and the query, as they were sent.
         package let target: String
@@ -139,6 +139,13 @@ package struct Recording {
 
     static func corruptionError(_ error: FormatError) -> FakeConsulError {
         FakeConsulError("the recording is corrupt: \(error.message)")
+    }
+
+    package var operations: [ControlOperation] {
+        inputs.compactMap { _, _, input in
+            guard case .control(let operation, _) = input else { return nil }
+            return operation
+        }
     }
 
     package var requests: [Request] {

@@ -17,14 +17,14 @@ package final class Replay {
     package private(set) var requestCount = 0
     /// For each request of `Recording.requests`: true if it has been successful so far.
     package private(set) var successes: [Bool] = []
-    /// The IDs of the faults and wire rules that requests of `Recording.requests` have created, by position.
-    package private(set) var createdIDs: [Int: String] = [:]
     private var open: [RequestID: Int] = [:]
     /// The first point at which the trace differs from the recorded one; nil if they match.
     package private(set) var difference: String?
     /// Returns the input to apply in place of a recorded one.
     package var prepare: (Input) -> Input = { $0 }
     package var onEffect: (Effect) -> Void = { _ in }
+    /// Called after each operation that was not rejected.
+    package var onOperation: (ControlOperation, ControlResult) -> Void = { _, _ in }
 
     package init(_ recording: Recording) throws(FakeConsulError) {
         self.recording = recording
@@ -125,7 +125,7 @@ package final class Replay {
 
     private func apply(_ input: Input) throws(FormatError) {
         let isCall =
-            if case .request(_, _, let agent?) = input {
+            if case .request(_, _, let agent) = input {
                 world.cluster.instances[agent] != nil
             } else {
                 false
@@ -136,16 +136,15 @@ package final class Replay {
         }
 
         switch input {
-        case .request(_, let id, let agent):
+        case .request(_, let id, _):
             requestCount += 1
             open[id] = successes.count
             successes.append(false)
             try world.apply(input)
-
-            // The calls of the Swift API all have the same ID, so their responses can't wait until effects are taken.
-            if agent == nil, let response = world.cluster.effects.lastResponse(to: id) {
-                createdIDs[successes.count - 1] = JSONValue.reading(response.body)?["id"]?.text
-                recordResponse(id, response)
+        case .control(let operation, let request):
+            requestCount += 1
+            if let result = try? world.perform(operation, for: request) {
+                onOperation(operation, result)
             }
         case .dns:
             requestCount += 1

@@ -35,7 +35,9 @@ struct TokenMask {
             .processJoined(process: process, agents.map { masked($0) })
         case .checkpoint(let saved):
             .checkpoint(saved.map { masked($0) })
-        case .fetched:
+        case .control(.inject(let injection), let id):
+            .control(.inject(masked(injection)), id)
+        case .control, .fetched:
             input
         case .dns, .resolverAnswer, .probe, .command, .relay, .hangUp, .effectCompleted, .heartbeats, .file,
             .processExited, .processHung,
@@ -49,6 +51,11 @@ struct TokenMask {
         origin.configuration = masked(origin.configuration)
         origin.data = origin.data.map { masked($0) }
         return origin
+    }
+
+    /// A wire rule can match a token, or set one in a header.
+    private mutating func masked(_ injection: Injection) -> Injection {
+        (try? Injection(body: masked(injection.body))) ?? injection
     }
 
     private mutating func masked(_ saved: Checkpoint) -> Checkpoint {

@@ -10,9 +10,6 @@ enum SimAPI {
     static let operations = [
         SimClockEndpoint.operations,
         SimFaultEndpoint.operations,
-        SimElectionEndpoint.operations,
-        SimFailureEndpoint.operations,
-        SimWireEndpoint.operations,
         SimJournalEndpoint.operations,
         SimWorldEndpoint.operations,
     ].flatMap { $0 }
@@ -25,19 +22,8 @@ enum SimAPI {
     /// control command.
     static func received(_ request: Request, id: RequestID, access: SimAccess, world: World) {
         let cluster = world.cluster
-        let format = ResponseFormat(
-            pretty: true,
-            gzip: request.headers[.acceptEncoding].map(AcceptEncoding.acceptsGzip) ?? false
-        )
-
-        let respond = { (makeReply: () throws -> Reply) -> Response in
-            do {
-                return QueryMetadata.response(try makeReply(), format: format)
-            } catch {
-                let rejection = error as? ConsulError ?? .badRequest("\(error)")
-                return QueryMetadata.response(Reply(rejection.status, body: .text(rejection.message)), format: format)
-            }
-        }
+        let gzip = request.headers[.acceptEncoding].map(AcceptEncoding.acceptsGzip) ?? false
+        let respond = { (makeReply: () throws -> Reply) in response(gzip: gzip, makeReply) }
 
         do {
             let path = String(decoding: request.path, as: UTF8.self)
@@ -60,6 +46,9 @@ enum SimAPI {
             switch try operation.handle(call) {
             case .reply(let reply):
                 cluster.effects.append(.respond(id, respond { reply }))
+            case .operation(let operation):
+                // The world responds, also with an error.
+                _ = try? world.perform(operation, for: id)
             case .command(let command):
                 cluster.effects.append(
                     .control(id, command) { outcome in
@@ -69,6 +58,29 @@ enum SimAPI {
             }
         } catch {
             cluster.effects.append(.respond(id, respond { throw error }))
+        }
+    }
+
+    /// Returns the response for a reply, or for the error that the closure throws.
+    static func response(gzip: Bool = false, _ makeReply: () throws -> Reply) -> Response {
+        let format = ResponseFormat(pretty: true, gzip: gzip)
+        do {
+            return QueryMetadata.response(try makeReply(), format: format)
+        } catch {
+            let rejection = error as? ConsulError ?? .badRequest("\(error)")
+            return QueryMetadata.response(Reply(rejection.status, body: .text(rejection.message)), format: format)
+        }
+    }
+
+    static func response(to operation: ControlOperation, _ result: ControlResult) -> Response {
+        response {
+            switch operation {
+            case .undo(let id) where result.faults.isEmpty: throw SimFaultEndpoint.unknown(id.description)
+            case .inject, .undo: .json(result.faults[0])
+            case .heal, .addInstances, .destroyMachines: .json(result.faults)
+            case .elect: .json(["agents": result.candidates] as JSONMembers)
+            case .clearJournal: .json(["deleted": result.deletedEntries] as JSONMembers)
+            }
         }
     }
 
@@ -123,6 +135,8 @@ struct SimCall {
 
 enum SimResult {
     case reply(Reply)
+    /// The world performs the operation, and responds with its result.
+    case operation(ControlOperation)
     /// The shell performs the command after this turn, and responds with the state of the clock.
     case command(ControlCommand)
 

@@ -9,17 +9,11 @@ struct FaultTableTests {
     private let table = FaultTable()
 
     private func add(_ fault: Fault, agents: [Int] = []) -> FaultID {
-        let id = table.allocateID()
-        table.insert(
-            ActiveFault(
-                id: id,
-                injection: Injection(fault),
-                since: Instant(nanoseconds: 0),
-                until: nil,
-                agents: agents
-            )
-        )
-
+        table.lastNumber += 1
+        let id = FaultID(table.lastNumber)
+        var active = ActiveFault(id: id, injection: Injection(fault), since: Instant(nanoseconds: 0))
+        active.setAgents(agents)
+        table.insert(active)
         return id
     }
 

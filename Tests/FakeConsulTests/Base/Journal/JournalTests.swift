@@ -131,9 +131,9 @@ struct JournalTests {
         let world = try world()
         _ = world.query("consul.service.consul", .srv)
         _ = world.query("web.service.consul")
-        let failing = try world.produce(.dnsFails)
+        let failing = try world.inject(.fail(.dnsFails))
         _ = world.query("web.service.consul")
-        world.end(failing)
+        world.undo(failing)
         let found = entries(world, JournalMatch(RequestMatch(method: "DNS", path: "*.service.consul")))
         expectEqual(found.map(\.dnsStatus), ["NOERROR", "NXDOMAIN", "SERVFAIL"])
         expectEqual(found.map(\.explanation), ["", "", "SERVFAIL"])
@@ -148,7 +148,7 @@ struct JournalTests {
         expectEqual(first.client, "127.0.0.1")
         expectEqual(entries(world, JournalMatch(dnsStatus: "NXDOMAIN")).map(\.number), [found[1].number])
 
-        try world.produce(.dnsSilence)
+        try world.inject(.fail(.dnsSilence))
         let packet = try require(
             DNSEncoder.encode(
                 DNSSamples.question("web.service.consul"),

@@ -23,10 +23,10 @@ struct WireRuleTests {
     @Test func wholeRule_isRead() throws {
         let read = try rule(
             #"""
-            {"id": "slow", "match": {"method": "GET", "path": "/v1/kv/*", "query": {"index": true, "dc": "dc1", "stale": false},
+            {"name": "slow", "match": {"method": "GET", "path": "/v1/kv/*", "query": {"index": true, "dc": "dc1", "stale": false},
               "agent": "node1", "client": "127.0.0.1", "token": "root"},
              "actions": [{"delay": {"mean": "1s", "deviation": "200ms"}}, "empty_list"],
-             "probability": 0.25, "after": 2, "count": 3, "for": "1m30s", "executes_request": true,
+             "probability": 0.25, "after": 2, "count": 3, "executes_request": true,
              "includes_in_flight": true}
             """#
         )
@@ -49,7 +49,6 @@ struct WireRuleTests {
                 probability: Ratio("0.25")!,
                 after: 2,
                 count: 3,
-                for: .seconds(90),
                 executesRequest: true,
                 includesInFlight: true
             )
@@ -126,8 +125,6 @@ struct WireRuleTests {
             #"{"action": "hang", "after": 99999999999999999999}"#,
             "after: must be an integer from 0 to 1000000000, not 99999999999999999999"
         ),
-        (#"{"action": "hang", "for": 30}"#, #"for: must be a duration such as "30s", not 30"#),
-        (#"{"action": "hang", "for": "-1s"}"#, "for: must be from 0s to 87600h0m0s, not -1s"),
         (
             #"{"action": "hang", "probability": 1.5}"#,
             #"probability: must be from 0 to 1, as a number or as a string such as "1/50", not 1.5"#
@@ -159,7 +156,7 @@ struct WireRuleTests {
         (#"{"actions": ["hang", "empty_list"]}"#, "actions: hang and refuse cannot be combined with other actions"),
         (
             #"{"action": "refuse", "match": {"method": "GET"}}"#,
-            "actions[0].refuse: only works with match.agent and for: a refused connection sends no request"
+            "actions[0].refuse: only works with match.agent: a refused connection sends no request"
         ),
         (
             #"{"action": "hang", "match": {"method": "DNS"}}"#,

@@ -34,7 +34,7 @@ struct WorldWireTests {
         let rule = try world.add(WireRule("", .all, .aclFilter))
         let id = world.submit("GET", "/v1/catalog/nodes?index=\(index)&wait=16s")
         world.advance(by: .seconds(10))
-        world.remove(rule: rule)
+        world.undo(rule)
         let (response, at) = try require(world.takeResponse(to: id, within: .seconds(30)))
         expectEqual(response.status, .ok)
         expectNotEqual(response.text, "[]\n")
@@ -50,7 +50,7 @@ struct WorldWireTests {
         let rule = try world.add(WireRule("", .all, .aclFilter))
         expectEqual(world.send("GET", "/v1/agent/services").text, "{}")
 
-        world.remove(rule: rule)
+        world.undo(rule)
         expect(world.send("GET", "/v1/agent/services").text, contains: "billing")
     }
 
@@ -69,7 +69,7 @@ struct WorldWireTests {
     @Test func firstMatchingRule_applies() throws {
         let world = try world()
         try world.add(WireRule("put", RequestMatch(method: "PUT"), .respond(status: 503)))
-        try world.add(WireRule("all", .all, .respond(status: 500, body: "No cluster leader")))
+        let all = try world.add(WireRule("all", .all, .respond(status: 500, body: "No cluster leader")))
         expectEqual(world.send("PUT", "/v1/kv/b").status, .serviceUnavailable)
 
         let refused = world.send("GET", "/v1/kv/b")
@@ -78,7 +78,7 @@ struct WorldWireTests {
         expectEqual(refused.headers[.vary], "Accept-Encoding")
         expectEqual(refused.headers[.consulDefaultACLPolicy], "allow")
 
-        world.remove(rule: "all")
+        world.undo(all)
         expectEqual(world.send("GET", "/v1/kv/b").status, .notFound)
     }
 
@@ -90,12 +90,12 @@ struct WorldWireTests {
             [200, 200, 500, 200, 200]
         )
 
-        try world.add(WireRule("", .all, .respond(status: 500), for: .seconds(30)))
+        try world.add(WireRule("", .all, .respond(status: 500)), for: .seconds(30))
         expectEqual(world.send("GET", "/v1/kv/a").status.code, 500)
 
         world.advance(by: .seconds(31))
         expectEqual(world.send("GET", "/v1/kv/a").status.code, 200)
-        expectEqual(world.world.wire.ruleTable.entries.map(\.applied), [1])
+        expectEqual(world.cluster.faults.rules.entries.map(\.applied), [1])
     }
 
     @Test func probability_isThatOfTheSeed() throws {
@@ -125,7 +125,7 @@ struct WorldWireTests {
             let request = world.submit("PUT", "/v1/kv/b", body: [0x78])
             expectEqual(world.hangUps[request], .reset)
 
-            world.remove(rule: id)
+            world.undo(id)
             expectEqual(world.send("GET", "/v1/kv/b").status.code, carriesOut ? 200 : 404)
         }
     }
@@ -137,14 +137,14 @@ struct WorldWireTests {
         world.advance(by: .seconds(3600))
         expectNil(world.hangUps[id])
 
-        world.remove(rule: rule)
+        world.undo(rule)
         expectEqual(world.hangUps[id], .reset)
-        expect(world.world.wire.isIdle)
+        expect(world.world.isWireIdle)
     }
 
     @Test func refuse_closesTheAgentsListeners_whileItLives() throws {
         let world = try world()
-        try world.add(WireRule("", RequestMatch(agent: "node1"), .refuse, for: .seconds(5)))
+        try world.add(WireRule("", RequestMatch(agent: "node1"), .refuse), for: .seconds(5))
         expectEqual(world.closedListeners[0], true)
 
         let refused = world.submit("GET", "/v1/kv/a")
@@ -166,7 +166,7 @@ struct WorldWireTests {
 
         world.advance(by: .seconds(1))
         expectEqual(world.send("GET", "/v1/kv/a").status, .ok)
-        expectEqual(world.world.wire.ruleTable.entries[0].applied, 1)
+        expectEqual(world.cluster.faults.rules.entries[0].applied, 1)
     }
 
     @Test func staleResponse_repeatsTheFirst() throws {
@@ -248,21 +248,21 @@ struct WorldWireTests {
         let ids = ["me", "other"].map {
             world.submit("GET", "/v1/kv/a?raw&index=\(index)&wait=60s&who=\($0)")
         }
-        try world.add(WireRule("default", match, action))
+        let plain = try world.add(WireRule("default", match, action))
         expect(ids.allSatisfy(world.isWaiting))
 
-        world.remove(rule: "default")
+        world.undo(plain)
         let rule = try world.add(WireRule("", match, action, includesInFlight: true))
         world.advance(by: .seconds(3))
         _ = world.text("PUT", "/v1/kv/a", "two")
         world.advance(by: .seconds(7))
-        world.remove(rule: rule)
+        world.undo(rule)
         let (response, at) = try require(world.responses[ids[0]])
         expectEqual(response?.status.code ?? 0, status, "\(response as Any)")
         expect(response.map(\.text)?.hasPrefix(body) ?? body.isEmpty, "\(response as Any)")
         expectEqual(at, start + .seconds(seconds))
         expectEqual(world.responses[ids[1]]?.response?.text, "two")
-        expect(world.world.wire.isIdle)
+        expect(world.world.isWireIdle)
         expect(world.world.wire.waiting.isEmpty)
     }
 
@@ -274,7 +274,7 @@ struct WorldWireTests {
             let id = world.submit("GET", "/v1/kv/?recurse&index=\(index + 10)&wait=60s")
             expect(world.isWaiting(id))
 
-            world.remove(rule: rule)
+            world.undo(rule)
             let (response, _) = try require(world.takeResponse(to: id, within: .seconds(70)))
             expectEqual(response.status, .ok)
             expect(response.text, contains: "LockIndex")
@@ -319,6 +319,6 @@ struct WorldWireTests {
         #expect(throws: FakeConsulError(#"rule "x" already exists"#, field: "id")) {
             try world.add(WireRule("x", .all, .emptyList))
         }
-        expectEqual(world.world.wire.ruleTable.entries.count, 1)
+        expectEqual(world.cluster.faults.rules.entries.count, 1)
     }
 }

@@ -147,16 +147,16 @@ struct DNSClusterTests {
 
     @Test func grayAgents_failOrAnswerLater() throws {
         let lab = lab()
-        let failing = try lab.cluster.inject(Injection(.gray(.named("c1"), .error("boom"))))
+        let failing = try lab.world.inject(.gray(.named("c1"), .error("boom")))
         expectEqual(lab.queryDNS("web.service.consul", at: 3)?.reply.code, .serverFailure)
 
-        lab.cluster.undo(failing.id)
-        let slow = try lab.cluster.inject(Injection(.gray(.named("c1"), .stall(.seconds(3)))))
+        lab.world.undo(failing)
+        let slow = try lab.world.inject(.gray(.named("c1"), .stall(.seconds(3))))
         let (reply, after) = try require(lab.queryDNS("web.service.consul", at: 3))
         expectEqual(reply.answers.count, 1)
         expectAtLeast(after, .seconds(3))
 
-        lab.cluster.undo(slow.id)
+        lab.world.undo(slow)
     }
 
     @Test func deadProcess_doesNotRespond() {

@@ -284,18 +284,18 @@ struct DNSResponderTests {
             (.dnsEmpty, .noError, [.response, .authoritative]),
             (.dnsCut, .noError, [.response, .authoritative, .truncated]),
         ] {
-            let setup = try world.produce(failure)
+            let setup = try world.inject(.fail(failure))
             let reply = world.query("consul.service.consul", isRecursive: false)
             expectEqual(reply.code, code, "\(failure.name)")
             expectEqual(reply.flags, flags, "\(failure.name)")
             expect(reply.answers.isEmpty, "\(failure.name)")
-            world.end(setup)
+            world.undo(setup)
         }
 
-        let silence = try world.produce(.dnsSilence)
+        let silence = try world.inject(.fail(.dnsSilence))
         expectEqual(world.sendDNS(packet), .some(nil))
 
-        world.end(silence)
+        world.undo(silence)
         expectEqual(world.query("consul.service.consul").answers.count, 1)
     }
 

@@ -20,8 +20,8 @@ struct LinksTests {
 
     @Test mutating func link_hasItsOwnQuality() {
         let links = Links()
-        links.change(.oneWay(from: [a], to: [b]), id: 1) { $0.latency = .milliseconds(5) }
-        links.change(.oneWay(from: [a], to: [b, c]), id: 2) { $0.jitter += .milliseconds(3) }
+        links.change(.oneWay(from: [a], to: [b]), id: "f1") { $0.latency = .milliseconds(5) }
+        links.change(.oneWay(from: [a], to: [b, c]), id: "f2") { $0.jitter += .milliseconds(3) }
 
         for _ in 0..<50 {
             guard case .delivered(let delay) = links.outcome(from: a, to: b, using: &random) else {
@@ -33,10 +33,10 @@ struct LinksTests {
         }
 
         expectEqual(links.outcome(from: b, to: a, using: &random), .delivered(after: .microseconds(200)))
-        links.undoChange(1)
+        links.undoChange("f1")
         expectEqual(links.quality(from: a, to: b).jitter, .milliseconds(3))
 
-        links.undoChange(2)
+        links.undoChange("f2")
         expectEqual(links.quality(from: a, to: b), .local)
     }
 

@@ -173,7 +173,7 @@ struct HostListeningTests {
             ("POST", "/sim/v1/reset"),
             ("GET", "/sim/v1/cluster"),
         ] {
-            _ = served.onLoop { try? $0.inject(Injection(.crash(.all), lifetime: nil)) }
+            _ = served.onLoop { try? $0.perform(.inject(Injection(.crash(.all), lifetime: nil))) }
             try client.send("\(method) \(path) HTTP/1.1\r\nHost: \(address)\r\n\r\n")
             let response = client.readSome().map { String(decoding: $0, as: UTF8.self) }
             expectEqual(response?.hasPrefix("HTTP/1.1 200"), true)
@@ -256,7 +256,7 @@ struct HostListeningTests {
         )
 
         // A dead agent's port refuses connections.
-        _ = served.onLoop { _ = try? $0.inject(Injection(.crash("c59"))) }
+        _ = served.onLoop { _ = try? $0.perform(.inject(Injection(.crash("c59")))) }
         let names = #"{"agents":["c1","c59","c60"]}"#
         let response = try TestClient.exchange("POST /sim/v1/listeners", names, at: control)
         let agents = JSONValue.reading(Array((response.components(separatedBy: "\r\n\r\n").last ?? "").utf8))

@@ -151,7 +151,7 @@ struct WireFaultTests {
         }
 
         try await expect(consul.send("GET", "/v1/status/leader").text, contains: "8300\"")
-        await expectEqual(consul.wireRules.map(\.applied), [1])
+        await expectEqual(consul.faults.map(\.applied), [1])
 
         await consul.stop()
     }

@@ -188,7 +188,11 @@ struct DatacenterSourceTests {
     @Test func memoryEstimate_countsTheAgentsAndInstancesOfTheCopy() throws {
         let expected = Memory.minimumBytes(agents: 8, instancesAndClients: 15)
         let source: JSONValue = ["from": .string(snapshot)]
-        let configuration = try Testbed.configuration("", simulation: source, readDatacenter: DatacenterSource.read)
+        let configuration = try EmbeddedTestbed.configuration(
+            "",
+            simulation: source,
+            readDatacenter: DatacenterSource.read
+        )
         expectEqual(Memory.minimumBytes(for: configuration.simulation), expected)
 
         var scenario = try Scenario(parsing: #"step { crash = "leader" }"#)
@@ -213,8 +217,12 @@ struct DatacenterSourceTests {
 
     @Test func impact_findsTheServicesThatLiveInOneRack() throws {
         let source: JSONValue = ["from": .string(snapshot)]
-        let configuration = try Testbed.configuration("", simulation: source, readDatacenter: DatacenterSource.read)
-        let analysis = try ImpactAnalysis(by: ["rack"]) { Testbed(configuration, seed: 1, isObserved: false) }
+        let configuration = try EmbeddedTestbed.configuration(
+            "",
+            simulation: source,
+            readDatacenter: DatacenterSource.read
+        )
+        let analysis = try ImpactAnalysis(by: ["rack"]) { EmbeddedTestbed(configuration, seed: 1, isObserved: false) }
         let lost = Dictionary(uniqueKeysWithValues: analysis.failures.map { ($0.value, $0.servicesDown) })
         expectEqual(lost, ["r1": ["api-sidecar-proxy", "web"], "r2": ["billing"], "r3": ["cron", "egress"]])
         expect(analysis.json, contains: DatacenterCopy.reportWarning)

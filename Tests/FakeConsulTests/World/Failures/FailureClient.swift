@@ -29,7 +29,7 @@ final class FailureClient {
     let placement: Placement
     let world: TestWorld
     let agent: Agent
-    private var injections: [FailureSetup] = []
+    private var injections: [FaultID] = []
 
     init(_ failure: FailureMode, at placement: Placement, seed: UInt64 = 1, json: String = "{}") throws {
         self.failure = failure
@@ -54,14 +54,14 @@ final class FailureClient {
     /// Injects the failure, which must not move the clock.
     func inject() throws {
         let start = world.now
-        injections.append(try world.produce(failure))
+        injections.append(try world.inject(.fail(failure)))
         expectEqual(world.now, start)
     }
 
     /// Ends all injections of the failure.
     func end() {
         while let injection = injections.popLast() {
-            world.end(injection)
+            world.undo(injection)
         }
     }
 

@@ -73,7 +73,7 @@ struct FailureTests {
     private func expectRecovery(_ client: FailureClient) {
         client.end()
         expect(client.world.cluster.faults.active.isEmpty)
-        expect(client.world.world.wire.isIdle)
+        expect(client.world.world.isWireIdle)
 
         // Gossip may take a minute to notify all members that a partition is over.
         client.world.advance(by: .seconds(90))

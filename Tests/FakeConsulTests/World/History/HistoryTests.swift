@@ -97,11 +97,10 @@ struct HistoryTests {
         expectEqual(texts[2], [["s1", "s2", "+200ms"], ["s2", "s1", "+200ms"]])
     }
 
-    @Test func faultsOfAKnownFailure_haveItsName() throws {
-        _ = world.submit("POST", "/sim/v1/failures", #"{"name":"slow-responses"}"#, at: "s1")
-        let rule = try require(history()["faults"]?.elements.first)
-        expectEqual(rule.text("failure"), "slow-responses")
-        expectEqual(rule.text("id"), "wire/slow-responses")
+    @Test func knownFailure_isOneInterval() throws {
+        _ = world.submit("POST", "/sim/v1/faults", #"{"kind":"fail","name":"slow-responses"}"#, at: "s1")
+        let faults = try require(history()["faults"]?.elements)
+        expectEqual(faults.map { "\($0.text("id")) \($0.text("summary"))" }, ["f1 fail slow-responses"])
     }
 
     @Test func locks_haveTheNamesOfTheirHolders() throws {

@@ -252,7 +252,7 @@ struct InstanceTests {
         let world = try Self.world()
         try world.inject(.crash("c1"))
         expectEqual(world.call("web-1")?.status, .ok)
-        world.change { _ = $0.healAll() }
+        try world.perform(.heal)
         try world.inject(.crash(.machine("c1")))
         expectEqual(["web-1", "web-2", "web-3"].filter { world.call($0) == nil }, ["web-1", "web-3"])
     }
@@ -283,7 +283,7 @@ struct InstanceTests {
         let all = try world.add(WireRule("", .all, .respond(status: 404)))
         expectEqual(world.call("web-1")?.status, .ok)
 
-        world.remove(rule: all)
+        world.undo(all)
         try world.add(WireRule("", RequestMatch(agent: "web"), .respond(status: 404)))
         expectEqual(world.call("web-1")?.status, .notFound)
         expectEqual(world.send("GET", "/v1/status/leader", at: "c1")?.status, 200)

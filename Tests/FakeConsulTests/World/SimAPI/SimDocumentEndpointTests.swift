@@ -94,6 +94,8 @@ struct SimDocumentEndpointTests {
         }
     ) { first, _ in first }.merging([
         "selector": #""s1""#,
+        "name": #""index-zero""#,
+        "rule": #"{"action":"index_zero"}"#,
         "groups": #"[["s1"]]"#,
         "from": #"["s1"]"#,
         "waits": "false",
@@ -189,12 +191,14 @@ struct SimDocumentEndpointTests {
 
     @Test func wireAndJournal_takeWhatIsDescribed() throws {
         let world = try TestWorld(servers: 3, clients: 1)
-        let documents = [("WireRule", "/sim/v1/wire"), ("JournalCheck", "/sim/v1/journal/verify")]
+        let documents = [("WireRule", "/sim/v1/faults"), ("JournalCheck", "/sim/v1/journal/verify")]
         for (name, path) in documents {
             let schema = try require(SimDocument.schemas[name])
             for member in schema.memberNames + ["no_such"] {
                 let valid = member == "no_such" && name == "JournalCheck" ? #""at_most":1,"# : ""
-                let response = world.send("POST", path, "{\(valid)\"\(member)\":[[]]}", at: "s1")
+                let object = "{\(valid)\"\(member)\":[[]]}"
+                let body = name == "WireRule" ? #"{"kind":"wire","rule":\#(object)}"# : object
+                let response = world.send("POST", path, body, at: "s1")
                 expectEqual(response?.status, 400)
                 expectEqual(response?.text.contains("unknown field"), member == "no_such", "\(member)")
             }
@@ -234,23 +238,23 @@ struct SimDocumentEndpointTests {
 
         let match = #""method":"GET","path":"/v1/kv/*","query":{"index":true},"agent":"s1","client":"@","token":"""#
         let rule =
-            #"{"id":"r","match":{\#(match)},"actions":["hang"],"probability":"1/3","after":1,"count":2,"#
-            + #""for":"1h","executes_request":true,"includes_in_flight":true}"#
+            #"{"name":"r","match":{\#(match)},"actions":["hang"],"probability":"1/3","after":1,"count":2,"#
+            + #""executes_request":true,"includes_in_flight":true}"#
         let wire = [
-            ("POST", "/sim/v1/wire", rule),
-            ("POST", "/sim/v1/wire", #"{"action":{"reset":{}}}"#),
+            ("POST", "/sim/v1/faults", #"{"kind":"wire","rule":\#(rule)}"#),
+            ("POST", "/sim/v1/faults", #"{"kind":"wire","rule":{"action":{"reset":{}}}}"#),
             ("GET", "/v1/kv/x?index=1&wait=1s&hash=h", ""),
             ("GET", "/v1/status/leader", ""),
-            ("DELETE", "/sim/v1/wire", ""),
+            ("DELETE", "/sim/v1/faults", ""),
             ("GET", "/v1/kv/x?index=1&wait=1s", ""),
             ("GET", "/v1/kv/x?token=t", ""),
             ("GET", "/sim/v1/journal", ""),
             ("GET", "/sim/v1/journal/summary", ""),
             ("POST", "/sim/v1/journal/verify", #"{"at_most":0}"#),
             ("DELETE", "/sim/v1/journal", ""),
-            ("POST", "/sim/v1/failures", #"{"name":"index-zero"}"#),
+            ("POST", "/sim/v1/faults", #"{"kind":"fail","name":"index-zero"}"#),
             ("GET", "/sim/v1/failures", ""),
-            ("DELETE", "/sim/v1/failures", ""),
+            ("DELETE", "/sim/v1/faults", ""),
         ]
 
         for (method, path, body) in wire + others + orders.filter({ !$0.2.contains("leave") }) + others {
@@ -299,6 +303,9 @@ private enum FaultSchemas {
                 "When the fault expires."
             ),
             .init("agents", .list(.text()), "The names of the affected agents."),
+            .init("summary", .text(), "One line with the fault as it was given, and the agents that this selected."),
+            .init("matched", .integer, optional: true, "The number of requests that a wire rule has matched."),
+            .init("applied", .integer, optional: true, "The number of requests to which a wire rule was applied."),
             .init("waits_for", .text(), optional: true, "What a deployment or an upgrade is waiting for."),
             .init(
                 "advisories",

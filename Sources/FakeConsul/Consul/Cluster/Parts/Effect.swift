@@ -77,14 +77,6 @@ final class EffectQueue {
         hasPortCheck = false
         return effects.takeAll()
     }
-
-    /// Returns the latest response to a request that has not been taken yet.
-    func lastResponse(to request: RequestID) -> Response? {
-        for case .respond(request, let response) in effects.reversed() {
-            return response
-        }
-        return nil
-    }
 }
 
 /// The reason why an agent connects to an agent in another process.

@@ -23,7 +23,7 @@ struct CoordinateUpdatesTests {
         let slow = lab.cluster.agents[4]
         lab.act { cluster in
             let others = cluster.agents.filter { $0 !== slow }.map(\.machine)
-            cluster.links.change(.groups([[slow.machine], others]), id: 1) { $0.latency = .milliseconds(20) }
+            cluster.links.change(.groups([[slow.machine], others]), id: "f1") { $0.latency = .milliseconds(20) }
             cluster.topologyChanged()
         }
 

@@ -184,7 +184,7 @@ struct ClusterFaultsTests {
         try world.inject(.pause("c1"))
         try world.inject(.partition([["s1"], ["s2"]]))
         try world.inject(.slow("s3", latency: .seconds(1)))
-        expectEqual(world.cluster.healAll().map(\.id.description), ["f1", "f2", "f3", "f4"])
+        expectEqual(try world.perform(.heal).faults.map(\.id.description), ["f1", "f2", "f3", "f4"])
         expectEqual(world.cluster.state.links, before)
         expect(world.cluster.faults.active.isEmpty)
         expectEqual(process("s1"), .running)

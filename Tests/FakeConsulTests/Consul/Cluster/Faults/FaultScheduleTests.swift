@@ -58,7 +58,7 @@ struct FaultScheduleTests {
         }
 
         // An agent that is being upgraded ends first, which can take 15 seconds.
-        if world.cluster.healAll().contains(where: { $0.fault.kind == "upgrade" }) {
+        if try world.perform(.heal).faults.contains(where: { $0.fault.kind == "upgrade" }) {
             world.advance(by: .seconds(16))
         }
 

@@ -234,7 +234,7 @@ struct GracefulRestartTests {
         }
 
         let old = try require(world.send("GET", "/v1/kv/a", at: "c1")?.header("X-Consul-Index").flatMap { Int($0) })
-        try world.produce(.startsEmpty)
+        try world.inject(.fail(.startsEmpty))
         world.advance(by: .seconds(30))
         let query = world.submit("GET", "/v1/kv/a?raw&index=\(old)&wait=20s", at: "c1")
         expect(world.put("a", "new", at: "c1"))

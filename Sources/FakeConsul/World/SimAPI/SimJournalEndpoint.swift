@@ -1,48 +1,10 @@
 // SPDX-License-Identifier: MIT
 
-enum SimWireEndpoint {
-    static let operations: [SimAPI.Operation] = [
-        (.get, "/sim/v1/wire", { .json($0.world.rules) }),
-        (.post, "/sim/v1/wire", add),
-        (.delete, "/sim/v1/wire", removeAll),
-        (.get, "/sim/v1/wire/", { .json(try find($0.tail, in: $0.world)) }),
-        (.delete, "/sim/v1/wire/", remove),
-    ]
-
-    private static func add(_ call: SimCall) throws -> SimResult {
-        let rule = try WireRule(json: try call.body())
-        return .json(try find(try call.world.addRule(rule), in: call.world))
-    }
-
-    private static func removeAll(_ call: SimCall) -> SimResult {
-        let rules = call.world.rules
-        for entry in rules {
-            call.world.removeRule(entry.rule.id)
-        }
-        return .json(rules)
-    }
-
-    private static func remove(_ call: SimCall) throws -> SimResult {
-        let entry = try find(call.tail, in: call.world)
-        call.world.removeRule(entry.rule.id)
-        return .json(entry)
-    }
-
-    private static func find(_ id: String, in world: World) throws -> WireRuleTable.Entry {
-        guard let entry = world.rules.first(where: { $0.rule.id == id }) else {
-            throw ConsulError.notFound("unknown rule \(GoQuote.quote(id))")
-        }
-        return entry
-    }
-}
-
-extension WireRuleTable.Entry: JSONWritable {}
-
 enum SimJournalEndpoint {
     static let operations: [SimAPI.Operation] = [
         (.get, "/sim/v1/journal", list),
         (.get, "/sim/v1/journal/summary", summarize),
-        (.delete, "/sim/v1/journal", clear),
+        (.delete, "/sim/v1/journal", { _ in .operation(.clearJournal) }),
         (.post, "/sim/v1/journal/verify", verify),
     ]
 
@@ -76,12 +38,6 @@ enum SimJournalEndpoint {
                 return (name: name, value: isNumber ? .number(text) : .string(text))
             }
         )
-    }
-
-    private static func clear(_ call: SimCall) -> SimResult {
-        let count = call.cluster.journal.inOrder.count
-        call.cluster.journal.clear()
-        return .json(["deleted": count])
     }
 
     private static func verify(_ call: SimCall) throws -> SimResult {

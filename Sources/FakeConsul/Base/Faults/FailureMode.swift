@@ -10,7 +10,7 @@
 ///
 /// The simulation reproduces the cause where possible, such as a lost quorum. Otherwise, wire rules reproduce the
 /// responses that clients would get.
-public struct FailureMode: Sendable {
+public struct FailureMode: Hashable, Sendable {
     /// The failure's name, such as `index-goes-back`.
     public let name: String
     /// The effect that clients see.
@@ -93,7 +93,7 @@ public struct FailureMode: Sendable {
     ///
     /// A query for `/v1/health/service/` then returns 200 and an empty list. Other queries return 403.
     public static let tokenDies = known("token-dies")
-    /// For 30 seconds, lists are empty and keys return 404.
+    /// Lists are empty and keys return 404.
     public static let emptyList = known("empty-list")
     /// The agents have lost their services and checks.
     ///
@@ -174,8 +174,16 @@ public struct FailureMode: Sendable {
     /// It affects the first client agent, or else a server.
     public static let maintenance = known("maintenance")
 
-    func state(isActive: Bool) -> JSONMembers {
-        ["name": name, "summary": summary, "active": isActive]
+    var catalogEntry: JSONMembers { ["name": name, "summary": summary] }
+
+    /// Returns true if two failures have the same name.
+    public static func == (a: FailureMode, b: FailureMode) -> Bool {
+        a.name == b.name
+    }
+
+    /// Hashes the failure's name.
+    public func hash(into hasher: inout Hasher) {
+        hasher.combine(name)
     }
 
     /// Returns the failure with this name, or nil.
@@ -257,32 +265,16 @@ enum FailureStep: Sendable {
     }
 }
 
-/// One injection of a failure.
-struct ActiveFailure {
-    let id: FaultID
-    let mode: FailureMode
-    var setup: FailureSetup
-    /// The timer that ends its lifetime.
-    let expiry: EventID?
-}
-
-/// The rules and faults of an active failure, and the requests that undo it.
-struct FailureSetup {
-    let name: String
-    var rules: [String] = []
-    var faults: [FaultID] = []
-    var requests: [Request] = []
-    var flap: GossipFlap?
-}
-
-/// An agent whose gossip is interrupted for half of the time.
-final class GossipFlap {
-    static let interval = Duration.seconds(20)
-    let agent: Int
-    /// The timer at which gossip next stops or resumes.
-    var next: EventID?
-
-    init(of agent: Int) {
-        self.agent = agent
+extension Field<FailureMode> {
+    static func failure(_ name: String) -> Self {
+        Field<String>.text(name, "The failure's name, such as no-leader.").converted { (text) throws(FakeConsulError) in
+            do throws(FakeConsulError) {
+                return try FailureMode.find(text)
+            } catch {
+                throw FakeConsulError(error.reason, field: name)
+            }
+        } back: {
+            $0.name
+        }
     }
 }

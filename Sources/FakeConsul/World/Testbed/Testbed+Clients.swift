@@ -61,16 +61,6 @@ extension Testbed {
 
     private static let maxParsedRequests = 1_000
 
-    package func hasInstances(of service: String) -> Bool {
-        !cluster.instances.of(service).isEmpty
-    }
-
-    /// Returns true if a service's instances don't all listen on the same port.
-    package func hasSeveralPorts(_ service: String) -> Bool {
-        let instances = cluster.instances.of(service)
-        return instances.contains { $0.port != instances[0].port }
-    }
-
     /// Calls an instance of a service at an address, such as `127.64.0.1:7380`. Without a port, it takes the service's.
     package func call(
         _ address: String,

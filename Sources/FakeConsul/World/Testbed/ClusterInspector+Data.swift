@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// The nodes of a cluster and their services, for finding out what a failure takes down.
-extension Testbed {
+/// Consul's data: the catalog, keys and locks.
+extension ClusterInspector {
     /// An agent's node, or an external node.
     package struct CatalogNode: Sendable {
         package let name: String
@@ -51,11 +51,6 @@ extension Testbed {
             + external.map { node(named: $0, of: nil) }
     }
 
-    /// Returns the number of voters that a datacenter needs, or nil if it has no leader.
-    package func quorum(of datacenter: String) -> Int? {
-        leader(of: datacenter).flatMap { cluster.agents[$0].server?.raft.membership.latest.quorum }
-    }
-
     /// Returns true if a query with `?passing` returns the instance with this ID.
     package func isPassing(_ id: String, on node: CatalogNode) -> Bool {
         guard let catalog = cluster.newestStore(of: node.datacenter)?.catalog,
@@ -67,17 +62,56 @@ extension Testbed {
         return catalog.health(of: [record]).contains(where: \.isPassing)
     }
 
-    /// Kills these agents and the service instances on their machines, for good. Some may be down already.
-    package func crashMachines(of agents: [Int]) {
-        for agent in agents {
-            cluster.crash(cluster.agents[agent])
-        }
+    /// The IDs of a service's instances whose checks all pass, in order.
+    package func passing(_ service: String, in datacenter: String) -> [String] {
+        cluster.newestStore(of: datacenter)?.passingIDs(ofService: service) ?? []
+    }
 
-        let crashed = Set(agents)
-        for instance in cluster.instances.all where crashed.contains(instance.agent) {
-            cluster.crash(instance)
-        }
+    /// Returns the number of passing instances. After a change, this is much faster than listing them.
+    package func passingCount(_ service: String, in datacenter: String) -> Int {
+        cluster.newestStore(of: datacenter).map { $0.healthCache.passingCount(of: service, in: $0.catalog) } ?? 0
+    }
 
-        driver.perform()
+    package func value(of key: String, in datacenter: String) -> String? {
+        cluster.newestStore(of: datacenter)?.kv.pairs[KVKey(key)].map {
+            String(decoding: $0.value, as: UTF8.self)
+        }
+    }
+
+    /// The index of the newest change of a datacenter's state.
+    package func index(of datacenter: String) -> UInt64 {
+        cluster.newestStore(of: datacenter)?.appliedIndex ?? 0
+    }
+
+    /// Returns the keys that sessions hold, in order.
+    package func lockedKeys(in datacenter: String) -> [String] {
+        cluster.newestStore(of: datacenter)?.kv.pairs.filter { !$0.value.session.isEmpty }.map(\.key.text) ?? []
+    }
+
+    /// Returns the services that are registered with an agent.
+    package func localServices(of agent: Int) -> [(id: String, name: String)] {
+        cluster.agents[agent].local.state.services.pairs.compactMap { pair in
+            pair.value.isDeleted ? nil : pair.value.service.map { ($0.id, $0.name) }
+        }
+    }
+
+    /// Returns true if the catalog has an instance of the service, whatever its health.
+    package func isInCatalog(_ service: String, in datacenter: String) -> Bool {
+        cluster.newestStore(of: datacenter)?.catalog.hasInstances(of: service) ?? false
+    }
+
+    /// Returns true if every running server has this many passing instances, so that even a stale read finds them.
+    package func allServersList(_ count: Int, of service: String, in datacenter: String) -> Bool {
+        cluster.serverAgents
+            .filter { $0.identity.datacenter == datacenter && cluster.links[$0.machine] == .running }
+            .allSatisfy { $0.server?.store.passingIDs(ofService: service).count ?? 0 >= count }
+    }
+
+    /// Returns the names of a service's simulated instances whose checks all pass.
+    package func passingInstances(of service: String, in datacenter: String) -> [String] {
+        let catalog = cluster.newestStore(of: datacenter)?.catalog
+        return cluster.members(of: Instances.Group(service: service, datacenter: datacenter))
+            .filter { cluster.health(of: $0, in: catalog).status == .passing }
+            .map(\.name)
     }
 }

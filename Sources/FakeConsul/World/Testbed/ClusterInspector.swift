@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: MIT
+
+/// Reads the state of a testbed's cluster. That takes no virtual time, and changes nothing.
+package struct ClusterInspector {
+    package struct ServiceInstance: Sendable {
+        package let name: String
+        package let service: String
+        package let agent: String
+        package let datacenter: String
+        package let address: String
+        /// The term is 1 when Consul no longer lists a dead instance.
+        package let states: [(since: Instant, phase: AgentPhase, term: UInt64)]
+    }
+
+    let driver: any WorldDriver
+    var cluster: Cluster { driver.world.cluster }
+
+    /// The real datacenter that the cluster copies; nil if there is none.
+    package var copy: DatacenterCopy? { cluster.agents[0].configuration.simulation.copy }
+    /// The reason why a copy's catalog was not that of its source at the start; nil if it was, or if there is no copy.
+    package var copyError: String? { driver.world.copyError }
+    package var raftMultiplier: Int { cluster.agents[0].configuration.performance.raftMultiplier }
+
+    /// The token that programs get in `CONSUL_HTTP_TOKEN`; empty without ACLs.
+    package var managementToken: String {
+        let acl = cluster.agents[0].configuration.acl
+        return acl.isEnabled ? acl.tokens.initialManagement : ""
+    }
+
+    package var instanceCount: Int { cluster.instances.all.count }
+
+    package func phase(of agent: Int) -> (phase: AgentPhase, term: UInt64) {
+        cluster.phase(of: cluster.agents[agent])
+    }
+
+    /// Returns the server that a client agent tries first; nil for a server.
+    package func preferredServer(of agent: Int) -> Int? {
+        cluster.agents[agent].preferredServer
+    }
+
+    /// The running leader of a datacenter that a quorum of its Raft group follows.
+    package func leader(of datacenter: String) -> Int? {
+        guard let leader = cluster.leader(of: datacenter),
+            cluster.links[leader.machine] == .running,
+            let id = leader.server?.id,
+            let quorum = leader.server?.raft.membership.latest.quorum
+        else {
+            return nil
+        }
+
+        let servers = cluster.serverAgents.filter { $0.identity.datacenter == datacenter }
+        let followers = servers.count {
+            $0.server?.raft.leader == id && cluster.links[$0.machine] == .running
+        }
+        return followers >= quorum ? leader.number : nil
+    }
+
+    package func isLeader(_ agent: Int) -> Bool {
+        cluster.leader(of: cluster.agents[agent].identity.datacenter)?.number == agent
+    }
+
+    /// The reason why the cluster has not converged; nil if it has. In a converged cluster, all servers of a datacenter
+    /// follow one leader, and all agents see each other.
+    package var convergenceProblem: String? {
+        for (datacenter, servers) in cluster.serversByDatacenter {
+            guard let leader = leader(of: datacenter), let id = cluster.agents[leader].server?.id else {
+                return "\(datacenter) has no leader"
+            }
+
+            for server in servers where !cluster.isDownAsInSource(server) {
+                if cluster.links[server.machine] != .running {
+                    return "\(server.name) is not running"
+                }
+                if server.server?.raft.leader != id {
+                    return "\(server.name) does not follow the leader"
+                }
+            }
+        }
+
+        for observer in cluster.agents where !cluster.isDownAsInSource(observer) {
+            if cluster.membership.seesAllMembers(observer) {
+                continue
+            }
+
+            for member in cluster.agents where member.identity.datacenter == observer.identity.datacenter {
+                if cluster.membership.status(of: member, seenBy: observer) != .alive, !cluster.isDownAsInSource(member)
+                {
+                    return "\(observer.name) does not see \(member.name)"
+                }
+            }
+        }
+
+        return nil
+    }
+
+    /// The difference between the servers of a datacenter; nil if all have the same data. While clients write, one
+    /// server is always ahead.
+    package var difference: String? {
+        for (datacenter, servers) in cluster.serversByDatacenter {
+            let servers = servers.filter { !cluster.isDownAsInSource($0) }
+            let newest = servers.compactMap { $0.server?.raft.log.lastIndex }.max()
+            if let server = servers.first(where: { $0.server?.lastApplied != newest }) {
+                return "\(server.name) is behind the others"
+            }
+            if Set(servers.compactMap { $0.server?.store.digest }).count > 1 {
+                return "the servers of \(datacenter) have different data"
+            }
+        }
+
+        return nil
+    }
+
+    /// Returns the partitioned or degraded links after each change since a time, as `[from, to, change]`.
+    package func changedLinks(since start: Instant) -> [(at: Duration, changed: [[String]])] {
+        driver.world.history.updateLinks(of: cluster)
+        return driver.world.history.links.map { (max(.zero, $0.since - start), $0.changed) }
+    }
+
+    /// The service instances, with their states since a time.
+    package func instances(since start: Instant) -> [ServiceInstance] {
+        let states = Dictionary(grouping: driver.world.history.states, by: \.agent)
+        return cluster.instances.all.map { instance in
+            let all = states[instance.number] ?? []
+            let agent = cluster.agents[instance.agent]
+            return ServiceInstance(
+                name: instance.name,
+                service: instance.settings.service,
+                agent: agent.name,
+                datacenter: agent.identity.datacenter,
+                address: instance.location,
+                states: all[(all.lastIndex { $0.since <= start } ?? 0)...].map { ($0.since, $0.phase, $0.term) }
+            )
+        }
+    }
+
+    package var traceHash: String { cluster.trace.hash }
+
+    /// Returns the number of voters that a datacenter needs, or nil if it has no leader.
+    package func quorum(of datacenter: String) -> Int? {
+        leader(of: datacenter).flatMap { cluster.agents[$0].server?.raft.membership.latest.quorum }
+    }
+
+    package func hasInstances(of service: String) -> Bool {
+        !cluster.instances.of(service).isEmpty
+    }
+
+    /// Returns true if a service's instances don't all listen on the same port.
+    package func hasSeveralPorts(_ service: String) -> Bool {
+        let instances = cluster.instances.of(service)
+        return instances.contains { $0.port != instances[0].port }
+    }
+
+    package func isActive(_ fault: FaultID) -> Bool {
+        cluster.faults[fault] != nil
+    }
+}
+
+extension Cluster {
+    fileprivate var serversByDatacenter: [(datacenter: String, servers: [Agent])] {
+        Set(serverAgents.map(\.identity.datacenter)).sorted().map { datacenter in
+            (datacenter, serverAgents.filter { $0.identity.datacenter == datacenter })
+        }
+    }
+}
+
+extension StateStore {
+    var digest: UInt64 {
+        var hash = FNV1a()
+        hash.add(snapshot.binaryEncoding)
+        return hash.value
+    }
+}

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: MIT
+
+/// A testbed that has its own cluster without sockets, and moves its clock.
+package final class EmbeddedTestbed: Testbed {
+    private let embedded: EmbeddedWorld
+
+    /// Starts a cluster without sockets, whose clock moves only on request. When this returns, the cluster has leaders.
+    ///
+    /// - Parameters:
+    ///   - simulation: the settings of the stanza `simulation`, such as `servers`.
+    ///   - configuration: settings from Consul's configuration files, in HCL or JSON.
+    ///   - recording: the target of a recording, which `endRecording` completes.
+    ///   - isObserved: false if the agents' logs and metrics will not be read.
+    ///   - readDatacenter: reads the source of a copy.
+    package convenience init(
+        simulation: JSONValue,
+        configuration: String,
+        seed: UInt64,
+        recording: RecordingTarget? = nil,
+        isObserved: Bool = true,
+        readDatacenter: DatacenterCopy.Reader? = nil
+    ) throws(FakeConsulError) {
+        let loaded = try Self.configuration(configuration, simulation: simulation, readDatacenter: readDatacenter)
+        self.init(loaded, seed: seed, recording: recording, isObserved: isObserved)
+    }
+
+    /// Loads a configuration, from which any number of clusters can start.
+    package static func configuration(
+        _ configuration: String,
+        simulation: JSONValue,
+        readDatacenter: DatacenterCopy.Reader? = nil
+    ) throws(FakeConsulError) -> AgentConfiguration {
+        var settings: [String: ConfigurationTree.Value] = [:]
+        if case .object(let members) = simulation {
+            for (name, value) in members {
+                settings[name] = (name == "from" ? nil : Int(value.text)).map { .int($0) } ?? .string(value.text)
+            }
+        }
+
+        do throws(FormatError) {
+            return try .development(configuration, simulation: settings, readDatacenter: readDatacenter)
+        } catch {
+            let bare = try? AgentConfiguration.development("", simulation: settings, readDatacenter: readDatacenter)
+            let shapeField = settings["from"] == nil ? "datacenters" : "from"
+            throw FakeConsulError(error.message, field: bare == nil ? shapeField : "config")
+        }
+    }
+
+    /// Starts a cluster from a loaded configuration.
+    package init(
+        _ configuration: AgentConfiguration,
+        seed: UInt64,
+        recording: RecordingTarget? = nil,
+        isObserved: Bool = true
+    ) {
+        // The agents' logs are never read here.
+        var settled = configuration
+        settled.log.levelName = "ERROR"
+        settled.isObserved = isObserved
+        var plan = WorldPlan(settled, seed: seed)
+
+        // Scenarios start with leaders, even if the configuration requests a cold start.
+        plan.startsCold = false
+        plan.recording = recording
+        embedded = EmbeddedWorld(plan, now: .simulationStart)
+        super.init(embedded)
+        embedded.onEffect = { [weak embedded] effect in
+            guard let embedded else { return }
+
+            // There is nothing outside the simulation: probes succeed, and external servers do not respond.
+            switch effect {
+            case .stop(let agent, _):
+                embedded.world.recorder?.end()
+                embedded.world.cluster.crash(embedded.world.cluster.agents[agent])
+            case .probe(let id, _):
+                embedded.world.report(.probe(id, ProbeResult(status: .passing, output: "")))
+            default:
+                _ = embedded.world.performIsolated(effect)
+            }
+        }
+
+        embedded.perform()
+    }
+
+    /// Writes out the rest of the recording, if there is one.
+    package func endRecording() {
+        driver.world.recorder?.end(because: "the scenario finished")
+    }
+
+    /// Cancels all timers. They hold the scenario, which holds the testbed, so neither would be freed.
+    package func cancelTimers() {
+        embedded.cancelAll()
+    }
+
+    /// Moves the clock from event to event until the condition holds. Returns false if it does not hold in time.
+    package func advance(within limit: Duration, until condition: () -> Bool) -> Bool {
+        embedded.advance(within: limit, until: condition)
+    }
+
+    package func advance(by duration: Duration) {
+        embedded.advance(by: duration)
+    }
+
+    /// Returns the paths of Consul's settings with this name, such as `["performance", "raft_multiplier"]`.
+    package static func settings(named name: String) -> [[String]] {
+        Stanza.root.paths(of: name)
+    }
+}

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: MIT
+
+/// Reads the journal of a testbed.
+package final class JournalInspector {
+    private let driver: any WorldDriver
+    /// The number of requests to each path, and the record of the journal up to which they were counted.
+    private var counts: [String: (upTo: UInt64, count: Int)] = [:]
+
+    private var cluster: Cluster { driver.world.cluster }
+
+    init(_ driver: any WorldDriver) {
+        self.driver = driver
+    }
+
+    package func setCapacity(_ count: Int) {
+        cluster.journal.resize(to: count)
+    }
+
+    package var newestRequest: UInt64 { cluster.journal.total }
+
+    /// Returns the requests to agents after this number that the journal still has, without those of the scenario
+    /// itself.
+    package func requests(after number: UInt64) -> [JournalEntry] {
+        entries(after: number) {
+            $0.agent < Instance.first
+                && ($0.client != Request.inProcessAddress || !$0.userAgent.isEmpty || $0.method == .dns)
+        }
+    }
+
+    /// Returns the calls to service instances after this number that the journal still has.
+    package func calls(after number: UInt64) -> [JournalEntry] {
+        entries(after: number) { $0.agent >= Instance.first }
+    }
+
+    private func entries(after number: UInt64, where isIncluded: (JournalRecord) -> Bool) -> [JournalEntry] {
+        let reader = driver.world.journalReader
+        return cluster.journal.after(number).filter(isIncluded).map {
+            JournalEntry($0, agent: reader.name(of: $0.agent))
+        }
+    }
+
+    /// The number of requests to a path that agents have received; `*` matches anything.
+    package func requests(to path: String) -> Int {
+        var seen = counts[path] ?? (upTo: 0, count: 0)
+        let match = JournalMatch(RequestMatch(path: PathPattern(path)))
+        for record in cluster.journal.after(seen.upTo) where match.matches(record, agent: "") {
+            seen.count += 1
+        }
+
+        seen.upTo = cluster.journal.total
+        counts[path] = seen
+        return seen.count
+    }
+
+    package func verify(_ check: JournalCheck) -> JournalVerdict {
+        driver.world.journalReader.verify(check)
+    }
+
+    /// Throws if no request can match.
+    package func check(_ match: JournalMatch) throws(FakeConsulError) {
+        try driver.world.journalReader.check(match)
+    }
+}

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: MIT
+
+/// Checks the agents and instances that a scenario's steps name, before any of them runs.
+package final class StepValidator {
+    private let cluster: Cluster
+    /// The instances that a scenario will add by scaling, so that its other steps can name them.
+    private var plannedInstances: [AgentDirectory.ServiceInstance] = []
+
+    package init(_ testbed: Testbed) {
+        cluster = testbed.cluster
+    }
+
+    /// Validates a fault against the cluster's agents. It is not yet known which server will lead when it is injected.
+    ///
+    /// Later validations accept the instances that the fault adds.
+    package func check(_ fault: Fault) throws(FakeConsulError) {
+        var resolver = makeResolver()
+        switch fault {
+        case .transferLeadership(let to?):
+            _ = try Fault.candidates(to, &resolver)
+        case .scale(let name, let count, _):
+            let current = try fault.target(&resolver).agents.count
+            try planInstances(count - current, of: name, in: resolver.directory)
+        case .wire(let rule):
+            let instances = cluster.instances.all.map(\.name) + plannedInstances.map(\.name)
+            try rule.match.check(among: cluster.agents.map(\.name), instances)
+        default:
+            _ = try fault.target(&resolver)
+        }
+    }
+
+    private func planInstances(_ count: Int, of name: String, in directory: AgentDirectory) throws(FakeConsulError) {
+        guard count > 0 else { return }
+
+        let (service, datacenter) = try directory.scaledGroup(name)
+        let hosts = cluster.instanceHosts(in: datacenter)
+        let known = directory.instances.count { $0.service == service }
+        let total = cluster.instances.all.count + plannedInstances.count
+        guard total + count <= InstanceSettings.maxInstances else {
+            throw FakeConsulError("a simulation can have at most \(InstanceSettings.maxInstances) instances")
+        }
+
+        plannedInstances += (0..<count).map {
+            AgentDirectory.ServiceInstance(
+                number: Instance.first + total + $0,
+                name: "\(service)-\(known + $0 + 1)",
+                service: service,
+                agent: hosts[(total + $0) % hosts.count]
+            )
+        }
+    }
+
+    package func check(_ selector: AgentSelector) throws(FakeConsulError) {
+        var resolver = makeResolver()
+        _ = try resolver.agents(selector)
+    }
+
+    private func makeResolver() -> SelectorResolver {
+        var directory = cluster.directory
+        for instance in plannedInstances {
+            directory.add(instance)
+        }
+        return SelectorResolver(at: directory, random: SeededRandom(seed: 0))
+    }
+}

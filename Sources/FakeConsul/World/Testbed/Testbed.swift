@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: MIT
+
+/// The interface of a simulation for scenarios: its timers, its operations, and connections for simulated clients.
+package class Testbed {
+    package struct Agent: Sendable {
+        package let name: String
+        package let datacenter: String
+        package let isServer: Bool
+    }
+
+    package let state: ClusterInspector
+    package let journal: JournalInspector
+    package let agents: [Agent]
+    /// The names of the datacenters, sorted.
+    package let datacenters: [String]
+    /// The client agents, or the servers if there are none.
+    private let defaultAgents: [Int]
+    /// Runs a command for a step. `done` gets the error, or nil if the command succeeded.
+    package var run: (_ command: String, _ done: @escaping (String?) -> Void) -> Void = { _, done in
+        done("commands require real time: run the scenario with -- COMMAND")
+    }
+
+    let driver: any WorldDriver
+    /// Parsed requests, without body and token. They are cached because simulated clients repeat the same requests.
+    var parsed: [String: Request] = [:]
+    var cluster: Cluster { driver.world.cluster }
+
+    package init(_ driver: any WorldDriver) {
+        self.driver = driver
+        state = ClusterInspector(driver: driver)
+        journal = JournalInspector(driver)
+        agents = driver.world.cluster.agents.map {
+            Agent(name: $0.name, datacenter: $0.identity.datacenter, isServer: $0.identity.isServer)
+        }
+        datacenters = Set(agents.map(\.datacenter)).sorted()
+        let usable = driver.world.cluster.agents.filter { !driver.world.cluster.isDownAsInSource($0) }
+        let clients = usable.filter { !$0.identity.isServer }
+        defaultAgents = (clients.isEmpty ? usable : clients).map(\.number)
+    }
+
+    /// The time of the cluster's current event. On a busy machine, a running clock is ahead of it.
+    package var now: Instant { cluster.now }
+    package var seed: UInt64 { cluster.random.seed }
+
+    package func after(_ delay: Duration, _ work: @escaping () -> Void) {
+        driver.after(delay, work)
+    }
+
+    /// Changes the simulation, and performs the resulting effects.
+    @discardableResult
+    package func perform(_ operation: ControlOperation) throws(FakeConsulError) -> ControlResult {
+        driver.perform()
+        defer { driver.perform() }
+        return try driver.world.perform(operation)
+    }
+
+    /// Passes a command to the driver's clock. The completion gets the error message, or nil.
+    package func controlClock(_ command: ControlCommand, completion: @escaping (String?) -> Void = { _ in }) {
+        var errorMessage: String?
+        let id = driver.requests.add(to: nil) { _, _ in completion(errorMessage) }
+        cluster.effects.append(
+            .control(id, command) { outcome in
+                if case .failure(let error) = outcome {
+                    errorMessage = error.description
+                }
+                return Response()
+            }
+        )
+        driver.perform()
+    }
+
+    /// Calls the closure before an agent handles a request or DNS query. While it returns false, the request waits.
+    package func holdRequests(until isReady: @escaping (_ method: String, _ path: String, _ query: String) -> Bool) {
+        driver.world.isReadyForRequest = isReady
+    }
+
+    /// Makes the agents expose metrics to Prometheus as agents with a data directory do.
+    ///
+    /// - Parameter metrics: nil for all. Hundreds of scrapes are only fast with few metrics.
+    package func exposeMetrics(_ metrics: [Metric]?) {
+        cluster.exposesDiskMetrics = true
+        cluster.exposedMetrics = metrics
+    }
+
+    // MARK: Choosing agents
+
+    /// Returns the agents that a selector names. Without a selector, returns the client agents, or the servers if there
+    /// are no client agents.
+    package func agents(for selector: AgentSelector?) -> [Int] {
+        guard let selector else { return defaultAgents }
+        var resolver = SelectorResolver(at: cluster.directory, random: SeededRandom(seed: seed))
+        return (try? resolver.agents(selector)) ?? []
+    }
+
+    /// Returns the node that a name such as `s2` or `c1` stands for in a copy; nil for any other name.
+    package func nodeName(aliased alias: String) -> String? {
+        guard let letter = alias.first, "sc".contains(letter), Int(alias.dropFirst()) != nil else { return nil }
+        return agents(for: AgentSelector(stringLiteral: alias)).first.map { cluster.agents[$0].identity.nodeName }
+    }
+
+    /// The first running client agent, or else the first running server.
+    package var runningAgent: Int {
+        let running = agents.indices.filter { cluster.links[cluster.agents[$0].machine] == .running }
+        return running.first { !agents[$0].isServer } ?? running.first ?? 0
+    }
+}

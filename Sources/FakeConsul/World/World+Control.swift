@@ -1,0 +1,225 @@
+// SPDX-License-Identifier: MIT
+
+/// A change to a simulation that no client of Consul could make. The control API, the Swift API, scenarios and exams
+/// all construct these, and pass them to `World.perform`.
+package indirect enum ControlOperation: Sendable {
+    case inject(Injection)
+    /// Ends one fault, with everything that it has created.
+    case undo(FaultID)
+    /// Ends all faults.
+    case heal
+    /// Makes servers start an election.
+    case elect(AgentSelector)
+    /// Adds instances of a service that are already running, on the machine of the agent with this number.
+    case addInstances(Int, service: String, tags: [String], agent: Int)
+    /// Destroys the machines of the agents with these numbers, with their instances. Nothing can undo that.
+    case destroyMachines([Int])
+    case clearJournal
+}
+
+/// What a `ControlOperation` has done. Members that don't apply to the operation are empty.
+package struct ControlResult {
+    /// The faults that were injected or undone.
+    package var faults: [FaultState] = []
+    /// The names of the servers that have started an election.
+    var candidates: [String] = []
+    /// The number of entries that were removed from the journal.
+    var deletedEntries = 0
+}
+
+extension World {
+    /// Records or replicates an operation, and applies it.
+    ///
+    /// - Parameter request: the request to the control API that gets the result or the error as its response.
+    /// - Returns: the result. It is empty if several processes share the world: the operation then comes back through
+    ///   their log, and only the request gets its result.
+    /// - Throws: `FakeConsulError` if the operation is invalid, or impossible in the cluster's current state.
+    @discardableResult
+    func perform(
+        _ operation: ControlOperation,
+        for request: RequestID? = nil
+    ) throws(FakeConsulError) -> ControlResult {
+        do throws(FakeConsulError) {
+            try operation.validate()
+            if replicateOrRecord(.control(operation, request)) {
+                return ControlResult()
+            }
+
+            defer { cluster.settle() }
+            let result = try execute(operation)
+            if let request {
+                cluster.effects.append(.respond(request, SimAPI.response(to: operation, result)))
+            }
+            return result
+        } catch {
+            if let request {
+                cluster.effects.append(.respond(request, SimAPI.response { throw error }))
+            }
+            throw error
+        }
+    }
+
+    private func execute(_ operation: ControlOperation) throws(FakeConsulError) -> ControlResult {
+        var result = ControlResult()
+        switch operation {
+        case .inject(let injection):
+            // A rejected fault doesn't use up an ID.
+            result.faults = [try start(injection, as: FaultID(cluster.faults.lastNumber + 1))]
+            cluster.faults.lastNumber += 1
+        case .undo(let id):
+            if let fault = cluster.faults[id], !fault.isPart {
+                result.faults = [cluster.state(of: fault)]
+                end(id)
+            }
+        case .heal:
+            result.faults = cluster.faultStates
+            // Agents recover first, because the end of a named failure can send requests to them.
+            let newestFirst = cluster.faults.active.reversed()
+            for fault in newestFirst.filter(\.fault.isAppliedByCluster) + newestFirst {
+                end(fault.id)
+            }
+        case .elect(let selector):
+            result.candidates = try cluster.forceElection(of: selector)
+        case .addInstances(let count, let service, let tags, let agent):
+            try addInstances(count, of: service, tags: tags, at: agent)
+        case .destroyMachines(let agents):
+            destroyMachines(of: Set(agents))
+        case .clearJournal:
+            result.deletedEntries = cluster.journal.inOrder.count
+            cluster.journal.clear()
+        }
+
+        return result
+    }
+
+    // MARK: Faults
+
+    /// Starts a fault of any kind, and schedules the end of its lifetime.
+    ///
+    /// - Parameter isPart: true for a part of a named failure.
+    @discardableResult
+    func start(_ injection: Injection, as id: FaultID, isPart: Bool = false) throws(FakeConsulError) -> FaultState {
+        guard cluster.faults.active.count < FaultTable.maxActiveFaults else {
+            throw FakeConsulError("too many active faults (limit \(FaultTable.maxActiveFaults)): undo some first")
+        }
+
+        var fault = ActiveFault(id: id, injection: injection, since: cluster.now, isPart: isPart)
+        let state: FaultState
+        switch injection.fault {
+        case .fail(let failure):
+            try startFailure(failure, as: &fault)
+            state = cluster.register(fault)
+        case .wire(let rule):
+            try addRule(rule, as: &fault)
+            state = cluster.register(fault)
+        default:
+            state = try cluster.inject(fault)
+        }
+
+        if let lifetime = injection.lifetime, cluster.faults[id] != nil {
+            let expiry = cluster.schedule(after: lifetime, owner: self) { $0.end(id) }
+            cluster.faults[id]?.expiry = expiry
+        }
+        return state
+    }
+
+    /// Ends a fault, and the faults that it owns. Does nothing for those that have already ended.
+    func end(_ id: FaultID) {
+        for child in cluster.faults.children(of: id).reversed() {
+            end(child.id)
+        }
+
+        guard let fault = cluster.faults[id] else { return }
+
+        cluster.undo(id)
+        if let serial = fault.ruleSerial {
+            removeRule(serial)
+        }
+        if case .fail(let failure) = fault.fault {
+            endFailure(failure, sending: fault.undoRequests)
+        }
+    }
+
+    // MARK: Machines
+
+    private func destroyMachines(of agents: Set<Int>) {
+        for agent in cluster.agents where agents.contains(agent.number) {
+            cluster.crash(agent)
+        }
+        for instance in cluster.instances.all where agents.contains(instance.agent) {
+            cluster.crash(instance)
+        }
+    }
+
+    private func addInstances(_ count: Int, of service: String, tags: [String], at agent: Int) throws(FakeConsulError) {
+        guard cluster.agents.indices.contains(agent) else { throw FakeConsulError("unknown agent \(agent)") }
+        guard count >= 0, count <= InstanceSettings.maxInstances - cluster.instances.all.count else {
+            throw FakeConsulError("a simulation can have at most \(InstanceSettings.maxInstances) instances")
+        }
+
+        let settings = InstanceSettings(service)
+        for _ in 0..<count {
+            let instance = cluster.addInstance(of: settings, at: agent, isRunning: true)
+            if !tags.isEmpty {
+                instance.tags = tags
+                cluster.register(instance, status: "passing")
+            }
+        }
+
+        // An agent that has just started delays its syncs by up to three seconds.
+        cluster.withLocal(of: cluster.agents[agent]) { $0.restartSync(after: .zero, at: cluster.now) }
+    }
+}
+
+extension ControlOperation: BinaryCodable {
+    /// Throws if the operation is invalid in any cluster. A recording could not read it back.
+    fileprivate func validate() throws(FakeConsulError) {
+        switch self {
+        case .inject(let injection): try injection.validate()
+        case .elect(let selector): _ = try AgentSelector(selector.description)
+        case .undo, .heal, .addInstances, .destroyMachines, .clearJournal: break
+        }
+    }
+
+    package func write(to writer: inout BinaryWriter) {
+        switch self {
+        case .inject(let injection): writer.enumCase(0, injection.body)
+        case .undo(let id): writer.enumCase(1, id.path)
+        case .heal: writer.enumCase(2)
+        case .elect(let selector): writer.enumCase(3, selector.description)
+        case .addInstances(let count, let service, let tags, let agent): writer.enumCase(4, count, service, tags, agent)
+        case .clearJournal: writer.enumCase(5)
+        case .destroyMachines(let agents): writer.enumCase(6, agents)
+        }
+    }
+
+    package init(from reader: inout BinaryReader) throws(FormatError) {
+        switch try reader.byte() {
+        case 0:
+            let body = try reader.value([UInt8].self)
+            guard let injection = try? Injection(body: body) else { throw reader.decodingError("invalid fault") }
+            self = .inject(injection)
+        case 1:
+            self = .undo(FaultID(path: try reader.value()))
+        case 2:
+            self = .heal
+        case 3:
+            let text = try reader.value(String.self)
+            guard let selector = try? AgentSelector(text) else { throw reader.decodingError("invalid selector") }
+            self = .elect(selector)
+        case 4:
+            self = .addInstances(
+                try reader.value(),
+                service: try reader.value(),
+                tags: try reader.value(),
+                agent: try reader.value()
+            )
+        case 5:
+            self = .clearJournal
+        case 6:
+            self = .destroyMachines(try reader.value())
+        case let kind:
+            throw reader.decodingError("unknown operation \(kind)")
+        }
+    }
+}
