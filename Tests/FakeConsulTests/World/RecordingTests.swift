@@ -36,12 +36,12 @@ struct RecordingTests {
         recorded.send("PUT", "/v1/kv/a?flags=3", "blue")
         recorded.send("POST", "/sim/v1/faults", #"{"kind":"crash","selector":"s2"}"#)
         let requests = try Recording(recorded.bytes).requests
-        expectEqual(requests.map(\.agent), [0, nil])
-        expectEqual(requests.map(\.method), ["PUT", "POST"])
+        expectEqual(requests.map(\.agent), [0])
+        expectEqual(requests.map(\.method), ["PUT"])
         expectEqual(requests[0].time, .seconds(5))
         expectEqual(requests[0].target, "/v1/kv/a?flags=3")
         expectEqual(requests[0].body, Array("blue".utf8))
-        expectEqual(requests[1].target, "/sim/v1/faults")
+        try expectEqual(Recording(recorded.bytes).operations.count, 1)
     }
 
     /// After `kill -9`, a recording has no end. It replays up to the last whole record.

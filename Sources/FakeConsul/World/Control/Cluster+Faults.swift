@@ -349,7 +349,8 @@ extension Cluster {
             }
         }
 
-        if !state.isDown, state.isFrozen != before.isFrozen {
+        // An agent that is leaving can still be frozen.
+        if state.isFrozen != before.isFrozen {
             if state.isFrozen {
                 freeze(agent)
             } else {

@@ -116,7 +116,7 @@ struct WireRuleTests {
         (#"{"action": "hang", "actions": ["reset"]}"#, "actions: cannot be combined with action"),
         (
             #"{"action": "hang", "colour": 1}"#,
-            "colour: unknown field; valid fields are id, match, action, actions, probability, after, count, for, executes_request, includes_in_flight"
+            "colour: unknown field; valid fields are name, match, action, actions, probability, after, count, executes_request, includes_in_flight"
         ),
         (#"{"action": "hang", "count": 1, "count": 2}"#, "count: is specified more than once"),
         (#"{"action": "hang", "count": 0}"#, "count: must be an integer from 1 to 1000000000, not 0"),

@@ -257,7 +257,7 @@ struct CommandLineTests {
         )
         let rows = outcome.output.split(separator: "\n").map { $0.split(separator: " ").joined(separator: " ") }
         expect(rows.joined(separator: "\n"), contains: "\ns1 dc1 server 1.22.0 running leader yes ", "\(outcome)")
-        expect(rows.last ?? "", hasPrefix: "In progress: f1 upgrade on c1", "\(outcome)")
+        expect(rows.last ?? "", hasPrefix: "In progress: f1 upgrade c1", "\(outcome)")
     }
 
     @Test func impact_failsUnlessEveryOutageIsAllowed() async throws {

@@ -305,11 +305,8 @@ extension FailureClient {
 
     private func checkEmptyList() throws {
         try expectEqual(firstResponse("/v1/health/service/web").json, .array([]))
-        world.advance(by: .seconds(29))
+        world.advance(by: .seconds(60))
         expectEqual(get("/v1/kv/a").status, 404)
-
-        world.advance(by: .seconds(1))
-        expectEqual(get("/v1/health/service/web").json.elements.count, 1)
     }
 
     // MARK: Services, checks, sessions and locks

@@ -173,10 +173,13 @@ struct DeploymentTests {
         expectEqual(Set(world.cluster.instances.all.map(\.location)).count, 152)
     }
 
-    @Test func newDeployment_replacesAnOlderOne() throws {
+    @Test func newDeployment_isRejected_untilTheOlderOneIsUndone() throws {
         let world = try InstanceTests.world()
-        try world.inject(.deploy("web", .init(tags: ["v2"])))
+        let older = try world.inject(.deploy("web", .init(tags: ["v2"])))
         world.advance(by: .seconds(1))
+        expect(world.errorMessage(.deploy("web")) ?? "", contains: "f1 of these instances is still in progress")
+
+        world.undo(older)
         try world.inject(.deploy("web", .init(drain: .zero, tags: ["v3"])))
         world.advance(by: .seconds(90))
         expectEqual(world.cluster.instances.all.map(\.tags), [["v3"], ["v3"], ["v3"]])

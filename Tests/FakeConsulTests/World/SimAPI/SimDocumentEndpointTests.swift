@@ -257,7 +257,9 @@ struct SimDocumentEndpointTests {
             ("DELETE", "/sim/v1/faults", ""),
         ]
 
-        for (method, path, body) in wire + others + orders.filter({ !$0.2.contains("leave") }) + others {
+        // The crash of an agent would make its restart impossible.
+        let possible = orders.filter { !$0.2.contains("leave") && !$0.2.contains("crash") }
+        for (method, path, body) in wire + others + possible + others {
             let answered = world.send(method, path, body, at: "c1", within: .seconds(2))
             guard let response = answered, response.status == 200, path.hasPrefix("/sim/") else { continue }
             let responses = try require(Self.described(HTTPMethod(method), path)?["responses"]?["200"]?["content"])

@@ -68,7 +68,7 @@ struct ClusterFaultsTests {
     }
 
     @Test func restartByHand_endsTheCrash() throws {
-        let crash = try world.inject(.crash("s1"), for: .seconds(30))
+        let crash = try world.inject(.crash("s1"))
         try world.inject(.restart("s1"))
         expectEqual(process("s1"), .running)
         expect(world.cluster.faults.active.isEmpty)
@@ -122,10 +122,12 @@ struct ClusterFaultsTests {
         expect(world.cluster.faults.active.isEmpty)
     }
 
-    @Test func crash_ofAPausedProcess_leavesNoPauseBehind() throws {
-        try world.inject(.pause("s2"))
-        let crash = try world.inject(.crash("s2"))
-        world.undo(crash)
+    @Test func crash_ofAPausedProcess_doesNotEndThePause() throws {
+        let pause = try world.inject(.pause("s2"))
+        world.undo(try world.inject(.crash("s2")))
+        expectEqual(process("s2"), .frozen)
+
+        world.undo(pause)
         expectEqual(process("s2"), .running)
         expect(world.cluster.faults.active.isEmpty)
     }

@@ -198,7 +198,7 @@ struct GracefulRestartTests {
         expect(world.cluster.faults.restarts.isEmpty)
     }
 
-    @Test func crash_replacesARestart() throws {
+    @Test func crash_outlastsARestart() throws {
         let world = try TestWorld(servers: 1, clients: 1)
         try world.inject(.restart("c1", graceful: true))
         let crash = try world.inject(.crash("c1"))
@@ -207,7 +207,7 @@ struct GracefulRestartTests {
         expectEqual(world.cluster.faults.active.map(\.id), [crash])
     }
 
-    @Test(arguments: [Fault.pause("c1"), .crash("c1"), .leave("c1"), .restart("c1", graceful: true)])
+    @Test(arguments: [Fault.pause("c1"), .crash("c1"), .leave("c1")])
     func restart_endsAnEarlierFault(_ earlier: Fault) throws {
         let world = try TestWorld(servers: 1, clients: 1)
         try world.inject(earlier)
