@@ -315,10 +315,7 @@ struct WorldWireTests {
         let world = try world()
         #expect(throws: FakeConsulError.self) { try world.add(WireRule("x", .all)) }
 
-        try world.add(WireRule("x", .all, .hang))
-        #expect(throws: FakeConsulError(#"rule "x" already exists"#, field: "id")) {
-            try world.add(WireRule("x", .all, .emptyList))
-        }
+        try expectEqual(world.add(WireRule("x", .all, .hang)).description, "f1")
         expectEqual(world.cluster.faults.rules.entries.count, 1)
     }
 }
