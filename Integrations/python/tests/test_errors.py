@@ -104,7 +104,7 @@ def test_a_call_without_a_quorum_raises(consul_agent, call):
 @each(AGENT_CALLS)
 @pytest.mark.parametrize("action", [actions.respond(500), actions.reset()], ids=["500", "reset"])
 def test_a_failed_request_raises(consul_agent, call, action):
-    consul_agent.wire.add(action)
+    consul_agent.faults.wire(action)
     with pytest.raises(FakeConsulError):
         call(consul_agent)
 
@@ -112,7 +112,7 @@ def test_a_failed_request_raises(consul_agent, call, action):
 @pytest.mark.parametrize("method", ["PUT", "DELETE"])
 @pytest.mark.parametrize("status, body", [(404, "true"), (200, "false")])
 def test_a_write_that_is_not_confirmed_raises(consul_agent, method, status, body):
-    consul_agent.wire.add(actions.respond(status, body), method=method)
+    consul_agent.faults.wire(actions.respond(status, body), method=method)
     with pytest.raises(FakeConsulError, match=f"{method} /v1/kv/color: {status} {body}"):
         consul_agent.kv["color"] = "blue"
         del consul_agent.kv["color"]
@@ -120,7 +120,7 @@ def test_a_write_that_is_not_confirmed_raises(consul_agent, method, status, body
 
 def test_clear_does_not_stop_at_a_key_that_has_disappeared(consul_agent):
     consul_agent.kv.update(a="1", b="2")
-    with consul_agent.wire.add(actions.respond(404), method="GET", path="/v1/kv/a"):
+    with consul_agent.faults.wire(actions.respond(404), method="GET", path="/v1/kv/a"):
         consul_agent.kv.clear()
     assert list(consul_agent.kv) == []
 

@@ -9,6 +9,7 @@ import sys
 import threading
 from collections import defaultdict
 from datetime import timedelta
+from functools import partial
 from urllib.error import URLError
 from urllib.request import urlopen
 
@@ -141,7 +142,7 @@ def test_each_test_begins_without_data(consul_agent, color):
         consul_agent.kv["a key/with spaces?"]
     consul_agent.kv["left over"] = color
     consul_agent.clock.pause()
-    consul_agent.wire.add(actions.html_page())
+    consul_agent.faults.wire(actions.html_page())
 
 
 def test_the_clock_advances(consul_agent):
@@ -188,14 +189,15 @@ def test_a_timeout_mentions_the_paused_clock(consul_agent):
 
 
 def test_rules_break_what_clients_see(consul_agent):
-    with consul_agent.wire.add(
+    with consul_agent.faults.wire(
         actions.delay("1ms"), actions.respond(500, "boom"), path="/v1/kv/*", count=1
     ) as rule:
         assert send(consul_agent, "GET", "/v1/kv/color") == 500
         assert send(consul_agent, "GET", "/v1/kv/color") == 404
         assert rule.applied() == 1
-    consul_agent.wire.add(actions.hang(), lifetime="1h", includes_in_flight=True).undo()
-    assert consul_agent.wire.rules() == []
+    assert [request.rule for request in consul_agent.journal.requests()] == [rule.id, None]
+    consul_agent.faults.wire(actions.hang(), lifetime="1h", includes_in_flight=True).undo()
+    assert consul_agent.faults.active() == []
 
 
 ACTIONS = [
@@ -231,7 +233,7 @@ def test_faults_and_actions_are_those_that_the_simulation_describes(consul_agent
                 return []
 
             sent[fault["kind"]] |= {name for name, value in fault.items() if value is not None}
-            return {"id": "f1", "kind": fault["kind"], "agents": []}
+            return {"id": "f1", "kind": fault["kind"], "agents": [], "summary": ""}
 
     for name, method in inspect.getmembers(Faults(Listener()), inspect.ismethod):
         if not name.startswith("_") and method.__annotations__["return"] == "Fault":
@@ -266,17 +268,45 @@ def test_every_action_is_accepted(consul_agent):
     }
     for make in ACTIONS:
         if make is not actions.refuse:
-            consul_agent.wire.add(make(*examples.get(make, ())), path="/v1/kv/*").undo()
+            consul_agent.faults.wire(make(*examples.get(make, ())), path="/v1/kv/*").undo()
 
-    consul_agent.wire.add(actions.refuse(), agent=next(iter(consul_agent.agents)))
+    consul_agent.faults.wire(actions.refuse(), agent=next(iter(consul_agent.agents)))
 
 
 def test_named_failures(consul_agent):
-    assert "index-zero" in consul_agent.failures()
-    with consul_agent.fail("index-zero") as failure:
-        assert failure.summary
+    assert "403" in consul_agent.faults.failures()["acl-not-found"]
     with pytest.raises(FakeConsulError, match='unknown failure "bad-weather"'):
-        consul_agent.fail("bad-weather")
+        consul_agent.faults.fail("bad-weather")
+    with pytest.raises(FakeConsulError, match="<f. fail index-zero> is not a wire rule"):
+        consul_agent.faults.fail("index-zero").applied()
+
+
+@pytest.mark.parametrize(
+    "inject, summary",
+    [
+        (partial(Faults.gray, selector="leader", error="boom"), "gray leader (s1), error boom"),
+        (partial(Faults.fail, name="wrapped-error"), "fail wrapped-error"),
+        (
+            lambda faults, **rest: faults.wire(actions.html_page(500), **rest),
+            "wire html page status 500",
+        ),
+    ],
+    ids=["gray", "fail", "wire"],
+)
+@pytest.mark.fake_consul(clients=1, paused=True)
+def test_overlapping_faults_are_listed_and_end_separately(consul_agent, inject, summary):
+    faults = consul_agent.faults
+    with inject(faults) as lasting:
+        brief = inject(faults, lifetime="2s")
+        inject(faults).undo()
+        assert [fault.id for fault in faults.active()] == [lasting.id, brief.id]
+
+        consul_agent.clock.advance("3s")
+        assert [(fault.id, fault.summary) for fault in faults.active()] == [(lasting.id, summary)]
+        brief.undo()
+        assert send(consul_agent, "GET", "/v1/kv/color") == 500
+
+    assert send(consul_agent, "GET", "/v1/kv/color") == 404
 
 
 def test_the_journal_verifies_client_requests(consul_agent):

@@ -14,21 +14,18 @@ With pytest, use the fixtures `consul_agent` and `consul_cluster`.
 
 from . import actions
 from ._binary import find_binary
-from ._control import Undoable
 from .clock import Clock
 from .errors import FakeConsulError
 from .exams import ExamReport, exam
 from .faults import Fault, Faults
 from .journal import Journal, Request
 from .kv import KV
-from .simulation import Agent, Failure, FakeConsul, Instance, start
-from .wire import Rule, Wire
+from .simulation import Agent, FakeConsul, Instance, start
 
 __all__ = [
     "Agent",
     "Clock",
     "ExamReport",
-    "Failure",
     "FakeConsul",
     "FakeConsulError",
     "Fault",
@@ -37,9 +34,6 @@ __all__ = [
     "Instance",
     "KV",
     "Request",
-    "Rule",
-    "Undoable",
-    "Wire",
     "actions",
     "exam",
     "find_binary",

@@ -4,8 +4,8 @@
 from __future__ import annotations
 
 import json
-from typing import Any, TypeVar
-from urllib.parse import quote, urlencode
+from typing import Any
+from urllib.parse import urlencode
 
 from ._http import request
 from ._process import Process
@@ -32,22 +32,22 @@ class Control:
         self, method: str, path: str, body: Json | None = None, *, query: Json | None = None
     ) -> Any:
         status, text = self._send(
-            method, path + ("?" + urlencode(_without_none(query)) if query else ""), body
+            method, path + ("?" + urlencode(without_none(query)) if query else ""), body
         )
         if status != 200:
             raise Rejected(text.strip())
         return json.loads(text)
 
-    def undo(self, path: str) -> None:
-        """Deletes a fault, rule or failure. Succeeds if it has already ended."""
-        status, text = self._send("DELETE", path, None)
+    def undo(self, fault_id: str) -> None:
+        """Undoes a fault. Succeeds if it has already ended."""
+        status, text = self._send("DELETE", f"/faults/{fault_id}", None)
         if status not in (200, 404):
             raise Rejected(text.strip())
 
     def _send(self, method: str, target: str, body: Json | None) -> tuple[int, str]:
         self._process.require_running()
         try:
-            text = None if body is None else json.dumps(_without_none(body))
+            text = None if body is None else json.dumps(without_none(body))
             response = request(
                 self._address,
                 method,
@@ -64,27 +64,6 @@ class Control:
         return response.status, response.body.decode()
 
 
-def _without_none(fields: Json | None) -> Json:
+def without_none(fields: Json | None) -> Json:
     """Returns the fields that are not `None`."""
     return {name: value for name, value in (fields or {}).items() if value is not None}
-
-
-Self = TypeVar("Self", bound="Undoable")
-
-
-class Undoable:
-    """Something that is active until `undo()` is called or its `with` block ends."""
-
-    def __init__(self, control: Control, collection: str, name: str) -> None:
-        self._control = control
-        self._path = f"/{collection}/{quote(name, safe='')}"
-
-    def undo(self) -> None:
-        """Ends it. Does nothing if it has already ended."""
-        self._control.undo(self._path)
-
-    def __enter__(self: Self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.undo()

@@ -10,6 +10,9 @@ from typing import Union
 Duration = Union[str, float, timedelta]
 """A duration: `"1m30s"`, a number of seconds, or a `timedelta`."""
 
+Query = dict[str, Union[str, bool]]
+"""Query parameters to match: a value, `True` if it must be present, or `False` if absent."""
+
 _UNITS = {"h": 3600.0, "m": 60.0, "s": 1.0, "ms": 1e-3, "us": 1e-6, "µs": 1e-6, "ns": 1e-9}
 
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 """Actions: what a wire rule does to a request, its response or its connection.
 
-For example, `consul_agent.wire.add(actions.delay("2s"), path="/v1/kv/*", count=3)`.
+For example, `consul_agent.faults.wire(actions.delay("2s"), path="/v1/kv/*", count=3)`.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from ._values import Duration, duration_text
 
 @dataclass(frozen=True)
 class Action:
-    """An action's name in `/sim/v1/wire`, and its settings."""
+    """An action's name in a wire rule, and its settings."""
 
     name: str
     settings: dict[str, Any] = field(default_factory=dict)

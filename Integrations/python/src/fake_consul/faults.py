@@ -1,13 +1,14 @@
 # SPDX-License-Identifier: MIT
-"""Faults on machines and on the links between them."""
+"""Faults of machines, of the links between them, and of client requests."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from typing import Any, Union
 
-from ._control import Control, Json, Undoable
-from ._values import Duration, duration_text
+from ._control import Control, Json, without_none
+from ._values import Duration, Query, duration_text
+from .actions import Action
 from .errors import FakeConsulError
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
@@ -16,22 +17,41 @@ Group = Union[str, Sequence[str]]
 """One selector, or several: `"leader"`, `["followers", "clients"]`."""
 
 
-class Fault(Undoable):
+class Fault:
     """A fault that is active until `undo()`, the end of its `with` block, or its lifetime."""
 
     def __init__(self, control: Control, response: Json) -> None:
-        super().__init__(control, "faults", response["id"])
+        self._control = control
         self.id: str = response["id"]
         self.kind: str = response["kind"]
         self.agents: list[str] = response["agents"]
         """The names of the affected agents or service instances."""
+        self.summary: str = response["summary"]
+        """The fault as it was given, and what it has selected: `crash leader (s2)`."""
+
+    def undo(self) -> None:
+        """Ends the fault. Does nothing if it has already ended."""
+        self._control.undo(self.id)
+
+    def applied(self) -> int:
+        """Returns how many requests a wire rule has been applied to. Raises once it has ended."""
+        if self.kind != "wire":
+            raise FakeConsulError(f"{self!r} is not a wire rule.")
+        count: int = self._control.call("GET", f"/faults/{self.id}")["applied"]
+        return count
+
+    def __enter__(self) -> Fault:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.undo()
 
     def __repr__(self) -> str:
-        return f"<{self.kind} of {', '.join(self.agents)}>"
+        return f"<{self.id} {self.summary}>"
 
 
 class Faults:
-    """Injects faults into machines and links.
+    """Injects, lists and undoes faults, including named failures and wire rules.
 
     Selectors name agents by role (`leader`, `followers`, `follower`, `servers`, `clients`, `all`,
     `minority`, `majority`) or by name (`s2`). They can also name one service instance (`web-2`) or
@@ -272,6 +292,57 @@ class Faults:
             tags=tags,
             lifetime=lifetime,
         )
+
+    def fail(self, name: str, *, lifetime: Duration | None = None) -> Fault:
+        """Reproduces a named failure, such as `no-leader`. `failures()` lists all names."""
+        return self._inject("fail", name=name, lifetime=lifetime)
+
+    def wire(
+        self,
+        *actions: Action,
+        method: str | None = None,
+        path: str | None = None,
+        query: Query | None = None,
+        agent: str | None = None,
+        client: str | None = None,
+        token: str | None = None,
+        probability: float | None = None,
+        after: int | None = None,
+        count: int | None = None,
+        lifetime: Duration | None = None,
+        executes_request: bool = False,
+        includes_in_flight: bool = False,
+    ) -> Fault:
+        """Adds a wire rule: `wire(actions.reset(), method="GET", path="/v1/kv/*")`.
+
+        A request must match all arguments, and gets the first rule that it matches. `*` in a path
+        is a wildcard. The rule skips the first `after` requests, then applies with `probability`,
+        at most `count` times. If it replaces Consul's response, the request is not executed unless
+        `executes_request` is true. It applies to new requests, and with `includes_in_flight` to
+        pending ones too, such as blocking queries.
+        """
+        match = {
+            "method": method,
+            "path": path,
+            "query": query,
+            "agent": agent,
+            "client": client,
+            "token": token,
+        }
+        rule = {
+            "match": without_none(match),
+            "actions": [{action.name: action.settings} for action in actions],
+            "probability": probability,
+            "after": after,
+            "count": count,
+            "executes_request": executes_request,
+            "includes_in_flight": includes_in_flight,
+        }
+        return self._inject("wire", rule=without_none(rule), lifetime=lifetime)
+
+    def failures(self) -> dict[str, str]:
+        """Returns the names that `fail()` accepts, each with what a client sees."""
+        return {item["name"]: item["summary"] for item in self._control.call("GET", "/failures")}
 
     def active(self) -> list[Fault]:
         """Returns the active faults, oldest first."""

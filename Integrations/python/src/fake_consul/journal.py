@@ -7,8 +7,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from ._control import Control, Json
-from ._values import Duration, duration_text, parse_duration, parse_time, time_text
-from .wire import Query
+from ._values import Duration, Query, duration_text, parse_duration, parse_time, time_text
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
@@ -34,7 +33,7 @@ class Request:
     blocked_for: timedelta | None
     """How long a blocking query waited for a change."""
     rule: str | None
-    """The wire rule that was applied."""
+    """The `id` of the wire rule that was applied, or the name of its named failure."""
 
     def __str__(self) -> str:
         target = self.path + ("?" + self.query if self.query else "")

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Callable, TypeVar
 
-from ._control import Control, Rejected, Undoable
+from ._control import Control, Rejected
 from ._http import Response, request
 from ._process import Process
 from ._values import parse_time
@@ -21,7 +21,6 @@ from .errors import FakeConsulError
 from .faults import Faults
 from .journal import Journal
 from .kv import KV
-from .wire import Wire
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
@@ -116,16 +115,6 @@ class Instance:
         return "http://" + self.address
 
 
-class Failure(Undoable):
-    """A named failure that is active until `undo()` or the end of its `with` block."""
-
-    def __init__(self, control: Control, response: dict[str, Any]) -> None:
-        super().__init__(control, "failures", response["id"])
-        self.name: str = response["name"]
-        self.summary: str = response["summary"]
-        """What a client sees."""
-
-
 class FakeConsul:
     """A running simulation of one agent or a cluster, from `fake_consul.start()` or a fixture."""
 
@@ -141,7 +130,6 @@ class FakeConsul:
     faults: Faults
     journal: Journal
     kv: KV
-    wire: Wire
 
     def __init__(self, options: Sequence[str], seed: int) -> None:
         self._process = Process(["-sim-seed", str(seed), *options])
@@ -154,7 +142,6 @@ class FakeConsul:
         self.faults = Faults(self._control)
         self.journal = Journal(self._control)
         self.kv = KV(self._request_leader, self._token)
-        self.wire = Wire(self._control)
 
     @property
     def url(self) -> str:
@@ -188,17 +175,6 @@ class FakeConsul:
         """Waits until there is a leader, and returns its name."""
         return self._wait_for(lambda: self.leader, timeout)
 
-    def fail(self, name: str) -> Failure:
-        """Injects a named failure, such as `no-leader`. `failures()` lists all names."""
-        return Failure(self._control, self._control.call("POST", "/failures", {"name": name}))
-
-    def failures(self) -> dict[str, str]:
-        """Returns the names that `fail()` accepts, each with a description."""
-        return {
-            failure["name"]: failure["summary"]
-            for failure in self._control.call("GET", "/failures")
-        }
-
     def register(
         self,
         name: str,
@@ -230,7 +206,7 @@ class FakeConsul:
             )
 
     def reset(self) -> None:
-        """Restarts with the same seed: no data, no faults, no rules, and a running clock."""
+        """Restarts with the same seed: no data, no faults, and a running clock."""
         self._control.call("POST", "/reset", {})
         self.clock.resume()
 
