@@ -29,6 +29,10 @@ step {
   crash = "all"
   for = "10s"
 }
+step {
+  at = "1s"
+  fail = "dns-fails"
+}
 expect { always = "leader elected" }
 """
     % HOSTILE
@@ -113,6 +117,11 @@ with tempfile.TemporaryDirectory() as directory:
         "the verdict says when and what",
         verdict.startswith("✗ Failed at 5s: always leader elected"),
         verdict,
+    )
+    check(
+        "a named failure has its own lane",
+        "dns-fails" in re.split(r"\s{2,}", texts["diagram"]),
+        texts["diagram"],
     )
     check("hostile texts are only texts", texts["about"] == HOSTILE, texts["about"])
 

@@ -57,7 +57,6 @@ def survives_a_lock(cluster):
     producer, first, second = (open_queue(cluster) for _ in range(3))
     cluster.sim(
         "wire",
-        "add",
         json.dumps(
             {
                 "match": {"method": "DELETE", "path": "/v1/kv/kombu/orders.lock"},

@@ -19,9 +19,7 @@ writeFileSync(join(folder, "package.json"), '{"type":"module"}');
 globalThis.location = { host: "127.0.0.1:8400" };
 globalThis.sessionStorage = { getItem: () => null };
 
-const { snippetsForFailure, snippetsForFault, snippetsForRule } = await import(
-  join(folder, "snippets.js")
-);
+const { snippetsForFault } = await import(join(folder, "snippets.js"));
 
 // Returns the table rows in a section of docs/faults.md. Each cell is a list of its code spans.
 const text = readFileSync(join(root, "docs/faults.md"), "utf8");
@@ -55,7 +53,8 @@ for (const [, [command], [json], [swift]] of faults) {
   const expected = {
     Command: `fake-consul sim ${command}`,
     HTTP: `curl -d '${json}' http://127.0.0.1:8400/sim/v1/faults`,
-    Swift: `consul.inject(${swift})`,
+    // Wire rules have no Swift snippet.
+    Swift: JSON.parse(json).rule ? undefined : `consul.inject(${swift})`,
   };
 
   for (const form in expected) {
@@ -67,12 +66,12 @@ for (const [, [command], [json], [swift]] of faults) {
 }
 
 const failureModes = readFileSync(
-  join(root, "Sources/FakeConsul/World/Failures/FailureMode.swift"),
+  join(root, "Sources/FakeConsul/Base/Faults/FailureMode.swift"),
   "utf8",
 );
 for (const name of failures) {
   const [, member] = failureModes.match(`let (\\w+) = known\\("${name}"\\)`);
-  const { Swift } = snippetsForFailure(name);
+  const { Swift } = snippetsForFault({ kind: "fail", name });
   if (Swift !== `consul.inject(.${member})`) {
     fail(`Swift is\n  ${Swift}\nbut the failure mode is .${member}`);
   }
@@ -88,8 +87,10 @@ if (!Command.endsWith("crash s1 -sim-addr=127.0.0.1:8401")) {
 
 const steps = [
   ...faults.map(([, , [json]]) => snippetsForFault(JSON.parse(json))),
-  ...failures.map(snippetsForFailure),
-  ...actions.map((json) => snippetsForRule({ action: JSON.parse(json) })),
+  ...failures.map((name) => snippetsForFault({ kind: "fail", name, for: "30s" })),
+  ...actions.map((json) =>
+    snippetsForFault({ kind: "wire", rule: { action: JSON.parse(json) }, for: "30s" }),
+  ),
 ].map((snippets) => snippets.Scenario);
 
 const cluster = `

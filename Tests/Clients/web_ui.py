@@ -37,6 +37,10 @@ JSON.parse = text => parse(text
     `${start}ip-10-20-${role === "s" ? 10 : 30}-${number}.eu-west-1.compute.internal`));
 """
 
+READ_FAULT_IDS = """
+return [...document.querySelectorAll(".controls li")].map(item => item.textContent.split(" ")[0]);
+"""
+
 FIND_OVERFLOWING_LABELS = """
 return [...document.querySelectorAll("#cluster .node")]
   .filter(node => node.querySelector("text").getBBox().width > node.children[1].getBBox().width)
@@ -64,6 +68,10 @@ def send(address, method, target, body=None, program="web_ui.py"):
         return b""
 
 
+def active_faults(cluster):
+    return json.loads(send(cluster.sim_addr, "GET", "/sim/v1/faults"))
+
+
 def check_console(browser):
     errors = browser.errors()
     check("the browser's console is empty", not errors, errors)
@@ -88,7 +96,7 @@ def inject_and_heal(browser, cluster):
     browser.click("button", "Add latency")
     browser.click("button", "Heal all faults")
     browser.find("[role=button]", leader, "follower")
-    check("no fault is left", json.loads(send(cluster.sim_addr, "GET", "/sim/v1/faults")) == [])
+    check("no fault is left", active_faults(cluster) == [])
 
 
 def copy_command(browser, cluster):
@@ -162,16 +170,14 @@ def select_past_time(browser):
 
 
 def use_fault_form(browser, cluster):
-    """Fills in the forms of a fault and of a wire rule."""
+    """Fills in the forms of a link fault, a wire rule and a named failure."""
     browser.click("summary", "More faults")
     browser.type("lose", "details select", "lose")
     browser.type("followers", "details input[list=selectors]")
     browser.type("1/2", "details input[placeholder='0.1']")
     browser.click("details button", "Inject")
 
-    (fault,) = browser.wait(
-        "the fault", lambda: json.loads(send(cluster.sim_addr, "GET", "/sim/v1/faults"))
-    )
+    (fault,) = browser.wait("the fault", lambda: active_faults(cluster))
     values = [fault.get(name) for name in ("kind", "selector", "ratio")]
     check("the fault is as in the form", values == ["lose", "followers", "1/2"], fault)
     browser.type("wire", "details select", "wire rule")
@@ -179,11 +185,31 @@ def use_fault_form(browser, cluster):
     browser.type("50ms", "details input[placeholder='200ms']")
     browser.click("details button", "Inject")
 
-    (rule,) = browser.wait(
-        "the rule", lambda: json.loads(send(cluster.sim_addr, "GET", "/sim/v1/wire"))
-    )
+    browser.find(".controls li", "wire delay")
+    browser.type("index-zero", "details select", "index-zero")
+    browser.type("1h", "details input[placeholder='30s']")
+    browser.click("details button", "Inject")
+
+    browser.find(".controls li", "fail index-zero", "ends in")
+    browser.find(".snippets code", "sim fail index-zero -for 1h")
+    browser.find(".controls li", fault["id"] + " lose followers (s")
+    rule = active_faults(cluster)[1]["rule"]
     check("the rule is as in the form", rule["actions"] == [{"delay": {"fixed": "50ms"}}], rule)
-    cluster.sim("heal")
+
+
+def undo_one_at_a_time(browser, cluster):
+    """Each button ends only its own fault, even if another one has the same name."""
+    cluster.sim("fail", "index-zero")
+    ids = [fault["id"] for fault in active_faults(cluster)]
+    check("four faults are active", len(ids) == 4, ids)
+    while ids:
+        browser.click(".controls li button", "Undo %s " % ids.pop())
+        browser.wait(
+            "only %s to be listed" % ids,
+            lambda: browser.run(READ_FAULT_IDS) == ids,
+        )
+
+    check("no fault is left", active_faults(cluster) == [])
 
 
 def edit_key(browser, cluster):
@@ -283,7 +309,7 @@ def reject_other_origins(browser, cluster):
     )
     check(
         "another page breaks nothing",
-        json.loads(send(cluster.sim_addr, "GET", "/sim/v1/faults")) == [],
+        active_faults(cluster) == [],
     )
 
     errors = browser.errors()
@@ -335,17 +361,16 @@ def find_among_many(browser, cluster):
 
 
 def watch_upgrade(browser, cluster):
-    """An upgrade is not a fault. The clock is paused, so its first server stays down."""
+    """The clock is paused, so the upgrade's first server stays down."""
     browser.open("http://%s/" % cluster.sim_addr)
     browser.find(".node", "leader", "Consul 1.22.0")
     cluster.sim("upgrade", "servers", "-to", "2.0", "-down", "5m")
     cluster.sim("advance", "1m")
-    browser.find(".planned li", "upgrade of s1, s2, and s3")
-    browser.find("h2", "No active faults")
+    browser.find(".controls li", "f1 upgrade servers (s1, s2, s3)")
     browser.find(".node.down", "Consul 2.0.0", "non-voter")
     browser.find(".status li", "is not a voter")
     browser.find(".status li", "Consul 2.0.0")
-    browser.click(".planned button", "Stop")
+    browser.click(".controls li button", "Stop")
     browser.wait("the upgrade to stop", lambda: "No active faults" in cluster.sim("faults"))
 
 
@@ -388,6 +413,7 @@ with tempfile.TemporaryDirectory() as folder, Browser() as browser:
         check_failed_calls_come_first(browser)
         select_past_time(browser)
         use_fault_form(browser, cluster)
+        undo_one_at_a_time(browser, cluster)
         edit_key(browser, cluster)
         play_back_runs(browser, recording)
         read_hostile_names(browser, cluster)

@@ -4,8 +4,8 @@ import { isPlanned, machinesOf } from "./lanes.js";
 import { addForm, button, field, put, putCommand, setText, writeList } from "./parts.js";
 import { addObject, schemaNamed, useSchemas } from "./schema.js";
 import { callAPI } from "./simulation.js";
-import { snippetsForFailure, snippetsForFault, snippetsForRule } from "./snippets.js";
-import { faultsAt, instancesAt, nameOfFault, stateAt } from "./status.js";
+import { snippetsForFault } from "./snippets.js";
+import { faultsAt, instancesAt, stateAt } from "./status.js";
 import { roles } from "./swift.js";
 
 // The faults that can be injected into an agent or instance, by button label.
@@ -71,31 +71,17 @@ const linkFaults = ([a, b]) => ({
   "Drop messages": [{ kind: "lose", selector: a, to: b, ratio: 0.2 }],
 });
 
-// Returns the list items for active faults. The faults of a named failure form one item, because
-// they end together.
-function itemsFor(active) {
-  const groups = Map.groupBy(active, ({ id, failure }) => failure ?? id);
-  return [...groups.values()].map((faults) => {
-    const [{ id, failure, from, until }] = faults;
-    const names = [...new Set(faults.map(nameOfFault))].join(", ");
-    return failure
-      ? {
-          from,
-          until,
-          text: `${failure}: ${names}`,
-          path: `failures/${encodeURIComponent(failure)}`,
-        }
-      : { from, until, text: names, path: id };
-  });
-}
-
 // Lists active faults, each with a button that ends it.
-function showActive(list, items, run, verb) {
-  writeList(list, items, (element, { text, path, until }) => {
+function showActive(list, faults, run) {
+  const items = faults.map((fault) => ({ ...fault, text: `${fault.id} ${fault.summary}` }));
+  writeList(list, items, (element, { id, what, text, until }) => {
     if (!element.firstChild) {
       put(element, "span", text);
       add(element, "span", { class: "muted" });
-      button(element, verb, () => callAPI("DELETE", path)).ariaLabel = clean(`${verb} ${text}`);
+
+      const verb = isPlanned({ what }) ? "Stop" : "Undo";
+      const undo = button(element, verb, () => callAPI("DELETE", `faults/${id}`));
+      undo.ariaLabel = clean(`${verb} ${text}`);
     }
 
     if (until) {
@@ -147,6 +133,37 @@ function actionsFor(run, selected) {
   return { title, target, actions };
 }
 
+// Returns the choices of the fault form by group, each as {name, summary, schema}.
+function formChoices(failures) {
+  const kindIn = (schema) => schema.properties.kind.enum[0];
+  const choiceFor = (schema) => {
+    const options = schema.required
+      .filter((name) => !["kind", "selector"].includes(name))
+      .join(", ");
+    const name = kindIn(schema).replaceAll("_", " ") + (options && ` (${options})`);
+    return { name, summary: `${schema.properties.kind.description}.`, schema };
+  };
+
+  const schemas = schemaNamed("Fault").anyOf;
+  const withFields = (kind, fields) => {
+    const schema = schemas.find((schema) => kindIn(schema) === kind);
+    return { ...schema, properties: { ...schema.properties, ...fields } };
+  };
+
+  // The form offers one action per rule.
+  const { actions, ...properties } = schemaNamed("WireRule").properties;
+  const wire = withFields("wire", { rule: { properties, required: ["action"] } });
+  return {
+    Faults: schemas.filter((schema) => !["fail", "wire"].includes(kindIn(schema))).map(choiceFor),
+    "Agent responses": [{ ...choiceFor(wire), name: "wire rule" }],
+    "Named failures": failures.map(({ name, summary }) => ({
+      name,
+      summary,
+      schema: withFields("fail", { name: { enum: [name] } }),
+    })),
+  };
+}
+
 // The controls next to the map: active faults, actions for the selection, and a form for all other
 // faults.
 export class Controls {
@@ -157,10 +174,6 @@ export class Controls {
     this.title = add(activeSection, "h2");
     this.faults = add(activeSection, "ul");
     this.healButton = button(activeSection, "Heal all faults", () => callAPI("DELETE", "faults"));
-
-    const plannedSection = add(parent, "section", { class: "planned" });
-    add(plannedSection, "h2", {}, "In progress");
-    this.planned = add(plannedSection, "ul");
 
     const selected = add(parent, "section");
     this.selected = add(selected, "h2");
@@ -180,14 +193,10 @@ export class Controls {
       machinesOf(run).flatMap(({ name, service }) => (service ? [service, name] : [name])),
     );
 
-    const active = faultsAt(run, run.seconds);
-    const faults = itemsFor(active.filter((fault) => !isPlanned(fault)));
-    const planned = itemsFor(active.filter(isPlanned));
+    const faults = faultsAt(run, run.seconds);
     setText(this.title, faults.length ? "Active faults" : "No active faults");
     this.healButton.hidden = faults.length < 2;
-    showActive(this.faults, faults, run, "Undo");
-    this.planned.parentNode.hidden = !planned.length;
-    showActive(this.planned, planned, run, "Stop");
+    showActive(this.faults, faults, run);
 
     this.#showActions(run, selected);
   }
@@ -264,7 +273,7 @@ export class Controls {
     show();
   }
 
-  // Builds a form for every fault, wire rule and named failure from the OpenAPI document.
+  // Builds a form for every kind of fault from the OpenAPI document.
   async #showFaultForm(container) {
     const [{ components }, failures] = await Promise.all([
       callAPI("GET", "openapi.json"),
@@ -273,7 +282,8 @@ export class Controls {
 
     container.replaceChildren();
 
-    const form = addForm(container, () => submit());
+    let read;
+    const form = addForm(container, () => this.#inject([read()]));
     const select = add(add(form, "label", {}, "Type"), "select");
     const fields = add(form, "div", { class: "fields" });
     const selectors = add(form, "datalist", { id: "selectors" });
@@ -285,55 +295,13 @@ export class Controls {
     useSchemas(components.schemas);
 
     const choices = [];
-    const addGroup = (label, entries) => {
+    for (const [label, entries] of Object.entries(formChoices(failures))) {
       const group = add(select, "optgroup", { label });
       for (const entry of entries) {
         add(group, "option", { value: choices.push(entry) - 1 }, entry.name);
       }
-    };
+    }
 
-    addGroup(
-      "Faults",
-      schemaNamed("Fault").anyOf.map((schema) => {
-        const { enum: kinds, description } = schema.properties.kind;
-
-        const options = schema.required
-          .filter((name) => name !== "kind" && name !== "selector")
-          .join(", ");
-        const name = kinds[0].replaceAll("_", " ") + (options && ` (${options})`);
-        return {
-          name,
-          summary: `${description}.`,
-          schema,
-          path: "faults",
-          snippets: snippetsForFault,
-        };
-      }),
-    );
-
-    const { actions, ...properties } = schemaNamed("WireRule").properties;
-    addGroup("Agent responses", [
-      {
-        name: "wire rule",
-        summary: "Modifies or breaks the responses to matching requests.",
-        schema: { properties, required: ["action"] },
-        path: "wire",
-        snippets: snippetsForRule,
-      },
-    ]);
-
-    addGroup(
-      "Named failures",
-      failures.map(({ name, summary }) => ({
-        name,
-        summary,
-        schema: { properties: { name: { enum: [name] } } },
-        path: "failures",
-        snippets: () => snippetsForFailure(name),
-      })),
-    );
-
-    let read;
     const choose = () => {
       const { schema, summary } = choices[select.value];
       fields.replaceChildren();
@@ -341,13 +309,6 @@ export class Controls {
         put(fields, "p", summary);
       }
       read = addObject(fields, schema);
-    };
-
-    const submit = async () => {
-      const { path, snippets } = choices[select.value];
-      const value = read();
-      await callAPI("POST", path, value);
-      this.#showSnippets(snippets(value));
     };
 
     select.onchange = choose;

@@ -65,7 +65,7 @@ function instancesOf(run, at, selected) {
   const faults = new Map();
   for (const { what, agents } of faultsAt(run, at)) {
     for (const name of agents) {
-      faults.set(name, faultLabels[what]);
+      faults.set(name, faultLabels[what] ?? faults.get(name));
     }
   }
 

@@ -67,6 +67,9 @@ export const failedExpectationsOf = (run) =>
 export const healingOf = ({ faults, healed_at: at }) =>
   faults.length && at != null ? [instant(at, "healed", "✓", "all faults healed")] : [];
 
+// Returns a fault's kind, or for a named failure its name.
+export const kindOf = ({ what, detail }) => (what === "fail" ? detail : what);
+
 // Returns the faults that ended before all faults were healed.
 export const endingsOf = ({ faults, healed_at: healed }) =>
   faults
@@ -76,7 +79,7 @@ export const endingsOf = ({ faults, healed_at: healed }) =>
         to,
         "healed",
         "✓",
-        `${what} ${agents.length ? `on ${agents.join(", ")}` : detail} ended`,
+        `${what} ${agents.length && what !== "fail" ? `on ${agents.join(", ")}` : detail} ended`,
       ),
     );
 
@@ -89,7 +92,7 @@ export const faultsOf = ({ faults, seconds }) =>
     ...during(from, to, seconds),
     kind: "fault",
     label: agents.slice(0, 50).map(shortName).join(", ") || detail || what,
-    more: what,
+    more: kindOf({ what, detail }),
     agents,
   }));
 

@@ -1,7 +1,7 @@
 import { add, addSVG, clean } from "./dom.js";
 import { count, number, shortName, tail } from "./format.js";
 import { showInstances } from "./instances.js";
-import { isPlanned, maxOf } from "./lanes.js";
+import { isPlanned, kindOf, maxOf } from "./lanes.js";
 import { field, setText } from "./parts.js";
 import { faultsAt, linksAt, stateAt } from "./status.js";
 
@@ -18,7 +18,7 @@ const faultLabels = {
   partition: "",
   slow: "",
   lose: "",
-  "wire rule": "",
+  wire: "",
   fill_disk: "disk full",
   gray: "failing requests",
   lag: "lagging",
@@ -127,9 +127,7 @@ export class ClusterMap {
     for (const { agent, group, role, version, detail } of this.nodes) {
       const { kind, term } = stateAt(agent, at);
       const ownFaults = [
-        ...new Set(
-          faults.filter(({ agents }) => agents.includes(agent.name)).map(({ what }) => what),
-        ),
+        ...new Set(faults.filter(({ agents }) => agents.includes(agent.name)).map(kindOf)),
       ];
 
       const behind = isNow && agent.behind ? [`${agent.behind} behind`] : [];

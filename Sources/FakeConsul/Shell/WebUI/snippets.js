@@ -1,13 +1,13 @@
 import { addressFlag, quote } from "./format.js";
 import { headers } from "./simulation.js";
-import { duration, failureMode, swift } from "./swift.js";
+import { duration, swift } from "./swift.js";
 
 // Formats an action of the web UI as a command, an HTTP request, Swift code or a scenario step.
 
 const shortNames = { transfer_leadership: "transfer", skew_clock: "skew" };
 
 // Returns the arguments of `fake-consul sim` for a fault.
-export function command({ kind, selector, groups = [], ...fault }) {
+export function command({ kind, selector, name, rule, groups = [], ...fault }) {
   if (kind === "scale") {
     const flags = fault.create ? ["-create"] : [];
     return ["scale", fault.service, fault.count, ...flags].map(quote).join(" ");
@@ -16,8 +16,9 @@ export function command({ kind, selector, groups = [], ...fault }) {
   const isTransfer = kind === "transfer_leadership";
   const { to, ...rest } = fault;
   const args = groups.map((group) => group.join(","));
-  if (selector) {
-    args.push(selector);
+  const subject = selector ?? name ?? JSON.stringify(rule);
+  if (subject) {
+    args.push(subject);
   }
   if (isTransfer && to) {
     args.push(to);
@@ -45,11 +46,11 @@ function hcl(value) {
 }
 
 // Returns a scenario step. Its first attribute is the fault's kind, with the target as its value.
-export function step({ kind, selector, service, groups, from, ...fault }) {
+export function step({ kind, selector, service, name, rule, groups, from, ...fault }) {
   const { to = "", ...rest } = fault;
   const isTransfer = kind === "transfer_leadership";
   const members = {
-    [kind]: selector ?? service ?? groups ?? from ?? to,
+    [kind]: selector ?? service ?? name ?? rule ?? groups ?? from ?? to,
     ...(isTransfer ? rest : fault),
   };
 
@@ -63,25 +64,17 @@ const sim = (args) =>
 
 // The token itself stays out of the user's shell history.
 const tokenHeader = () => (headers()["X-Sim-Token"] ? '-H "X-Sim-Token: $CONSUL_SIM_TOKEN" ' : "");
-const request = (path, body) =>
-  `curl ${tokenHeader()}-d ${quote(JSON.stringify(body))} http://${location.host}/sim/v1/${path}`;
+const request = (body) =>
+  `curl ${tokenHeader()}-d ${quote(JSON.stringify(body))} http://${location.host}/sim/v1/faults`;
 
-export const snippetsForFault = ({ for: lifetime, ...fault }) => ({
-  Command: sim(command(lifetime ? { ...fault, for: lifetime } : fault)),
-  HTTP: request("faults", lifetime ? { ...fault, for: lifetime } : fault),
-  Swift: `consul.inject(${swift(fault)}${lifetime ? `, for: ${duration(lifetime)}` : ""})`,
-  Scenario: step(lifetime ? { ...fault, for: lifetime } : fault),
-});
-
-export const snippetsForFailure = (name) => ({
-  Command: sim(`fail ${name}`),
-  HTTP: request("failures", { name }),
-  Swift: `consul.inject(${failureMode(name)})`,
-  Scenario: step({ kind: "fail", selector: name }),
-});
-
-export const snippetsForRule = (rule) => ({
-  Command: sim(`wire add ${quote(JSON.stringify(rule))}`),
-  HTTP: request("wire", rule),
-  Scenario: step({ kind: "wire", selector: rule }),
-});
+export function snippetsForFault(injection) {
+  const { for: lifetime, ...fault } = injection;
+  const lifetimeArgument = lifetime ? `, for: ${duration(lifetime)}` : "";
+  return {
+    Command: sim(command(injection)),
+    HTTP: request(injection),
+    // swift.js doesn't know the actions of wire rules.
+    ...(fault.rule ? {} : { Swift: `consul.inject(${swift(fault)}${lifetimeArgument})` }),
+    Scenario: step(injection),
+  };
+}

@@ -53,7 +53,7 @@ const list = (names) =>
 export function nameOfFault({ what, agents, detail }) {
   const [name, preposition] = isPlanned({ what })
     ? [operations[what], "of"]
-    : [what.replaceAll("_", " "), "on"];
+    : [what === "wire" ? "wire rule" : what.replaceAll("_", " "), "on"];
   return [name, agents.length && `${preposition} ${list(agents)}`, detail && `(${detail})`]
     .filter(Boolean)
     .join(" ");

@@ -120,12 +120,15 @@ const acronyms = { json: "JSON", nxdomain: "NXDomain" };
 const capitalized = (word) => acronyms[word] ?? word[0].toUpperCase() + word.slice(1);
 
 // Returns the member of FailureMode for a failure's name: .cutJSON for cut-json.
-export const failureMode = (name) => `.${name.replace(/-(\w+)/g, (_, word) => capitalized(word))}`;
+const failureMode = (name) => `.${name.replace(/-(\w+)/g, (_, word) => capitalized(word))}`;
 
 const agents = (names) => list(names.map(selector));
 
 export function swift(fault) {
   const { kind, selector: names, groups, from, to, ...fields } = fault;
+  if (kind === "fail") {
+    return failureMode(fault.name);
+  }
   if (groups) {
     return `.partition(${list(groups.map(agents))})`;
   }
