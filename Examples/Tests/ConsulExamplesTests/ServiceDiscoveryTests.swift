@@ -26,7 +26,7 @@ func poolFollowsTheService() async throws {
         sim.always("the pool is never empty") { !pool.isEmpty }
 
         let failureModes: [FailureMode] = [.rateLimit, .emptyList, .indexGoesBack, .startsEmpty]
-        try await sim.randomFaults(RandomFault.defaults + failureModes.map { .failureMode($0) }, for: .seconds(120))
+        try await sim.randomFaults(RandomFault.defaults + failureModes.map { .fault(.fail($0)) }, for: .seconds(120))
 
         try await sim.consul.inject(.scale("web", to: 3))
         let addresses = await Set(sim.consul.instances.map(\.address))

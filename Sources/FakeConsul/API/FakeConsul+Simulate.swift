@@ -151,9 +151,6 @@ private struct SimulationTest: Sendable {
     let body: @Sendable (FakeConsul.Simulation) async throws -> Void
     let callSite: CallSite
 
-    /// The maximum number of runs in search of a shorter list of faults.
-    private static let maxShrinkRuns = 300
-
     func run(_ settings: SimulationRun.Settings) async throws -> SimulationOutcome {
         try await consul.runOnce(self, settings)
     }
@@ -212,38 +209,16 @@ private struct SimulationTest: Sendable {
         _ settings: SimulationRun.Settings
     ) async throws -> SimulationOutcome {
         var best = first
-        var faults = first.report.faults.map(\.number)
-        var tried: Set<[Int]> = [faults]
-
-        func fails(with candidate: [Int]) async throws -> Bool {
-            guard tried.count <= Self.maxShrinkRuns, tried.insert(candidate).inserted else { return false }
-
+        var shrinker = Shrinker(first.report.faults.map(\.number))
+        while let candidate = shrinker.nextCandidate() {
             var settings = settings
             settings.faults = Set(candidate)
             let outcome = try await run(settings)
-            guard outcome.failure?.kind == first.failure?.kind else { return false }
 
-            best = outcome
-            faults = outcome.report.faults.map(\.number)
-            return true
-        }
-
-        // The last faults before a failure are its most likely cause.
-        for count in 0...3 where count < faults.count {
-            _ = try await fails(with: faults.suffix(count))
-        }
-
-        // Delta debugging: remove ever smaller parts. Removing one fault can make another one unnecessary.
-        var size = max(1, faults.count / 2)
-        while size > 0 {
-            let countBefore = faults.count
-            var start = 0
-            while start < faults.count {
-                if try await !fails(with: Array(faults.prefix(start) + faults.dropFirst(start + size))) {
-                    start += size
-                }
+            if outcome.failure?.kind == first.failure?.kind {
+                best = outcome
+                shrinker.accept(outcome.report.faults.map(\.number))
             }
-            size = size == 1 && faults.count < countBefore ? 1 : size / 2
         }
 
         return best

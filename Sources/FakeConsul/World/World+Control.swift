@@ -112,6 +112,8 @@ extension World {
         case .wire(let rule):
             try addRule(rule, as: &fault)
             state = cluster.register(fault)
+        case .randomFaults(let kinds, _):
+            state = try startSchedule(kinds, as: fault)
         default:
             state = try cluster.inject(fault)
         }
@@ -132,6 +134,9 @@ extension World {
         guard let fault = cluster.faults[id] else { return }
 
         cluster.undo(id)
+        if let timer = fault.nextEntry {
+            cluster.machines.cancel(timer)
+        }
         if let serial = fault.ruleSerial {
             removeRule(serial)
         }

@@ -40,7 +40,7 @@ extension World {
         }
     }
 
-    private func steps(of failure: FailureMode) throws(FakeConsulError) -> [FailureStep] {
+    func steps(of failure: FailureMode) throws(FakeConsulError) -> [FailureStep] {
         let datacenters = Set(cluster.agents.map(\.identity.datacenter))
         if let steps = failure.datacenters, datacenters.count > 1 {
             return steps

@@ -33,6 +33,8 @@ public struct Step: Sendable {
     /// The time after which the action is reverted; nil to leave it in place. Only faults, failures, wire rules and
     /// suspended clients can be reverted.
     public var duration: Duration?
+    /// True to skip a fault that is impossible at its time. Otherwise it is retried for a minute, and aborts the run.
+    public var isOptional: Bool
     /// The action to run.
     public var action: Action
 
@@ -45,7 +47,8 @@ public struct Step: Sendable {
         times: Int = 1,
         every: Duration = .zero,
         _ action: Action,
-        for duration: Duration? = nil
+        for duration: Duration? = nil,
+        isOptional: Bool = false
     ) {
         self.name = name
         self.at = at
@@ -54,6 +57,7 @@ public struct Step: Sendable {
         self.times = times
         self.every = every
         self.duration = duration
+        self.isOptional = isOptional
         self.action = action
     }
 }
@@ -94,8 +98,13 @@ extension Step: CodecRepresentable {
                     "The time after which the action is reverted."
                 )
             ),
+            .flag("optional", "Skip the fault if it is impossible at its time, instead of retrying it."),
             Field<Action>.inlined,
-            make: { name, at, after, wait, times, every, duration, action in
+            make: { name, at, after, wait, times, every, duration, isOptional, action in
+                if isOptional, !action.isFault {
+                    throw FakeConsulError("only applies to faults", field: "optional")
+                }
+
                 if at != nil, !after.isEmpty {
                     throw FakeConsulError("cannot be combined with at", field: "after")
                 }
@@ -122,10 +131,11 @@ extension Step: CodecRepresentable {
                     times: times,
                     every: every,
                     action,
-                    for: duration
+                    for: duration,
+                    isOptional: isOptional
                 )
             },
-            parts: { ($0.name, $0.at, $0.after, $0.wait, $0.times, $0.every, $0.duration, $0.action) }
+            parts: { ($0.name, $0.at, $0.after, $0.wait, $0.times, $0.every, $0.duration, $0.isOptional, $0.action) }
         )
     ]
 }

@@ -2,7 +2,7 @@
 
 import FakeConsul
 
-/// Converts a recording to a scenario, so that a manual session can be kept as a test.
+/// Converts a recording or a fault schedule to a scenario, so that it can be kept as a test.
 extension Scenario {
     /// Creates a scenario from everything in a recording that changed the cluster: faults and write requests.
     ///
@@ -31,22 +31,10 @@ extension Scenario {
             }
         }
 
-        let datacenters = recorded.datacenters
         let release = try recording.release()
-        let first = datacenters.first ?? ("dc1", 1, 0, "")
-        let isSimple =
-            datacenters.count <= 1 && first.name == "dc1" && Self.serverRange.contains(first.servers)
-            && Self.clientRange.contains(first.clients)
-
-        self.init(
-            "Recorded with seed \(recording.seed).",
-            servers: isSimple ? first.servers : 3,
-            clients: isSimple ? first.clients : 0,
-            datacenters: isSimple ? "" : datacenters.map(\.text).joined(separator: ","),
-            consulVersion: release == .defaultRelease ? nil : release,
-            configuration: Self.portable(recording.settings, nodeName: recorded.nodeName),
-            token: try recording.managementToken()
-        ) {}
+        self.init("Recorded with seed \(recording.seed).", on: recorded, settings: recording.settings)
+        consulVersion = release == .defaultRelease ? nil : release
+        token = try recording.managementToken()
 
         if let source = recording.copy?.source {
             copyOf = source
@@ -61,6 +49,43 @@ extension Scenario {
         } catch {
             throw FakeConsulError("the recording cannot be converted to a scenario: \(error)")
         }
+    }
+
+    /// Creates a scenario from a response of `POST /sim/v1/schedules`.
+    package init(schedule: JSONValue) throws {
+        let agents = schedule.list("agents").map {
+            Testbed.Agent(
+                name: $0.text("name"),
+                datacenter: $0.text("datacenter"),
+                isServer: $0["server"] == .bool(true)
+            )
+        }
+
+        let cluster = RecordedSteps(agents: agents, isCopy: false)
+        self.init("Random faults for \(schedule.text("for")).", on: cluster, settings: .null)
+        seed = UInt64(schedule.text("seed"))
+        duration = max(try GoDuration.parse(schedule.text("for")), Self.durationRange.lowerBound)
+        steps = try schedule.list("entries").map { entry in
+            let injection = try Injection(body: cluster.renamingAgents(in: entry["fault"] ?? .null).json)
+            return Step(FaultSchedule.Entry(at: try GoDuration.parse(entry.text("at")), injection))
+        }
+    }
+
+    /// Creates a scenario without steps that has the same agents as another simulation.
+    private init(_ summary: String, on recorded: RecordedSteps, settings: JSONValue) {
+        let datacenters = recorded.datacenters
+        let first = datacenters.first ?? ("dc1", 1, 0, "")
+        let isSimple =
+            datacenters.count <= 1 && first.name == "dc1" && Self.serverRange.contains(first.servers)
+            && Self.clientRange.contains(first.clients)
+
+        self.init(
+            summary,
+            servers: isSimple ? first.servers : 3,
+            clients: isSimple ? first.clients : 0,
+            datacenters: isSimple ? "" : datacenters.map(\.text).joined(separator: ","),
+            configuration: Self.portable(settings, nodeName: recorded.nodeName)
+        ) {}
     }
 
     /// The maximum number of rehearsals. Omitting a step can make a later one fail.
@@ -166,7 +191,7 @@ extension Scenario {
 }
 
 extension Action {
-    fileprivate var healedStep: String? {
+    var healedStep: String? {
         if case .heal(let name) = self {
             name
         } else {
@@ -249,7 +274,9 @@ private struct RecordedSteps {
     mutating func add(_ operation: ControlOperation, _ result: ControlResult, at time: Duration) {
         let name = result.faults.first?.id.description ?? ""
         switch operation {
-        case .inject(let injection):
+        case .inject(var injection):
+            // The result has the seed of random faults.
+            injection.fault = result.faults.first?.fault ?? injection.fault
             if let renamed = try? Injection(body: renamingAgents(in: injection.json).json) {
                 add(.fault(renamed.fault), at: time, named: name, for: renamed.lifetime)
             }
@@ -265,7 +292,7 @@ private struct RecordedSteps {
     }
 
     /// Replaces the agents' names in the selectors of a fault or a wire rule.
-    private func renamingAgents(in value: JSONValue, isSelector: Bool = false) -> JSONValue {
+    func renamingAgents(in value: JSONValue, isSelector: Bool = false) -> JSONValue {
         switch value {
         case .object(let members):
             let fields = ["selector", "from", "to", "groups", "agent"]

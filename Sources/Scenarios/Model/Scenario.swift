@@ -20,6 +20,8 @@ import FakeConsul
 public struct Scenario: Sendable {
     /// A description of the scenario in a sentence or two.
     public var summary: String
+    /// The seed for runs that are not given one; nil for 1. A shrunk scenario has the seed with which it fails.
+    public var seed: UInt64?
     /// The number of servers, if there is one datacenter.
     public var servers: Int
     /// The number of client agents, if there is one datacenter.
@@ -93,6 +95,7 @@ extension Scenario: CodecRepresentable {
             "scenario",
             "A scenario",
             .text("summary", else: "", "A description in a sentence or two."),
+            Field.optional(.seed("The seed for scenario run without -seed or -seeds. Default: 1.")),
             .integer("servers", in: serverRange, else: 3, "The number of servers."),
             .integer("clients", in: clientRange, else: 0, "The number of client agents."),
             .text(
@@ -141,6 +144,7 @@ extension Scenario: CodecRepresentable {
             Field.list("expect", upTo: 100, "The expectations."),
             make: {
                 summary,
+                seed,
                 servers,
                 clients,
                 datacenters,
@@ -169,6 +173,7 @@ extension Scenario: CodecRepresentable {
                     convergenceTimeout: convergenceTimeout
                 ) {}
 
+                scenario.seed = seed
                 scenario.copyOf = copyOf
                 scenario.requiredFeature = feature
                 scenario.programStartTime = programStartTime
@@ -187,6 +192,7 @@ extension Scenario: CodecRepresentable {
         ) {
             (
                 $0.summary,
+                $0.seed,
                 $0.servers,
                 $0.clients,
                 $0.datacenters,

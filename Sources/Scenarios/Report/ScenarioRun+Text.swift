@@ -21,7 +21,7 @@ extension ScenarioRun: CustomStringConvertible {
         if passed {
             lines += expectationLines + ["  " + statistics]
         } else {
-            lines += ["  " + statistics, "  Events before the failure:"]
+            lines += ["  " + statistics] + randomFaultLines + ["  Events before the failure:"]
             lines += events(before: violations.first?.at ?? duration).map { "    \(Self.time($0.at))  \($0.text)" }
             lines.append("  To reproduce: " + command)
         }
@@ -51,6 +51,18 @@ extension ScenarioRun: CustomStringConvertible {
         return zip(texts, checks).map { "  ok  \(pad($0, to: width))  \($1.resultDescription)" }
     }
 
+    /// The last random faults before the first failure.
+    private var randomFaultLines: [String] {
+        let entries = randomFaultsBeforeFailure.map(\.entry)
+        let lines = entries.suffix(Self.maxBufferedEvents).map { entry in
+            let lifetime = entry.injection.lifetime.map { "  for = \"\(GoDuration.format($0))\"" } ?? ""
+            return "    \(Self.time(entry.at))  \(Step(entry).what)\(lifetime)"
+        }
+
+        let limit = entries.count > lines.count ? " (last \(lines.count) of \(entries.count))" : ""
+        return lines.isEmpty ? [] : ["  Random faults before the failure\(limit):"] + lines
+    }
+
     /// The totals of the run: `495 requests, 21 errors, raft_multiplier 5`.
     private var statistics: String {
         var parts: [String] = []
@@ -59,6 +71,10 @@ extension ScenarioRun: CustomStringConvertible {
         if requestCount > 0 {
             let errorCount = requests.count { $0.response?.isError ?? false }
             parts += [counted(requestCount, "request"), counted(errorCount, "error")]
+        }
+
+        if scenario.steps.contains(where: \.action.isRandomFaults) {
+            parts.append(counted(timeline.randomFaults.count, "random fault"))
         }
 
         let skippedCount = scenario.steps.count - Set(timeline.steps.map(\.step)).count
@@ -86,7 +102,7 @@ extension ScenarioRun: CustomStringConvertible {
 
     package var title: String { scenario.source.name.isEmpty ? "Scenario" : scenario.source.name }
 
-    var command: String {
+    package var command: String {
         let name = scenario.source.name.isEmpty ? "FILE" : scenario.source.name
         let rest = commandUnderTest.map { " -- " + $0.map(Self.quoted).joined(separator: " ") } ?? ""
         let source = scenario.copyOf.isEmpty ? "" : " -from " + Self.quoted(scenario.copyOf)
@@ -112,6 +128,7 @@ extension ScenarioRun: CustomStringConvertible {
     private func events(before end: Duration) -> [(at: Duration, text: String)] {
         var events = [(at: Duration.zero, text: "scenario started")]
         events += timeline.steps.map { (at: $0.at, text: "step \($0.step + 1): \(scenario.steps[$0.step].what)") }
+        events += timeline.randomFaults.map { (at: $1.at, text: "step \($0 + 1): \(Step($1).what)") }
         events += lateLoads.map { (at: $0.at, text: "\(scenario.loads[$0.load].name) started") }
 
         for (agent, states) in timeline.states.enumerated() {

@@ -149,9 +149,27 @@ final class ActionRunner {
             injected(state)
             track(state, of: step, for: injection.lifetime, done)
         } catch {
+            if let step, run.scenario.steps[step].maySkipFaults {
+                return done(nil)
+            }
+
             guard attemptsLeft > 0 else { return done(error.reason) }
             run.after(.seconds(1)) { [self] in
                 inject(injection, of: step, attemptsLeft: attemptsLeft - 1, done, injected)
+            }
+        }
+    }
+
+    /// Calls the closure at the time of each fault of a schedule, with its index, until the step is healed.
+    func play(_ schedule: FaultSchedule, of step: Int, _ inject: @escaping (Int) -> Void) {
+        var isHealed = false
+        undo(step, after: nil) { isHealed = true }
+
+        for (index, entry) in schedule.entries.enumerated() {
+            run.after(entry.at) {
+                if !isHealed {
+                    inject(index)
+                }
             }
         }
     }

@@ -79,6 +79,7 @@ struct ResolvedScenario {
     /// - Throws: `FakeConsulError` with the path of the field that is wrong, such as `step[2].after`.
     init(_ scenario: Scenario) throws(FakeConsulError) {
         self.scenario = scenario
+        try scenario.checkRandomFaults()
         let names = Names(scenario)
         var triggers: [Trigger] = []
         for (index, step) in scenario.steps.enumerated() {

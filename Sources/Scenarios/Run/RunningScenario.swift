@@ -28,6 +28,8 @@ package final class RunningScenario {
     /// True if the command exited before all faults were healed.
     private var isCutShort = false
     private lazy var actions = ActionRunner(self)
+    /// The schedules for the remaining repetitions of each step with random faults.
+    private var schedules: [Int: [FaultSchedule]]
     /// Decides which faults to inject, if the scenario runs inside `simulate`.
     private let faultFilter: FaultFilter?
     /// If set, receives the steps that can't be executed, and the run continues without them.
@@ -86,6 +88,7 @@ package final class RunningScenario {
         self.finish = finish
         startedAt = testbed.now
         progress = resolved.scenario.steps.map { _ in .waiting }
+        schedules = resolved.scenario.drawSchedules(on: testbed)
         timeline = Timeline(testbed)
         checks = resolved.expectations.map { ExpectationCheck($0) }
         prepare(0)
@@ -268,6 +271,11 @@ package final class RunningScenario {
         for time: Duration?,
         done: @escaping ActionRunner.Completion
     ) {
+        if let step = position.step, let schedule = schedules[step]?.removeFirst() {
+            play(schedule, of: step)
+            return done(nil)
+        }
+
         guard let faultFilter, action.isFault else {
             return actions.perform(action, of: position.step, for: time, done: done)
         }
@@ -279,6 +287,24 @@ package final class RunningScenario {
 
         actions.perform(action, of: position.step, for: time, done: done) { fault in
             faultFilter.record(number, fault, at: position)
+        }
+    }
+
+    /// Injects random faults in the same way as plain steps, so that replacing them with such steps gives the same run.
+    private func play(_ schedule: FaultSchedule, of step: Int) {
+        let numbers = schedule.entries.map { _ in faultFilter?.admit(.step(step)) }
+        actions.play(schedule, of: step) { [self] index in
+            guard faultFilter == nil || numbers[index] != nil else { return }
+
+            let injection = schedule.entries[index].injection
+            actions.perform(.fault(injection.fault), of: step, for: injection.lifetime, done: { _ in }) {
+                [self] fault in
+                timeline.randomFaults.append((step, FaultSchedule.Entry(at: now, injection)))
+                if let number = numbers[index] {
+                    faultFilter?.record(number, fault, at: .step(step))
+                }
+            }
+            observer.changed()
         }
     }
 
@@ -421,7 +447,9 @@ package final class RunningScenario {
             return "the first step"
         }
         let faults = scenario.steps.indices.filter { scenario.steps[$0].action.isReversible }
-        let hasFault = faults.isEmpty || timeline.steps.contains { faults.contains($0.step) }
+        let hasFault =
+            faults.isEmpty || !timeline.randomFaults.isEmpty
+            || timeline.steps.contains { faults.contains($0.step) && schedules[$0.step] == nil }
         return hasFault ? nil : "the first fault"
     }
 

@@ -135,12 +135,12 @@ extension Scenario {
     /// Runs the scenario in virtual time.
     ///
     /// - Parameters:
-    ///   - seed: the seed for all randomness. The same seed gives the same run.
+    ///   - seed: the seed for all randomness; nil for the scenario's own. The same seed gives the same run.
     ///   - file: a file to record the run to, for `fake-consul replay`.
     /// - Throws: `FakeConsulError` if the scenario is invalid, or refers to agents that the cluster does not have.
-    public func run(seed: UInt64 = 1, recording file: String? = nil) throws(FakeConsulError) -> ScenarioRun {
+    public func run(seed: UInt64? = nil, recording file: String? = nil) throws(FakeConsulError) -> ScenarioRun {
         let target = try file.map { (file) throws(FakeConsulError) in try RecordingTarget(path: file) }
-        return try run(on: makeTestbed(seed: seed, recording: target, isObserved: target != nil))
+        return try run(on: makeTestbed(seed: seed ?? self.seed ?? 1, recording: target, isObserved: target != nil))
     }
 
     /// - Parameter onStepFailure: receives the steps that can't be executed; nil to abort the run at the first one.
@@ -294,6 +294,8 @@ struct Timeline {
     private(set) var states: [[State]]
     private(set) var faults: [Span] = []
     private(set) var steps: [(step: Int, at: Duration)] = []
+    /// The random faults that were injected, with their times since the start of the run.
+    var randomFaults: [(step: Int, entry: FaultSchedule.Entry)] = []
     /// The start time of each load; negative if its clients started before the run.
     var loads: [Int: Duration] = [:]
     /// The locks, with the client in place of the agents.

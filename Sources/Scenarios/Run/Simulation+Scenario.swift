@@ -21,7 +21,7 @@ extension FakeConsul.Simulation {
     ///
     /// Faults, failure modes and wire rules are listed and shrunk like those of `randomFaults`. A step that is left out
     /// still takes its `duration`, or the `down` time of a restart. The expectations describe the whole scenario, so
-    /// they apply only to runs that leave out none of its faults.
+    /// they apply only to runs that leave out none of its faults, apart from random and optional ones.
     ///
     /// - Parameters:
     ///   - scenario: the scenario. It can't advance the clock or run commands.
@@ -41,7 +41,7 @@ extension FakeConsul.Simulation {
                     return resolved
                 }
 
-                let filter = FaultFilter(scenario, in: run)
+                let filter = FaultFilter(scenario, on: testbed, in: run)
                 let running = RunningScenario(
                     resolved,
                     on: testbed,
@@ -175,28 +175,33 @@ final class FaultFilter {
     }
 
     private let run: SimulationRun
-    /// The fault numbers of each action's remaining repetitions. Nil marks a skipped repetition.
+    private let steps: [Step]
+    /// The numbers of each action's remaining faults. Nil marks a fault that is left out.
     private var numbers: [Position: ArraySlice<Int?>] = [:]
     private(set) var hasLeftOutFaults = false
 
     /// Numbers all faults in advance, because leaving one out can change the order in which the others start.
-    init(_ scenario: Scenario, in run: SimulationRun) {
+    init(_ scenario: Scenario, on testbed: Testbed, in run: SimulationRun) {
         self.run = run
+        steps = scenario.steps
+
+        let schedules = scenario.drawSchedules(on: testbed)
         for (position, action, times) in scenario.actions where action.isFault {
-            numbers[position] = (0..<max(1, times)).map { _ in run.admitFault() }[...]
+            let count = position.step.flatMap { schedules[$0] }?.flatMap(\.entries).count ?? max(1, times)
+            numbers[position] = (0..<count).map { _ in run.admitFault() }[...]
         }
     }
 
-    /// Returns the number of an action's next repetition, or nil if it is left out.
+    /// Returns the number of an action's next fault, or nil if it is left out.
     func admit(_ position: Position) -> Int? {
         let number = numbers[position]?.popFirst() ?? nil
-        hasLeftOutFaults = hasLeftOutFaults || number == nil
+        let isRequired = position.step.map { !steps[$0].maySkipFaults } ?? true
+        hasLeftOutFaults = hasLeftOutFaults || number == nil && isRequired
         return number
     }
 
     func record(_ number: Int, _ fault: FaultState, at position: Position) {
-        let lifetime = fault.until.map { " for " + GoDuration.format($0 - fault.since) } ?? ""
-        run.recordFault(number, "\(position): \(fault.summary)\(lifetime)")
+        run.recordFault(number, fault, prefix: "\(position): ")
     }
 }
 

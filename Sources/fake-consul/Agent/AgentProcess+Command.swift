@@ -61,6 +61,7 @@ extension AgentProcess {
         }
 
         whenReady { process in
+            process.startRandomFaults()
             process.writeReadyFile()
             onReady(process.makeTestbed()) { [weak process] in child = process?.launch(command) }
         }
@@ -73,6 +74,10 @@ extension AgentProcess {
             )
         } else if status != 0 && configuration.simulation.seed == nil {
             printError("the command exited with status \(status); reproduce with -sim-seed \(seed)")
+        }
+
+        if let advice = randomFaultsAdvice(status: status) {
+            printError(advice)
         }
 
         return status

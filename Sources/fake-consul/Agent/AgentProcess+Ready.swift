@@ -22,6 +22,7 @@ extension AgentProcess {
         isReady = true
         // The startup log may have pushed the banner off the screen.
         writeLog(.info, "Web UI started", ["url": "http://\(host.listeners.controlAddress)"])
+        startRandomFaults()
         notifier?.notify(.ready)
         writeReadyFile()
     }

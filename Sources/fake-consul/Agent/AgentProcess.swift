@@ -23,6 +23,8 @@ final class AgentProcess {
     let log: ProcessLog
     var notifier = ServiceNotifier(socket: Environment["NOTIFY_SOCKET"])
     var isReady = false
+    let randomFaultsDuration: Duration?
+    var firstRandomFaultTime: Instant?
 
     /// Starts the agents and opens their listeners. They serve requests once `run` is called.
     ///
@@ -30,6 +32,7 @@ final class AgentProcess {
     ///   - warnings: warnings about the configuration, for the log.
     ///   - scenarios: the scenarios that the web UI offers.
     ///   - configurationPaths: the configuration files and directories.
+    ///   - randomFaultsDuration: how long to inject random faults once the agents are ready; nil for none.
     ///   - watchStarter: starts the configuration's watches.
     ///   - replicationTimeouts: how long to wait for the other processes of the cluster.
     ///   - reload: reads the configuration again, for SIGHUP.
@@ -38,6 +41,7 @@ final class AgentProcess {
         warnings: [String] = [],
         scenarios: ScenarioLibrary? = nil,
         configurationPaths: [String] = [],
+        randomFaultsDuration: Duration? = nil,
         watchStarter: WatchStarter? = nil,
         replicationTimeouts: ReplicationTimeouts = .init(),
         reload: @escaping () throws -> AgentConfiguration
@@ -47,8 +51,10 @@ final class AgentProcess {
         self.configuration = configuration
         self.reload = reload
         self.configurationPaths = configurationPaths
+        self.randomFaultsDuration = randomFaultsDuration
         self.watchStarter = watchStarter
-        seed = configuration.simulation.seed ?? SystemRandomNumberGenerator.seed()
+        // `-sim-seed` must accept the seed that the process prints, and takes only 63 bits.
+        seed = configuration.simulation.seed ?? SystemRandomNumberGenerator.seed() >> 1
         cluster = ClusterPlan(configuration, seed: seed)
 
         do throws(IOError) {

@@ -118,6 +118,7 @@ enum AgentCommand {
             warnings: warnings,
             scenarios: .library,
             configurationPaths: flags.configurationPaths,
+            randomFaultsDuration: flags.randomFaultsDuration,
             watchStarter: AgentWatches.start
         ) { try Machine.load(flags, copy: configuration.simulation.copy).configuration }
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import FakeConsulLibC
 import Scenarios
 
 extension Subcommand {
@@ -79,9 +80,9 @@ enum ScenarioCommand {
             throw CommandError("-json: a command and -shrink print their own output; use -report FILE.json")
         }
 
-        let seed = cluster.seed
+        let seed = cluster.seed ?? scenario.seed ?? 1
         if call.values["vary"] != nil {
-            return try compare(scenario, seed: seed ?? 1, call)
+            return try compare(scenario, seed: seed, call)
         }
 
         let reports = try ReportFiles(call, json: \ScenarioRun.json, html: \.html, junit: \.junit)
@@ -91,7 +92,7 @@ enum ScenarioCommand {
             for flag in ["seeds", "shard", "shrink"] where call.values[flag] != nil {
                 throw CommandError("-\(flag): cannot be combined with a command")
             }
-            run = try execute(scenario, for: command, seed: seed ?? 1, recording: recording)
+            run = try execute(scenario, for: command, seed: seed, recording: recording)
         } else if let seeds = try call.seeds() {
             let found = try searchSeeds(scenario, in: seeds, call)
             run = recording == nil ? found : try scenario.run(seed: found.seed, recording: recording)
@@ -99,7 +100,7 @@ enum ScenarioCommand {
             if call.values["shard"] != nil {
                 throw CommandError("-shard: requires -seeds")
             }
-            run = try scenario.run(seed: seed ?? 1, recording: recording)
+            run = try scenario.run(seed: seed, recording: recording)
         }
 
         try reports.write(run)
@@ -119,7 +120,10 @@ enum ScenarioCommand {
             scenario = ProgressReporter.show(Progress(total: nil, unit: "attempt")) {
                 scenario.minimized(seed: run.seed, progress: $0.record)
             }
-            Terminal.print("# Fails with: -seed \(run.seed)\n" + scenario.text)
+            Terminal.print(String(scenario.text.dropLast()))
+            if isatty(STDOUT_FILENO) == 1 {
+                Terminal.printError("\nTo save it: \(run.command) -shrink > shrunk.hcl")
+            }
             throw CommandError("", status: status(of: run))
         }
 
@@ -157,6 +161,9 @@ enum ScenarioCommand {
         let reports = try ReportFiles(call, json: \ScenarioComparison.json)
         let seeds = try call.seeds() ?? seed...seed
         let variations = try call.list("vary").map { text in
+            if text.hasPrefix("seed=") {
+                throw CommandError("-vary: use -seeds to run several seeds")
+            }
             if !scenario.copyOf.isEmpty, text.hasPrefix("servers=") || text.hasPrefix("clients=") {
                 throw CommandError("-vary: a copy has the agents of its source")
             }

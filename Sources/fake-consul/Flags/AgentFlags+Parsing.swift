@@ -36,6 +36,11 @@ extension AgentFlags {
         case .format:
             formatName = value
             format = ConfigurationFormat(rawValue: value)
+        case .randomFaults:
+            randomFaultsDuration = Duration(goText: value)
+            guard (try? FaultSchedule.checkDuration(randomFaultsDuration, field: "")) != nil else {
+                throw FormatError("must be a positive duration of at most 24h, such as 2m")
+            }
         case .bool:
             values.set(entry.setting, to: .bool(try GoNumber.bool(value)))
         case .int:
@@ -80,7 +85,7 @@ extension AgentFlags {
 
 extension AgentFlags {
     enum Target: String {
-        case dev, path, format, fragment
+        case dev, path, format, fragment, randomFaults
         case bool, int, uint, string
         /// A top-level list of the configuration.
         case list

@@ -235,9 +235,10 @@ extension Subcommand {
     }
 
     /// The subcommands that inject and undo faults. There is one for each kind of fault, derived from its schema.
-    /// `fail` and `wire` take no selector, and are in `wireCommands`.
+    /// `fail`, `wire` and `random-faults` take no selector, and are written by hand.
     static let faultCommands =
-        Fault.names.filter { !["fail", "wire"].contains($0) }.map(inject) + [
+        Fault.names.filter { !["fail", "wire", "random_faults"].contains($0) }.map(inject) + [
+            randomFaults,
             sim("undo") { call in
                 let id = try call.requiredArgument("a fault's ID, such as f1")
                 try call.report("DELETE", "/sim/v1/faults/" + id.escaped) { [undone($0)] }

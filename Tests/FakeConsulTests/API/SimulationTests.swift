@@ -336,7 +336,7 @@ struct SimulationTests {
         }
 
         let kinds = Set(report.faults.map { $0.summary.prefix { $0 != " " } })
-        expectEqual(kinds, ["crash", "restart", "partition", "pause", "add"])
+        expectEqual(kinds, ["crash", "restart", "partition", "pause", "slow"])
     }
 
     @Test func randomFaults_rejectAnUnknownAgent() async throws {

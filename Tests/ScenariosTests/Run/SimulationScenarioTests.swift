@@ -37,6 +37,18 @@ struct SimulationScenarioTests {
         expect(error.reason, contains: "FAKE_CONSUL_FAULTS=4 ")
     }
 
+    @Test func randomStep_isShrunkToOneOfItsFaults() async throws {
+        let kinds = Array(repeating: RandomFault.fault(.pause("c1")), count: 4) + [.fault(.crash(.servers))]
+        let scenario = Scenario("Only a crash fails the expectation.", clients: 1) {
+            Step(.fault(.randomFaults(kinds)), for: .seconds(600))
+            Expect(always: "leader elected")
+        }
+
+        let error = try await failure(scenario.options) { try await $0.run(scenario) }
+        expect(error.reason, contains: "Faults that cause it (1 of ")
+        expect(error.reason, contains: "step 1: crash servers")
+    }
+
     @Test func loads_repeatWithTheSeed_andStopAtTheEnd() async throws {
         let scenario = Scenario("Writes through a crash.", clients: 1) {
             Load("orders", .writers(2, keys: "orders/", rate: .perSecond(1)))

@@ -29,7 +29,7 @@ struct AgentDirectory: Sendable {
     /// The maximum number of service instances in a simulation.
     static let maxInstances = 50_000
 
-    let members: [Member]
+    private(set) var members: [Member]
     /// The instances, in the order of their numbers.
     var instances: [ServiceInstance] = []
     /// The datacenters of each service that has had instances, even if it was scaled to zero.
@@ -52,6 +52,15 @@ struct AgentDirectory: Sendable {
         let datacenter = members[instance.agent].datacenter
         if serviceDatacenters[instance.service]?.contains(datacenter) != true {
             serviceDatacenters[instance.service, default: []].append(datacenter)
+        }
+    }
+
+    /// Gives each datacenter a leader, to validate the selectors of faults that start later.
+    mutating func assumeLeaders() {
+        for name in datacenters where !members.contains(where: { $0.datacenter == name && $0.isLeader }) {
+            if let server = members.firstIndex(where: { $0.datacenter == name && $0.isServer }) {
+                members[server].isLeader = true
+            }
         }
     }
 

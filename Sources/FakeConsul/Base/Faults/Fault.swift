@@ -72,6 +72,13 @@ public enum Fault: Hashable, Sendable {
     indirect case fail(FailureMode)
     /// Adds a wire rule after the existing ones. Undoing it resets the connections that it blocks with `.hang`.
     indirect case wire(WireRule)
+    /// Injects faults that a seed picks, for a required lifetime of at most 24 hours. Each of them is listed with an ID
+    /// such as `f1.2`, and ends with this fault at the latest.
+    ///
+    /// Inside `simulate`, use ``FakeConsul/Simulation/randomFaults(_:for:)`` instead, whose faults are shrunk.
+    ///
+    /// - `seed`: nil to derive it from the simulation's seed.
+    case randomFaults([RandomFault] = RandomFault.defaults, seed: UInt64? = nil)
 
     /// How instances are replaced.
     public struct Deployment: Hashable, Sendable {
@@ -158,7 +165,7 @@ public enum Fault: Hashable, Sendable {
             try scaleTarget(service, to: count, creates: creates, in: resolver.directory)
         case .deploy(let selector, _):
             FaultTarget(agents: try instances(selector, &resolver))
-        case .fail, .wire:
+        case .fail, .wire, .randomFaults:
             FaultTarget()
         }
     }
@@ -212,7 +219,7 @@ public enum Fault: Hashable, Sendable {
             graceful || down != nil ? .onAgents { _ in } : .instantaneous
         case .resume, .transferLeadership, .scale, .recover:
             .instantaneous
-        case .fail, .wire:
+        case .fail, .wire, .randomFaults:
             .appliedByWorld
         }
     }
@@ -284,7 +291,8 @@ extension AgentFaults {
 
 /// The definition of every kind of fault. Its JSON coding, its schema and its command are derived from its `Codec`.
 extension Fault: CodecRepresentable {
-    package static let codecs = processCodecs + networkCodecs + serverCodecs + instanceCodecs + clientCodecs
+    package static let codecs: [Codec<Fault>] =
+        processCodecs + networkCodecs + serverCodecs + instanceCodecs + clientCodecs + [randomFaultsCodec]
 
     private static let agents = Field.selector("selector", "")
     private static let to = Field.optional(.selector("to", "Only the links to these agents."))

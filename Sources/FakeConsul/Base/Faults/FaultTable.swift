@@ -45,6 +45,9 @@ extension Injection: JSONWritable {
         self.fault = fault
         lifetime = try object.duration("for", in: .nanoseconds(Int64.min) ... .nanoseconds(Int64.max))
         try object.finish()
+        if case .randomFaults = fault {
+            try FaultSchedule.checkDuration(lifetime, field: object.field("for"))
+        }
         guard let lifetime else { return }
 
         if case .restart = fault, !fault.isInstantaneous {
@@ -80,6 +83,8 @@ final class FaultTable {
     private(set) var active: [ActiveFault] = []
     /// The number in the ID of the latest fault that has no owner.
     var lastNumber = 0
+    /// The number of `random_faults` injections so far.
+    var scheduleCount = 0
     /// The rules of the `wire` faults, with their counters.
     var rules = WireRuleTable()
     /// The pending restarts of agents and service instances, by number.
@@ -244,6 +249,8 @@ struct ActiveFault: Sendable {
     /// The links that are cut, slow or lose messages.
     var links: LinkSet?
     var expiry: EventID?
+    /// The timer for the next fault of a random schedule.
+    var nextEntry: EventID?
     /// The entry of a wire rule in `FaultTable.rules`.
     var ruleSerial: UInt64?
     /// The requests that revert a named failure's changes to Consul, such as maintenance mode.

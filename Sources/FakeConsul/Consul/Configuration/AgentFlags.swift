@@ -15,6 +15,8 @@ package struct AgentFlags: Sendable {
     package var warnings: [String] = []
     /// The value of `-config-format`, even if it is invalid.
     package var formatName = ""
+    /// The value of `-sim-random-faults`.
+    package var randomFaultsDuration: Duration?
 
     package init() {}
 

@@ -66,6 +66,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     private var latencyRandom: SeededRandom
     private var streamCount = 0
     private var faultCount = 0
+    private var scheduleCount = 0
     private var faults: [SimulationReport.InjectedFault] = []
     private var requestHash = FNV1a()
 
@@ -259,13 +260,21 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         latencyRandom.duration(in: Self.latency)
     }
 
+    /// Counts a schedule of random faults. Returns the number of earlier ones.
+    func countSchedule() -> Int {
+        defer { scheduleCount += 1 }
+        return scheduleCount
+    }
+
     /// Numbers the next fault. Returns nil if this run leaves it out.
     package func admitFault() -> Int? {
         faultCount += 1
         return settings.faults?.contains(faultCount) == false ? nil : faultCount
     }
 
-    package func recordFault(_ number: Int, _ summary: String) {
+    package func recordFault(_ number: Int, _ fault: FaultState, prefix: String = "") {
+        let lifetime = fault.until.map { " for " + GoDuration.format($0 - fault.since) } ?? ""
+        let summary = prefix + fault.summary + lifetime
         faults.append(SimulationReport.InjectedFault(number: number, time: host.now - start, summary: summary))
     }
 

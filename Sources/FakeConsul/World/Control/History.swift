@@ -326,6 +326,7 @@ extension Fault {
         switch self {
         case .fail(let failure): failure.name
         case .wire(let rule): rule.detail
+        case .randomFaults(_, let seed): seed.map { "seed \($0)" } ?? ""
         default: Injection(self).json.summary(without: ["kind", "selector", "groups"])
         }
     }

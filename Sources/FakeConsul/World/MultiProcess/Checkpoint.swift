@@ -27,13 +27,15 @@ package struct Checkpoint: BinaryRecord {
     var queries: [Query] = []
     var lastProbe: UInt64 = 0
     var lastFault = 0
+    var scheduleCount = 0
 
     mutating func fields(_ io: inout some BinaryFields) {
         io(&seed, &time, &readyAt)
         io(&agents)
         io(&processes, &membership.federations, &membership.eventClocks)
         io(&membership.lan, &membership.wan, &queries)
-        io(&lastProbe, &lastFault, &launchTimes)
+        io(&lastProbe, &launchTimes)
+        io(&lastFault, &scheduleCount)
     }
 }
 

@@ -41,7 +41,8 @@ extension World {
             launchTimes: launchTimes,
             membership: membership,
             lastProbe: cluster.probes.lastNumber,
-            lastFault: cluster.faults.lastNumber
+            lastFault: cluster.faults.lastNumber,
+            scheduleCount: cluster.faults.scheduleCount
         )
 
         for (id, event) in cluster.parked.clientDeadlines {
@@ -248,6 +249,7 @@ extension Cluster {
 
         probes.resume(after: saved.lastProbe)
         faults.lastNumber = saved.lastFault
+        faults.scheduleCount = saved.scheduleCount
         try membership.restore(saved.membership) { () throws(FormatError) in try startAgents(from: saved.agents) }
 
         let running = zip(agents, saved.agents).filter { $1.startedAt != nil }

@@ -7,6 +7,7 @@ enum SimFaultEndpoint {
         (.delete, "/sim/v1/faults", { _ in .operation(.heal) }),
         (.get, "/sim/v1/faults/", read),
         (.delete, "/sim/v1/faults/", undo),
+        (.post, "/sim/v1/schedules", drawSchedule),
         (.post, "/sim/v1/elections", elect),
         (.get, "/sim/v1/failures", { _ in .json(FailureMode.all.map(\.catalogEntry)) }),
     ]
@@ -26,6 +27,21 @@ enum SimFaultEndpoint {
     private static func undo(_ call: SimCall) throws -> SimResult {
         guard let id = FaultID(call.tail) else { throw unknown(call.tail) }
         return .operation(.undo(id))
+    }
+
+    private static func drawSchedule(_ call: SimCall) throws -> SimResult {
+        var fields = try call.fields()
+        let injection = try Injection(reading: &fields)
+        let schedule = try call.world.drawSchedule(of: injection, after: call.cluster.faults.scheduleCount)
+        let agents = call.cluster.directory.members.map { agent -> JSONValue in
+            .object(merging: ["name": agent.name, "datacenter": agent.datacenter, "server": agent.isServer])
+        }
+        let entries = schedule.entries.map { entry -> JSONValue in
+            .object(merging: ["at": GoDuration.format(entry.at), "fault": entry.injection.json])
+        }
+
+        let duration = GoDuration.format(injection.lifetime ?? .zero)
+        return .json(["seed": String(schedule.seed), "for": duration, "agents": agents, "entries": entries])
     }
 
     private static func elect(_ call: SimCall) throws -> SimResult {

@@ -1,13 +1,18 @@
 // SPDX-License-Identifier: MIT
 
-/// Checks the agents and instances that a scenario's steps name, before any of them runs.
+/// Checks the agents and instances that a scenario's steps or random faults name, before any of them runs.
 package final class StepValidator {
-    private let cluster: Cluster
+    private let world: World
+    private var cluster: Cluster { world.cluster }
     /// The instances that a scenario will add by scaling, so that its other steps can name them.
     private var plannedInstances: [AgentDirectory.ServiceInstance] = []
 
-    package init(_ testbed: Testbed) {
-        cluster = testbed.cluster
+    init(_ world: World) {
+        self.world = world
+    }
+
+    package convenience init(_ testbed: Testbed) {
+        self.init(testbed.driver.world)
     }
 
     /// Validates a fault against the cluster's agents. It is not yet known which server will lead when it is injected.
@@ -24,6 +29,14 @@ package final class StepValidator {
         case .wire(let rule):
             let instances = cluster.instances.all.map(\.name) + plannedInstances.map(\.name)
             try rule.match.check(among: cluster.agents.map(\.name), instances)
+        case .randomFaults(let kinds, _):
+            // A schedule skips the faults that are rejected, which would hide a misspelled name.
+            for case .fixed(let fault) in kinds.map({ $0.kind }) {
+                try check(fault)
+                if case .fail(let failure) = fault {
+                    _ = try world.steps(of: failure)
+                }
+            }
         default:
             _ = try fault.target(&resolver)
         }
@@ -57,6 +70,7 @@ package final class StepValidator {
 
     private func makeResolver() -> SelectorResolver {
         var directory = cluster.directory
+        directory.assumeLeaders()
         for instance in plannedInstances {
             directory.add(instance)
         }

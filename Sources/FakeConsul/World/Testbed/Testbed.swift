@@ -6,6 +6,12 @@ package class Testbed {
         package let name: String
         package let datacenter: String
         package let isServer: Bool
+
+        package init(name: String, datacenter: String, isServer: Bool) {
+            self.name = name
+            self.datacenter = datacenter
+            self.isServer = isServer
+        }
     }
 
     package let state: ClusterInspector

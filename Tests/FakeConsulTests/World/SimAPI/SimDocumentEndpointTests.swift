@@ -225,6 +225,7 @@ struct SimDocumentEndpointTests {
             ("PUT", "/sim/v1/clock", #"{"mode":"paused"}"#),
             ("POST", "/sim/v1/clock/advance", #"{"by":"5s"}"#),
             ("POST", "/sim/v1/elections", ""),
+            ("POST", "/sim/v1/schedules", #"{"kind":"random_faults","for":"2m"}"#),
             ("GET", "/sim/v1/seed", ""),
             ("GET", "/sim/v1/trace", ""),
             ("GET", "/sim/v1/clock", ""),
@@ -287,7 +288,9 @@ struct SimDocumentEndpointTests {
 private enum FaultSchemas {
     static let any = Schema.oneOf(
         Fault.codecs.map { form in
-            let end = Fault.instantaneousKinds.contains(form.name) ? [] : [lifetime]
+            let required = Schema.Member("for", .duration, "How long to inject faults, in virtual time. At most 24h.")
+            let own = form.name == "random_faults" ? required : lifetime
+            let end = Fault.instantaneousKinds.contains(form.name) ? [] : [own]
             return .object([.init("kind", .text([form.name]), form.summary)] + form.members + end)
         }
     )

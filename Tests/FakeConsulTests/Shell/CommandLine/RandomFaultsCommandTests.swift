@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulTestSupport
+import Foundation
+import Scenarios
+import Testing
+
+@Suite(.live)
+struct RandomFaultsCommandTests {
+    private static let run = ["run", "-sim-addr=127.0.0.1:0", "-sim-paused", "-sim-seed=7"]
+
+    private func runScenario(_ text: String, _ options: String...) async throws -> BuiltCommand.Outcome {
+        let file = FileManager.default.temporaryDirectory.appendingPathComponent("\(UUID()).hcl")
+        try Data(text.utf8).write(to: file)
+        defer { try? FileManager.default.removeItem(at: file) }
+        return try await BuiltCommand.run(["scenario", "run", file.path] + options)
+    }
+
+    @Test func failingSchedule_isShrunk_saved_andFailsAgain() async throws {
+        let text = """
+            clients = 2
+            load "jobs" { lockers = 2  lock = "jobs"  hold_time = "10m"  misbehavior = "keeps a lost lock" }
+            step { random_faults = true  for = "5m" }
+            expect { always = "holders of jobs <= 1" }
+            """
+        let search = try await runScenario(text, "-seeds=2..20")
+        expectEqual(search.status, 2, search.errors)
+        expect(search.errors, contains: "Random faults before the failure")
+
+        let shrunk = try Scenario(parsing: search.output)
+        expectEqual(shrunk.steps.count, 1, search.output)
+        expect(!search.output.contains("random_faults"))
+
+        let again = try await runScenario(search.output)
+        expectEqual(again.status, 2)
+        expect(again.errors, contains: "(seed \(try require(shrunk.seed)), ")
+        expect(again.errors, contains: "always holders of jobs <= 1")
+    }
+
+    @Test(arguments: ["-node=laptop", "-sim-datacenters=dc1=3+2,dc2=1"])
+    func printedSchedule_runsAsAScenario(cluster: String) async throws {
+        let command = [BuiltCommand.path, "sim", "random-faults", "-for=10m", "-print"]
+        let printed = try await BuiltCommand.run(Self.run + [cluster, "--"] + command)
+        try expectGreaterThan(Scenario(parsing: printed.output).steps.count, 15, printed.errors)
+
+        let outcome = try await runScenario(printed.output)
+        expectEqual(outcome.status, 0, outcome.errors)
+    }
+
+    @Test func run_injectsRandomFaults_andExplainsHowToRepeatThem() async throws {
+        let run = Self.run + ["-sim-servers=3", "-sim-random-faults=2m", "--", "sh", "-c"]
+        let failed = try await BuiltCommand.run(run + ["fake-consul sim advance 20s; fake-consul sim faults; exit 3"])
+        expectEqual(failed.status, 3)
+        expect(failed.output, contains: "f1 random_faults seed 7")
+        expect(failed.errors, contains: "dc1=3+0 -- fake-consul sim random-faults -for 2m0s -seed 7 -print")
+
+        let early = try await BuiltCommand.run(run + ["true"])
+        expect(early.errors, contains: "the command exited before the first random fault")
+    }
+}

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+import FakeConsulTestSupport
+import Testing
+
+@testable import Scenarios
+
+struct RandomStepTests {
+    @Test(arguments: 1...3 as ClosedRange<UInt64>)
+    func plainSteps_giveTheSameRun(seed: UInt64) throws {
+        let scenario = Scenario("Other parts wait for the random faults.", clients: 2) {
+            Load("orders", .writers(1, keys: "orders/", rate: .perSecond(1)))
+            Step(named: "chaos", at: .seconds(3), .fault(.randomFaults()), for: .seconds(120))
+            Step(wait: .seconds(30), .put("color", value: "blue"))
+            Expect("leader elected", within: .seconds(120), after: "chaos")
+        }
+
+        let run = try scenario.run(seed: seed)
+        let plain = try Scenario(parsing: run.scenarioWithPlainSteps.text)
+        expect(!plain.text.contains("random_faults"))
+        expectEqual(plain.expectations[0].at, .seconds(123))
+        try expectEqual(plain.run(seed: seed).traceHash, run.traceHash)
+    }
+
+    @Test func heal_stopsTheSchedule() throws {
+        let run = try Scenario("", clients: 1) {
+            Step(named: "chaos", .fault(.randomFaults([.pause])), for: .seconds(600))
+            Step(at: .seconds(100), .heal("chaos"))
+        }.run()
+
+        let ends = run.timeline.faults.compactMap(\.to)
+        try expectAtMost(require(ends.max()), .seconds(100))
+        try expectEqual(run.scenarioWithPlainSteps.run().timeline.faults.compactMap(\.to), ends)
+    }
+
+    @Test func impossibleFault_isSkipped_onlyIfItIsOptional() throws {
+        var scenario = Scenario("") {
+            Step(.fault(.crash("s1")))
+            Step(.fault(.pause("s1")))
+        }
+        try expectEqual(scenario.run().outcome, .aborted)
+
+        scenario.steps[1].isOptional = true
+        try expectEqual(scenario.run().outcome, .passed)
+    }
+
+    @Test(arguments: [
+        ("step { random_faults = true }", "is required for random faults"),
+        ("given { random_faults = true }", "must be in a step"),
+        (#"step { random_faults = true  for = "24h"  times = 8  every = "1s" }"#, "at most 7 days"),
+        (#"step { random_faults = [{ kind = "crash", selector = "typo" }]  for = "1m" }"#, "no agent matches"),
+        (#"step { put = "a"  optional = true }"#, "only applies to faults"),
+    ])
+    func invalidStep_isRejected(_ text: String, _ message: String) throws {
+        let error = #expect(throws: FakeConsulError.self) { try Scenario(parsing: text).check() }
+        try expect(require(error).reason, contains: message)
+    }
+}
