@@ -233,12 +233,13 @@ private final class LockScenario {
     }
 
     func run() {
-        for _ in 0..<6 {
-            testbed.advance(by: random.duration(in: .seconds(2) ..< .seconds(20)))
+        let start = testbed.now
+        for entry in FaultSchedule.shortServerFaults(seed: testbed.seed).entries {
+            testbed.advance(by: start + entry.at - testbed.now)
             switch random.below(5) {
             case 0: locks.first(where: \.hasChild)?.kill()
             case 1: random.pick(from: locks.filter { $0.status == nil })?.handle(.interrupted)
-            default: testbed.inject(.shortServerFault(&random))
+            default: testbed.inject(entry.injection)
             }
         }
     }

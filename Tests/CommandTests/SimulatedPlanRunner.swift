@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
-import FakeConsul
 import Foundation
 
+@testable import FakeConsul
 @testable import fake_consul
 
 /// Drives a command's state machine in virtual time, with a simulated cluster and a simulated child process.
@@ -151,9 +151,9 @@ extension EmbeddedTestbed {
     }
 }
 
-extension Injection {
-    /// Returns a random fault of the leader or a follower that ends before a session with a TTL of 15 seconds expires.
-    static func shortServerFault(_ random: inout SeededRandom) -> Injection {
+extension FaultSchedule {
+    /// Returns a minute of faults of the leader or a follower. Each ends before a session with a TTL of 15 s expires.
+    static func shortServerFaults(seed: UInt64) -> FaultSchedule {
         let faults: [Fault] = [
             .crash(.leader),
             .crash(.follower),
@@ -163,7 +163,12 @@ extension Injection {
             .oneWay(from: [.leader], to: [.followers]),
         ]
 
-        let fault = random.pick(from: faults) ?? .crash(.leader)
-        return Injection(fault, lifetime: random.duration(in: .seconds(1) ..< .seconds(14)))
+        return FaultSchedule(
+            seed: seed,
+            agents: [],
+            kinds: faults.map(RandomFault.fault),
+            duration: .seconds(60),
+            timing: Timing(interval: .seconds(2) ..< .seconds(20), lifetimes: [.seconds(1) ..< .seconds(14)])
+        )
     }
 }

@@ -167,9 +167,10 @@ private final class WatchScenario {
         testbed.inject(Injection(.lag(.follower, by: .time(.seconds(3)))))
         write()
 
-        for _ in 0..<5 {
-            testbed.advance(by: random.duration(in: .seconds(2) ..< .seconds(20)))
-            testbed.inject(.shortServerFault(&random))
+        let start = testbed.now
+        for entry in FaultSchedule.shortServerFaults(seed: testbed.seed).entries {
+            testbed.advance(by: start + entry.at - testbed.now)
+            testbed.inject(entry.injection)
         }
 
         testbed.advance(by: .seconds(10))

@@ -37,7 +37,7 @@ struct CanaryTests {
     func plantedBug_isNoticed(_ canary: Case) {
         for seed in 0..<40 as Range<UInt64> {
             // Newer servers use pre-vote, which hides some of the bugs.
-            var run = ChaosRun(servers: 3, seed: seed, release: .v1_16, invariants: canary.watch())
+            let run = ChaosRun(servers: 3, seed: seed, release: .v1_16, invariants: canary.watch())
             canary.injectedBug.install(in: run.lab)
             _ = run.run()
             guard let violation = run.lab.invariants.violation else { continue }
@@ -54,7 +54,7 @@ struct CanaryTests {
 
     @Test func staleConsistentReads_areNoticed() {
         let isNoticed = (0..<20 as Range<UInt64>).contains { seed in
-            var run = ChaosRun(
+            let run = ChaosRun(
                 servers: 3,
                 seed: seed,
                 invariants: InvariantChecker([ConsistentReadsAreFresh()]),
@@ -69,7 +69,7 @@ struct CanaryTests {
 
     @Test func defaultReadsThatGoBack_areNoticed() {
         let isNoticed = (0..<40 as Range<UInt64>).contains { seed in
-            var run = ChaosRun(
+            let run = ChaosRun(
                 servers: 3,
                 seed: seed,
                 invariants: InvariantChecker([DefaultReadsNeverGoBack()]),
@@ -84,7 +84,7 @@ struct CanaryTests {
 
     @Test func staleReads_areNotLinearizable() {
         let isNoticed = (0..<20 as Range<UInt64>).contains { seed in
-            var run = ChaosRun(
+            let run = ChaosRun(
                 servers: 3,
                 seed: seed,
                 invariants: InvariantChecker([]),

@@ -11,7 +11,7 @@ import Testing
 struct ChaosTests {
     @Test(arguments: Effort.seeds(12))
     func randomFaults_breakNoLaw(seed: UInt64) {
-        var run = ChaosRun(servers: seed % 3 == 2 ? 5 : 3, seed: seed)
+        let run = ChaosRun(servers: seed % 3 == 2 ? 5 : 3, seed: seed)
         if let report = run.run() {
             Issue.record("\(report)")
         }

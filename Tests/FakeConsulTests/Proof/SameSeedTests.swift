@@ -10,7 +10,7 @@ struct SameSeedTests {
     @Test(arguments: [1, 2, 3, 4] as [UInt64])
     func sameSeed_givesTheSameTrace(seed: UInt64) {
         func hash() -> String {
-            var run = ChaosRun(servers: seed % 2 == 0 ? 5 : 3, seed: seed)
+            let run = ChaosRun(servers: seed % 2 == 0 ? 5 : 3, seed: seed)
             _ = run.run()
             return run.lab.cluster.trace.hash
         }

@@ -155,13 +155,15 @@ struct RecordedScenarioTests {
         """,
     ]
 
-    private static let faults = [
-        #""crash""#, #""crash","for":"10s""#, #""pause""#, #""resume""#, #""leave","for":"20s""#, #""restart""#,
-        #""restart","graceful":true"#, #""restart","wipe_data":true"#, #""gray","error":"broken","for":"5s""#,
-        #""deploy","tags":["v2"]"#, #""upgrade","to":"2.0""#,
-    ]
+    private static func faults(of agents: AgentSelector) -> [Fault] {
+        [
+            .crash(agents), .pause(agents), .resume(agents), .leave(agents), .restart(agents),
+            .restart(agents, graceful: true), .restart(agents, wipingData: true), .gray(agents, .error("broken")),
+            .deploy(agents, .init(tags: ["v2"])), .upgrade(agents, to: .v2_0),
+        ]
+    }
 
-    private static let selectors = [
+    private static let selectors: [AgentSelector] = [
         "leader", "follower", "client", "laptop", "s1", "machine:c1", "all@dc2", "web", "web-1", "web-4", "web@dc2",
         "db",
     ]
@@ -170,17 +172,19 @@ struct RecordedScenarioTests {
     func anyRecording_becomesAScenario_thatRuns(seed: UInt64) throws {
         let recorded = try RecordedWorld(Self.clusters[Int(seed % 4)], seed: seed)
         var random = SeededRandom(seed: seed)
-        for round in 0..<12 as Range<UInt64> {
-            let kind = try require(random.pick(from: Self.faults))
-            let selector = try require(random.pick(from: Self.selectors))
-            let service = try require(random.pick(from: ["web", "db", "web@dc2"]))
-            let failure = try require(random.pick(from: FailureMode.all)).name
-            let scale = #"{"kind":"scale","service":"\#(service)","count":\#(random.below(5)),"create":true}"#
+        let scales = ["web", "db", "web@dc2"].flatMap { name in (0..<5).map { Fault.scale(name, to: $0, creates: true) }
+        }
+        let lists = [scales, Self.selectors.flatMap(Self.faults), FailureMode.all.map(Fault.fail)].map {
+            recorded.drawFaults(12, of: $0.map(RandomFault.fault), seed: random.next())
+        }
 
-            recorded.send("POST", "/sim/v1/faults", scale)
-            recorded.send("POST", "/sim/v1/faults", #"{"kind":\#(kind),"selector":"\#(selector)"}"#)
-            recorded.runRandomActions(8, seed: seed * 100 + round)
-            recorded.send("POST", "/sim/v1/faults", #"{"kind":"fail","name":"\#(failure)"}"#)
+        for round in 0..<12 as Range<UInt64> {
+            for list in lists {
+                let injection = list[Int(round)]
+                _ = try? recorded.world.inject(injection.fault, for: round % 2 == 0 ? nil : injection.lifetime)
+                recorded.runRandomActions(3, seed: random.next())
+            }
+
             recorded.send("DELETE", "/sim/v1/faults/f\(random.below(2 * round + 1) + 1)")
             if random.chance(Ratio(1, in: 2)) {
                 recorded.send("DELETE", "/sim/v1/faults")

@@ -55,31 +55,43 @@ struct RecordedWorld {
 
     // MARK: At random
 
+    private static let faults: [Fault] = [
+        .restart("s1"),
+        .lose("s1", Ratio(1, in: 10)),
+        .gray("s1", .stall(.seconds(3))),
+        .wire(WireRule("", RequestMatch(path: "/v1/kv/*"), .delay(.fixed(.milliseconds(300))))),
+        .fail(.indexGoesBack),
+    ]
+
     private static let controlRequests: [(method: String, target: String, body: String)] = [
-        ("POST", "/sim/v1/faults", #"{"kind":"crash","selector":"leader","for":"20s"}"#),
-        ("POST", "/sim/v1/faults", #"{"kind":"restart","selector":"s1"}"#),
-        ("POST", "/sim/v1/faults", #"{"kind":"partition","groups":[["leader"],["followers","clients"]],"for":"30s"}"#),
-        ("POST", "/sim/v1/faults", #"{"kind":"slow","selector":"leader","latency":"200ms"}"#),
-        ("POST", "/sim/v1/faults", #"{"kind":"lose","selector":"s1","ratio":0.1}"#),
-        ("POST", "/sim/v1/faults", #"{"kind":"gray","selector":"s1","stall":"3s"}"#),
-        (
-            "POST", "/sim/v1/faults",
-            #"{"kind":"wire","rule":{"match":{"path":"/v1/kv/*"},"action":{"delay":{"fixed":"300ms"}}},"for":"10s"}"#
-        ),
-        ("POST", "/sim/v1/faults", #"{"kind":"fail","name":"index-goes-back"}"#),
         ("POST", "/sim/v1/clock/advance", #"{"by":"40s","heartbeats":"keep"}"#),
         ("POST", "/sim/v1/elections", #"{"candidate":"any"}"#),
         ("DELETE", "/sim/v1/faults", ""),
     ]
+
+    /// Returns at least this many random faults, for tests that decide themselves when to inject them.
+    func drawFaults(_ count: Int, of kinds: [RandomFault], seed: UInt64) -> [Injection] {
+        let agents = world.cluster.directory.members
+        let duration = FaultSchedule.Timing().interval.upperBound * count
+        return FaultSchedule(seed: seed, agents: agents, kinds: kinds, duration: duration).entries.map(\.injection)
+    }
 
     /// Lets clients and faults do this many random things.
     func runRandomActions(_ count: Int, seed: UInt64) {
         var mutator = RequestMutator(seed: seed)
         let agents = world.cluster.agents.count
         var waiting: [RequestID] = []
+        let faults = drawFaults(
+            count,
+            of: [.crash, .partition, .slow] + Self.faults.map(RandomFault.fault),
+            seed: seed
+        )
+
         for round in 0..<count {
             switch mutator.below(40) {
-            case 0, 1:
+            case 0:
+                send("POST", "/sim/v1/faults", String(decoding: faults[round].body, as: UTF8.self))
+            case 1:
                 let order = Self.controlRequests[mutator.below(Self.controlRequests.count)]
                 send(order.method, order.target, order.body)
             case 2:

@@ -23,19 +23,26 @@ struct FaultScheduleTests {
 
     private static let faults = FaultJSONTests.forms.map(\.0) + FaultJSONTests.examples
 
-    /// Returns a fault of any kind that hits random agents.
-    private static func fault(_ random: inout SeededRandom) throws -> Fault {
-        let members = JSONValue.reading(Array((random.pick(from: faults) ?? "").utf8))?.members ?? []
-        let isUpgrade = JSONValue.object(members).text("kind") == "upgrade"
-        let aimed: [(name: String, value: JSONValue)] = members.map { name, value in
-            if isUpgrade, name == "to" {
-                return (name, .string(random.pick(from: ["1.16", "1.22", "2.0"]) ?? ""))
+    /// Returns every kind of fault, once for each selector.
+    private static func kinds() throws -> [RandomFault] {
+        var kinds: [RandomFault] = []
+        for (number, text) in faults.enumerated() where !text.contains("random_faults") {
+            let example = try require(JSONValue.reading(Array(text.utf8)))
+            for index in selectors.indices {
+                let members = example.members.map { name, value -> (name: String, value: JSONValue) in
+                    switch (name, value) {
+                    case ("to", _) where example.text("kind") == "upgrade":
+                        (name, .string(["1.16", "1.22", "2.0"][index % 3]))
+                    case ("to", .string): (name, .string(selectors[(2 * index + number) % selectors.count].description))
+                    case ("selector", _): (name, .string(selectors[index].description))
+                    default: (name, value)
+                    }
+                }
+                kinds.append(.fault(try Injection(body: JSONValue.object(members).json).fault))
             }
-            guard ["selector", "to"].contains(name), case .string = value else { return (name, value) }
-            return (name, .string((random.pick(from: selectors) ?? .all).description))
         }
 
-        return try Injection(body: JSONValue.object(aimed).json).fault
+        return kinds
     }
 
     @Test(arguments: Effort.seeds(5))
@@ -43,10 +50,22 @@ struct FaultScheduleTests {
         let world = try TestWorld(datacenters: "dc1=3+1,dc2=3", seed: seed)
         var random = SeededRandom(seed: seed, name: "schedule")
         var injected: [FaultID] = []
-        for _ in 0..<60 {
-            let lifetime: Duration? = random.chance(Ratio(1, in: 2)) ? nil : random.duration(upTo: .seconds(20))
-            let fault = try Self.fault(&random)
-            if let id = try? world.inject(fault, for: fault.isInstantaneous ? nil : lifetime) {
+        let start = world.now
+        let schedule = FaultSchedule(
+            seed: seed,
+            agents: [],
+            kinds: try Self.kinds(),
+            duration: .seconds(240),
+            timing: .init(
+                interval: .milliseconds(100) ..< .seconds(8),
+                lifetimes: [.milliseconds(100) ..< .seconds(20)]
+            )
+        )
+
+        for entry in schedule.entries {
+            world.embedded.advance(to: start + entry.at)
+            let lifetime = random.chance(Ratio(1, in: 2)) ? nil : entry.injection.lifetime
+            if let id = try? world.inject(entry.injection.fault, for: lifetime) {
                 injected.append(id)
             }
             if random.chance(Ratio(1, in: 4)), let id = random.pick(from: injected) {
@@ -54,8 +73,10 @@ struct FaultScheduleTests {
             }
 
             _ = world.submit("PUT", "/v1/kv/k\(random.below(9))", "v", at: "c1")
-            world.advance(by: random.duration(upTo: .seconds(8)))
         }
+
+        expectGreaterThan(injected.count, 10)
+        world.embedded.advance(to: start + .seconds(240))
 
         // An agent that is being upgraded ends first, which can take 15 seconds.
         if try world.perform(.heal).faults.contains(where: { $0.fault.kind == "upgrade" }) {
