@@ -374,6 +374,24 @@ def watch_upgrade(browser, cluster):
     browser.wait("the upgrade to stop", lambda: "No active faults" in cluster.sim("faults"))
 
 
+def undo_random_fault(browser, cluster):
+    """A fault of a random schedule is listed, and can be undone without the schedule."""
+    seed = str(2**64 - 1)
+    browser.click("summary", "More faults")
+    browser.type("random", "details select", "random faults")
+    browser.type("rate-limit", "details input[placeholder^=defaults]")
+    browser.type(seed, "details label[title*=seed] input")
+    browser.type("10m", "details input[placeholder='30s']")
+    browser.click("details button", "Inject")
+    browser.find(".controls li", "f2 random_faults seed " + seed)
+    while len(active_faults(cluster)) == 1:
+        cluster.sim("advance", "1s")
+
+    browser.click(".controls li button", "Undo f2.1 fail rate-limit")
+    browser.wait("only the schedule to be listed", lambda: browser.run(READ_FAULT_IDS) == ["f2"])
+    cluster.sim("heal")
+
+
 def show_host_names(browser, cluster):
     browser.devtools("Page.addScriptToEvaluateOnNewDocument", source=USE_HOST_NAMES)
     browser.open("http://%s/?hosts" % cluster.sim_addr)
@@ -430,6 +448,7 @@ with tempfile.TemporaryDirectory() as folder, Browser() as browser:
     flags = ["-sim-clients", "8", "-sim-instances", "web=3", "-sim-consul-version", "1.22"]
     with Cluster(sys.argv[1], "-dev", "-sim-paused", *flags) as paused:
         watch_upgrade(browser, paused)
+        undo_random_fault(browser, paused)
         show_host_names(browser, paused)
         check_console(browser)
         browser.open("about:blank")

@@ -309,6 +309,21 @@ def test_overlapping_faults_are_listed_and_end_separately(consul_agent, inject, 
     assert send(consul_agent, "GET", "/v1/kv/color") == 404
 
 
+@pytest.mark.fake_consul(paused=True)
+def test_random_faults_end_with_their_schedule(consul_agent):
+    faults = consul_agent.faults
+    with faults.random_faults("rate-limit", seed=7, lifetime="10m") as schedule:
+        assert schedule.summary == "random_faults seed 7"
+        while len(faults.active()) == 1:
+            consul_agent.clock.advance("1s")
+
+        picked = faults.active()[1]
+        assert (picked.id, picked.summary) == (f"{schedule.id}.1", "fail rate-limit")
+        assert send(consul_agent, "GET", "/v1/kv/color") == 429
+
+    assert faults.active() == []
+
+
 def test_the_journal_verifies_client_requests(consul_agent):
     for _ in range(3):
         send(consul_agent, "GET", "/v1/kv/color?raw")

@@ -340,6 +340,20 @@ class Faults:
         }
         return self._inject("wire", rule=without_none(rule), lifetime=lifetime)
 
+    def random_faults(
+        self, *kinds: str | Json, seed: int | None = None, lifetime: Duration
+    ) -> Fault:
+        """Injects faults that a seed picks, for at most 24 hours. Returns immediately.
+
+        A kind is `crash`, `restart`, `partition`, `pause`, `slow`, `defaults` for all five, the
+        name of a failure, or a fault such as `{"kind": "crash", "selector": "web-2"}`. By default,
+        the seed is derived from the simulation's. `active()` lists the picked faults with IDs such
+        as `f1.2`, and `undo()` ends them too.
+        """
+        return self._inject(
+            "random_faults", kinds=kinds or ["defaults"], seed=seed, lifetime=lifetime
+        )
+
     def failures(self) -> dict[str, str]:
         """Returns the names that `fail()` accepts, each with what a client sees."""
         return {item["name"]: item["summary"] for item in self._control.call("GET", "/failures")}

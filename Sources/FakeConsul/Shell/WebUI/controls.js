@@ -138,7 +138,7 @@ function formChoices(failures) {
   const kindIn = (schema) => schema.properties.kind.enum[0];
   const choiceFor = (schema) => {
     const options = schema.required
-      .filter((name) => !["kind", "selector"].includes(name))
+      .filter((name) => !["kind", "selector", "for"].includes(name))
       .join(", ");
     const name = kindIn(schema).replaceAll("_", " ") + (options && ` (${options})`);
     return { name, summary: `${schema.properties.kind.description}.`, schema };

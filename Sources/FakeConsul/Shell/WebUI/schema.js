@@ -7,6 +7,7 @@ import { add, clean } from "./dom.js";
 let schemas = {};
 const hints = {
   for: "30s",
+  kinds: "defaults, rate-limit …",
   Duration: "200ms",
   Ratio: "0.1",
   Selector: "leader, s1, clients …",
@@ -30,7 +31,9 @@ function labelled(parent, name, tag, attributes, description) {
 // Parses the input of an untyped field as JSON, or else as a string.
 function readAny(text) {
   try {
-    return JSON.parse(text);
+    // A 64-bit seed would lose digits as a number.
+    const value = JSON.parse(text);
+    return value > Number.MAX_SAFE_INTEGER ? text : value;
   } catch {
     return text;
   }

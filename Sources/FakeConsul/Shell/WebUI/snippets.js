@@ -7,7 +7,7 @@ import { duration, swift } from "./swift.js";
 const shortNames = { transfer_leadership: "transfer", skew_clock: "skew" };
 
 // Returns the arguments of `fake-consul sim` for a fault.
-export function command({ kind, selector, name, rule, groups = [], ...fault }) {
+export function command({ kind, selector, name, rule, kinds = [], groups = [], ...fault }) {
   if (kind === "scale") {
     const flags = fault.create ? ["-create"] : [];
     return ["scale", fault.service, fault.count, ...flags].map(quote).join(" ");
@@ -15,7 +15,7 @@ export function command({ kind, selector, name, rule, groups = [], ...fault }) {
 
   const isTransfer = kind === "transfer_leadership";
   const { to, ...rest } = fault;
-  const args = groups.map((group) => group.join(","));
+  const args = [...kinds, ...groups.map((group) => group.join(","))];
   const subject = selector ?? name ?? JSON.stringify(rule);
   if (subject) {
     args.push(subject);
@@ -46,11 +46,12 @@ function hcl(value) {
 }
 
 // Returns a scenario step. Its first attribute is the fault's kind, with the target as its value.
-export function step({ kind, selector, service, name, rule, groups, from, ...fault }) {
+export function step({ kind, selector, service, name, rule, kinds, groups, from, ...fault }) {
   const { to = "", ...rest } = fault;
   const isTransfer = kind === "transfer_leadership";
+  const fallback = kind === "random_faults" ? true : to;
   const members = {
-    [kind]: selector ?? service ?? name ?? rule ?? groups ?? from ?? to,
+    [kind]: selector ?? service ?? name ?? rule ?? kinds ?? groups ?? from ?? fallback,
     ...(isTransfer ? rest : fault),
   };
 

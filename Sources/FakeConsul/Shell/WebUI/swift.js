@@ -114,6 +114,7 @@ const customArguments = {
         : `.error(${stringLiteral(error)})`,
   }),
   dns: ({ answers }) => ({ "": `.${dnsFailureModes[answers] ?? answers}` }),
+  random_faults: ({ kinds, seed }) => ({ "": kinds && list(kinds.flatMap(randomFaults)), seed }),
 };
 
 const acronyms = { json: "JSON", nxdomain: "NXDomain" };
@@ -121,6 +122,16 @@ const capitalized = (word) => acronyms[word] ?? word[0].toUpperCase() + word.sli
 
 // Returns the member of FailureMode for a failure's name: .cutJSON for cut-json.
 const failureMode = (name) => `.${name.replace(/-(\w+)/g, (_, word) => capitalized(word))}`;
+
+const defaultKinds = ["crash", "restart", "partition", "pause", "slow"];
+
+// Returns the values of RandomFault that a name stands for.
+function randomFaults(name) {
+  if (name === "defaults") {
+    return defaultKinds.flatMap(randomFaults);
+  }
+  return [defaultKinds.includes(name) ? `.${name}` : `.fault(.fail(${failureMode(name)}))`];
+}
 
 const agents = (names) => list(names.map(selector));
 
