@@ -176,6 +176,7 @@ extension ScenarioRun {
         [
             "what": .string(fault.what),
             "detail": .string(fault.detail),
+            "summary": fault.summary.map { .string($0) } ?? .null,
             "agents": .array(fault.agents.map { .string($0) }),
             "from": .seconds(fault.from),
             "to": .seconds(fault.to ?? duration),

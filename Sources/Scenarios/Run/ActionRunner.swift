@@ -104,6 +104,7 @@ final class ActionRunner {
     private func show(
         _ what: String,
         _ detail: String,
+        summary: String? = nil,
         on agents: [String] = [],
         for time: Duration? = nil
     ) -> () -> Void {
@@ -111,6 +112,7 @@ final class ActionRunner {
             Timeline.Span(
                 what: what,
                 detail: detail,
+                summary: summary,
                 agents: agents,
                 from: run.now
             )
@@ -177,7 +179,7 @@ final class ActionRunner {
     /// Shows a fault in the timeline until it ends, and lets its step undo it.
     private func track(_ state: FaultState, of step: Int?, for time: Duration?, _ done: @escaping Completion) {
         let fault = state.fault
-        let end = show(fault.kind, fault.detail, on: state.agents, for: time)
+        let end = show(fault.kind, fault.detail, summary: state.summary, on: state.agents, for: time)
         if fault.isInstantaneous {
             end()
         }

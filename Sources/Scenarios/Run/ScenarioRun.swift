@@ -282,11 +282,13 @@ struct Timeline {
         let what: String
         /// Details that the agents don't report, such as `latency 200ms`.
         var detail = ""
+        /// `FaultState.summary`, which has the selector as it was written; nil for other spans.
+        var summary: String?
         let agents: [String]
         let from: Duration
         var to: Duration?
 
-        /// The kind of fault, plus its target if that is not an agent: `wire rule: reset, path /v1/kv/*`.
+        /// The kind of fault, plus its target if that is not an agent: `wire: reset, path /v1/kv/*`.
         var name: String { what == "fail" || agents.isEmpty && !detail.isEmpty ? "\(what): \(detail)" : what }
     }
 
