@@ -38,6 +38,18 @@ extension World {
         for request in undoRequests {
             sendInternal(request)
         }
+
+        // A write to the catalog also needs a quorum.
+        if !undoRequests.isEmpty {
+            cluster.schedule(after: .seconds(10), owner: self) {
+                $0.endFailure(failure, sending: undoRequests.filter($0.namesRegisteredNode))
+            }
+        }
+    }
+
+    private func namesRegisteredNode(_ request: Request) -> Bool {
+        guard let node = JSONValue.reading(request.body)?.text("Node") else { return false }
+        return cluster.newestStore(of: cluster.agents[defaultAgent].identity.datacenter)?.catalog.node(named: node) != nil
     }
 
     func steps(of failure: FailureMode) throws(FakeConsulError) -> [FailureStep] {

@@ -29,7 +29,8 @@ struct WireInterception {
         case responding
     }
 
-    let match: WireRuleTable.Match
+    /// The rules that apply, in order. Never empty.
+    var matches: [WireRuleTable.Match]
     var request: Request
     let agent: Int
     var phase = Phase.dispatched
@@ -37,6 +38,9 @@ struct WireInterception {
     var substitute: Response?
     var timer: EventID?
 
+    var plan: WirePlan { matches.dropFirst().reduce(matches[0].plan) { $1.plan.following($0) } }
+    /// True while the client waits for Consul's own response.
+    var awaitsConsul: Bool { phase == .dispatched && substitute == nil }
     var blocks: Bool { request.blockingIndex != nil || request.query.has("hash") }
 }
 
@@ -69,9 +73,14 @@ extension World {
         }
 
         if rule.includesInFlight {
-            for id in wire.waiting.keys.inOrder where cluster.requests.open.contains(id) {
-                if let (request, agent) = wire.waiting[id] {
-                    applyRule(request, id: id, at: agent, only: entry.serial)
+            var waiting = wire.waiting
+            for (id, interception) in wire.interceptions where interception.awaitsConsul && !interception.plan.isFinal {
+                waiting[id] = (interception.request, interception.agent)
+            }
+
+            for id in waiting.keys.inOrder where cluster.requests.open.contains(id) {
+                if let (request, agent) = waiting[id] {
+                    applyRules(request, id: id, at: agent, only: entry.serial)
                 }
             }
         }
@@ -86,23 +95,37 @@ extension World {
             updateListeners()
         }
 
-        for id in wire.interceptions.filter({ $0.value.match.serial == entry.serial }).keys.inOrder {
-            guard let interception = wire.interceptions[id] else { continue }
+        for id in wire.interceptions.keys.inOrder {
+            guard let interception = wire.interceptions[id],
+                interception.matches.contains(where: { $0.serial == serial })
+            else {
+                continue
+            }
 
-            if interception.phase == .hanging {
+            if case .hang = entry.plan.handling {
                 wire.interceptions[id] = nil
                 _ = cluster.requests.clientHungUp(id)
                 cluster.effects.append(.hangUp(id, .reset, Response()))
-            } else if interception.phase == .dispatched, interception.substitute == nil {
-                removeInterception(id)
-                var request = interception.request
-                request.hidesData = false
-                wire.waiting[id] = (request, interception.agent)
-
-                if interception.request.hidesData, !cluster.requests.clientHungUp(id) {
-                    redispatch(request, id: id, at: interception.agent)
-                }
+            } else if interception.awaitsConsul {
+                release(interception, id, from: serial)
             }
+        }
+    }
+
+    /// Lets a waiting request continue without one of its rules.
+    private func release(_ interception: WireInterception, _ id: RequestID, from serial: UInt64) {
+        var rest = interception
+        rest.matches.removeAll { $0.serial == serial }
+        rest.request.hidesData = rest.request.hidesData && rest.matches.contains { $0.plan.hidesData }
+
+        if rest.matches.allSatisfy({ $0.plan.interrupt == nil }), let timer = rest.timer.take() {
+            cluster.machines.cancel(timer)
+        }
+
+        wire.interceptions[id] = rest.matches.isEmpty ? nil : rest
+        wire.waiting[id] = rest.matches.isEmpty ? (rest.request, rest.agent) : nil
+        if rest.request.hidesData != interception.request.hidesData, !cluster.requests.clientHungUp(id) {
+            redispatch(rest.request, id: id, at: rest.agent)
         }
     }
 
@@ -133,23 +156,23 @@ extension World {
     // MARK: Requests
 
     func receivedOnWire(_ request: Request, id: RequestID, at agent: Int) {
-        if !applyRule(request, id: id, at: agent) {
+        if !applyRules(request, id: id, at: agent) {
             dispatch(request, id: id, at: agent)
         }
     }
 
-    /// Applies the first matching rule to a request.
+    /// Applies the matching rules to a request.
     ///
     /// - Parameter serial: The only rule to try, for a request that Consul already has; nil for a new request.
     /// - Returns: False if no rule matches.
     @discardableResult
-    private func applyRule(
+    private func applyRules(
         _ request: Request,
         id: RequestID,
         at agent: Int,
         only serial: UInt64? = nil
     ) -> Bool {
-        let match = cluster.faults.rules.match(
+        let new = cluster.faults.rules.match(
             request,
             agent: cluster.name(of: agent),
             isInstance: agent >= Instance.first,
@@ -157,15 +180,17 @@ extension World {
             only: serial
         )
 
-        guard let match else { return false }
+        guard let match = new.last else { return false }
 
+        let matches = (wire.interceptions[id]?.matches ?? []) + new
+        removeInterception(id)
         wire.waiting[id] = nil
         cluster.journal.recordRuleMatch(id, rule: match.rule)
-        var interception = WireInterception(match: match, request: request, agent: agent)
-        interception.request.hidesData = match.plan.hidesData && request.readsData
+        var interception = WireInterception(matches: matches, request: request, agent: agent)
+        interception.request.hidesData = interception.plan.hidesData && request.readsData
 
         switch match.plan.handling {
-        case .consul, .refuse: interception.substitute = match.cachedResponse
+        case .consul, .refuse: interception.substitute = matches.compactMap { $0.cachedResponse }.first
         case .respond(let substitute), .limit(_, let substitute):
             interception.substitute = response(substitute, to: interception)
         case .hang: interception.phase = .hanging
@@ -177,7 +202,7 @@ extension World {
 
     private func begin(_ interception: WireInterception, _ id: RequestID, isNew: Bool) {
         var interception = interception
-        let plan = interception.match.plan
+        let plan = interception.plan
 
         /// Withholds the request from Consul. Returns false if Consul executes it anyway.
         func withdraw() -> Bool {

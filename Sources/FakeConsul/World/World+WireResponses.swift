@@ -42,8 +42,10 @@ extension World {
         // A hanging request is executed, but gets no response.
         guard interception.phase == .dispatched else { return }
         wire.interceptions[id] = nil
-        if let key = interception.match.cacheKey {
-            cluster.faults.rules.cache(response, as: key, serial: interception.match.serial)
+        for match in interception.matches {
+            if let key = match.cacheKey {
+                cluster.faults.rules.cache(response, as: key, serial: match.serial)
+            }
         }
         respond(with: interception.substitute ?? response, to: interception, id)
     }
@@ -55,9 +57,9 @@ extension World {
             cluster.machines.cancel(timer)
         }
 
-        WireRewrite.apply(interception.match.plan.rewrites, to: &rewritten, for: interception.request)
+        WireRewrite.apply(interception.plan.rewrites, to: &rewritten, for: interception.request)
         let response = rewritten
-        let delay = interception.match.plan.delay.map { $0.sample(from: &wireRandom) } ?? .zero
+        let delay = interception.plan.delays.reduce(Duration.zero) { $0 + $1.sample(from: &wireRandom) }
         guard delay > .zero else { return deliver(response, of: interception, id) }
 
         interception.phase = .responding
@@ -69,9 +71,9 @@ extension World {
 
     private func deliver(_ response: Response, of interception: WireInterception, _ id: RequestID) {
         wire.interceptions[id] = nil
-        switch interception.match.plan.deliveryMode {
+        switch interception.plan.deliveryMode {
         case .complete:
-            guard let (bytes, every) = interception.match.plan.drip, !response.body.isEmpty else {
+            guard let (bytes, every) = interception.plan.drip, !response.body.isEmpty else {
                 return cluster.effects.append(.respond(id, response))
             }
             var head = response
@@ -142,7 +144,7 @@ extension World {
     func interrupt(_ id: RequestID) {
         guard var interception = wire.interceptions[id],
             interception.phase == .dispatched,
-            let (_, action) = interception.match.plan.interrupt
+            let (_, action) = interception.plan.interrupt
         else {
             return
         }

@@ -42,6 +42,11 @@ extension Scenario {
             consulVersion = recording.settings["simulation"]?["consul_version"] == nil ? nil : release
         }
 
+        if !recorded.unsupported.isEmpty {
+            let names = abbreviated(recorded.unsupported, to: Self.maxListedOmissions) { $0 }
+            summary += " Scenarios have no step for: \(names)."
+        }
+
         steps = recorded.steps
         do throws(FakeConsulError) {
             // `scenario run` uses seed 1 by default.
@@ -66,7 +71,9 @@ extension Scenario {
         seed = UInt64(schedule.text("seed"))
         duration = max(try GoDuration.parse(schedule.text("for")), Self.durationRange.lowerBound)
         steps = try schedule.list("entries").map { entry in
-            let injection = try Injection(body: cluster.renamingAgents(in: entry["fault"] ?? .null).json)
+            let injection = try Injection(
+                body: Array(cluster.renamingAgents(in: entry["fault"] ?? .null).orderedJSON.utf8)
+            )
             return Step(FaultSchedule.Entry(at: try GoDuration.parse(entry.text("at")), injection))
         }
     }
@@ -206,6 +213,8 @@ private struct RecordedSteps {
     private var names: [String: String] = [:]
     private var allSteps: [Step] = []
     private var start: Duration?
+    /// The operations that no step can express.
+    private(set) var unsupported: [String] = []
     /// The latest step for each kind of heartbeat, with the times of its first and last heartbeat.
     private var heartbeats: [String: (step: Int, first: Duration, last: Duration)] = [:]
     /// Everything that clients have sent, used to recognize the IDs that they chose themselves.
@@ -277,16 +286,20 @@ private struct RecordedSteps {
         case .inject(var injection):
             // The result has the seed of random faults.
             injection.fault = result.faults.first?.fault ?? injection.fault
-            if let renamed = try? Injection(body: renamingAgents(in: injection.json).json) {
+            if let renamed = try? Injection(body: Array(renamingAgents(in: injection.json).orderedJSON.utf8)) {
                 add(.fault(renamed.fault), at: time, named: name, for: renamed.lifetime)
             }
         case .undo:
             if !name.isEmpty, allSteps.contains(where: { $0.name == name }) {
                 add(.heal(name), at: time)
+            } else if !name.isEmpty {
+                unsupported.append("undo \(name)")
             }
         case .heal:
             add(.heal(Action.everything), at: time)
-        case .elect, .addInstances, .destroyMachines, .clearJournal:
+        case .elect(let candidate):
+            unsupported.append("elect \(candidate)")
+        case .addInstances, .destroyMachines, .clearJournal:
             break
         }
     }

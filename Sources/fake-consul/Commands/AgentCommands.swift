@@ -113,6 +113,11 @@ enum AgentCommand {
     static func start(_ flags: AgentFlags) throws -> AgentProcess {
         let (configuration, warnings) = try Machine.load(flags)
         try configuration.checkBeforeStart()
+        // A join replaces this process's world, with its faults.
+        if flags.randomFaultsDuration != nil, !(configuration.join.lan + configuration.join.wan).isEmpty {
+            throw CommandError("-sim-random-faults: cannot be combined with a join; use `sim random-faults` after it")
+        }
+
         return try AgentProcess(
             configuration,
             warnings: warnings,

@@ -16,7 +16,7 @@ extension Subcommand {
         }
 
         // Validate locally, so that errors are reported even if no simulation is running.
-        let body = try Injection(body: JSONValue.object(members).json).json.json
+        let body = try Injection(body: JSONValue.object(members).json).body
         guard call.isOn("print") else {
             return try call.report("POST", "/sim/v1/faults", body: body) { [fault($0)] }
         }

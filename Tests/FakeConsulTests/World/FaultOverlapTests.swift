@@ -94,6 +94,26 @@ struct FaultOverlapTests {
         expectEqual(world.cluster.faultStates.map(\.summary), ["crash s1"])
     }
 
+    @Test func duplicates_end_whenTheyExpireWithoutALeader() throws {
+        let world = try TestWorld(servers: 3, clients: 1)
+        try world.inject(.fail(.duplicates), for: .seconds(10))
+        world.advance(by: .seconds(2))
+        expectEqual(world.send("GET", "/v1/catalog/services", at: "c1")?.text.contains("duplicate"), true)
+
+        try world.inject(.fail(.noLeader), for: .seconds(60))
+        world.advance(by: .seconds(180))
+        expectEqual(world.send("GET", "/v1/catalog/services", at: "c1")?.text.contains("duplicate"), false)
+    }
+
+    @Test(arguments: [Fault.resume("s1"), .restart("s1"), .upgrade("s1", to: .v2_0)])
+    func schedule_repairsNoOtherFault(_ repair: Fault) throws {
+        let world = try TestWorld(servers: 3)
+        let pause = try world.inject(.pause("s1"))
+        try world.inject(.randomFaults([.fault(repair)]), for: .seconds(60))
+        world.advance(by: .seconds(61))
+        expectEqual(world.cluster.faultStates.map(\.id), [pause])
+    }
+
     @Test func maintenance_ends_whenItExpiresWhileItsAgentIsDown() throws {
         let world = try TestWorld(servers: 1, clients: 1)
         try world.inject(.fail(.maintenance), for: .seconds(5))

@@ -71,7 +71,7 @@ extension Injection: JSONWritable {
     }
 
     /// The encoded JSON form.
-    var body: [UInt8] {
+    package var body: [UInt8] {
         var json = JSONWriter()
         write(to: &json)
         return json.bytes

@@ -32,7 +32,7 @@ struct WirePlan {
 
     private(set) var handling = Handling.consul
     private(set) var interrupt: (after: Duration, what: Interrupt)?
-    private(set) var delay: WireDelay?
+    private(set) var delays: [WireDelay] = []
     private(set) var drip: (bytes: Int, every: Duration)?
     private(set) var rewrites: [Rewrite] = []
     private(set) var repeatsResponses = false
@@ -95,12 +95,31 @@ struct WirePlan {
         }
     }
 
+    /// True if the plan replaces the response or breaks the connection, which leaves nothing to later rules.
+    var isFinal: Bool {
+        guard case .consul = handling, case .complete = deliveryMode else { return true }
+        return false
+    }
+
+    /// Returns the plan for a request to which an earlier rule, which is not final, has applied too.
+    func following(_ earlier: WirePlan) -> WirePlan {
+        var plan = self
+        plan.delays = earlier.delays + delays
+        plan.rewrites = earlier.rewrites + rewrites
+        plan.drip = earlier.drip ?? drip
+        plan.hidesData = earlier.hidesData || hidesData
+        if let other = earlier.interrupt, other.after <= interrupt?.after ?? other.after {
+            plan.interrupt = other
+        }
+        return plan
+    }
+
     /// Returns false if the action conflicts with an earlier one.
     private mutating func add(_ action: WireAction) -> Bool {
         switch action {
         case .delay(let new):
-            guard delay == nil else { return false }
-            delay = new
+            guard delays.isEmpty else { return false }
+            delays = [new]
         case .drip(let bytes, let every):
             guard drip == nil, case .complete = deliveryMode else { return false }
             drip = (bytes, every)

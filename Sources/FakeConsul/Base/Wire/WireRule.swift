@@ -2,7 +2,8 @@
 
 /// A rule that delays, changes or breaks the requests of clients.
 ///
-/// Rules are tried in the order in which they were added. Only the first matching rule applies to a request.
+/// Rules are tried in the order in which they were added. All matching rules apply, until one replaces the response or
+/// breaks the connection.
 ///
 /// ```swift
 /// let slow = WireRule("slow-kv", RequestMatch(path: "/v1/kv/*"), .delay(.fixed(.seconds(2))), count: 3)
@@ -15,7 +16,7 @@ public struct WireRule: Hashable, Sendable {
     public var match: RequestMatch
     /// The rule's effects: at least one, without conflicts.
     public var actions: [WireAction]
-    /// The fraction of matching requests to which the rule applies. The rest fall through to the next rules.
+    /// The fraction of matching requests to which the rule applies.
     public var probability: Ratio
     /// The number of matching requests to let through first.
     public var after: Int

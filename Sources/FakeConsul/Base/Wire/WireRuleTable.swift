@@ -56,7 +56,7 @@ struct WireRuleTable {
         entries.contains { $0.refuses && $0.rule.match.appliesTo(agent, isInstance: isInstance) }
     }
 
-    /// Returns the rule that applies to the request, or nil.
+    /// Returns the rules that apply to the request, in order, up to the first one that is final.
     ///
     /// - Parameter serial: The only rule to try; nil for all.
     mutating func match(
@@ -65,7 +65,7 @@ struct WireRuleTable {
         isInstance: Bool = false,
         at now: Instant,
         only serial: UInt64? = nil
-    ) -> Match? {
+    ) -> [Match] {
         let context = RequestContext(
             method: request.method.name,
             path: request.path,
@@ -75,6 +75,7 @@ struct WireRuleTable {
             token: .secret(request.sentToken)
         )
 
+        var matches: [Match] = []
         for index in entries.indices where !entries[index].refuses && !entries[index].isExhausted {
             if let serial, entries[index].serial != serial {
                 continue
@@ -88,15 +89,19 @@ struct WireRuleTable {
 
             entries[index].matched += 1
             guard entries[index].matched > entries[index].rule.after,
-                entries[index].random.chance(entries[index].rule.probability)
+                entries[index].random.chance(entries[index].rule.probability),
+                let match = apply(index, request, at: now)
             else {
                 continue
             }
 
-            return apply(index, request, at: now)
+            matches.append(match)
+            if match.plan.isFinal {
+                break
+            }
         }
 
-        return nil
+        return matches
     }
 
     private mutating func apply(_ index: Int, _ request: Request, at now: Instant) -> Match? {

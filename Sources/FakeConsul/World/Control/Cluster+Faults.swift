@@ -448,7 +448,7 @@ extension Cluster {
     /// Throws if a new fault would end another one early.
     private func checkOverlap(of new: ActiveFault, on numbers: [Int]) throws(FakeConsulError) {
         let kind = new.fault.kind
-        // A repair revives a process that a fault without a lifetime has stopped.
+        // A repair revives a process that a fault without a lifetime has stopped. Only the user can ask for one.
         let isRepair: Bool
         switch new.fault {
         case .upgrade, .deploy:
@@ -457,7 +457,10 @@ extension Cluster {
                 let subject = "\(kind) \(other.id) of these \(kind == "deploy" ? "instances" : "agents")"
                 throw FakeConsulError("\(subject) is still in progress: wait for it, or undo it")
             }
-            return
+            fallthrough
+        case .resume:
+            guard new.id.owner != nil else { return }
+            isRepair = false
         case .restart(_, _, _, _, let down):
             isRepair = down == nil && new.id.owner == nil
         case .recover:

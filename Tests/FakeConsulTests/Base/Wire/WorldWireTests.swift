@@ -66,7 +66,29 @@ struct WorldWireTests {
         expectEqual(at, start + .seconds(1))
     }
 
-    @Test func firstMatchingRule_applies() throws {
+    @Test(arguments: [WireAction.delay(.fixed(.seconds(1))), .rateLimit(perSecond: 1000), .indexZero, .staleResponse])
+    func ruleThatLetsARequestThrough_doesNotHideALaterOne(_ action: WireAction) throws {
+        let world = try world()
+        let index = try require(world.index("/v1/kv/a"))
+        try world.add(WireRule("", .all, action))
+        let waiting = world.submit("GET", "/v1/kv/a?index=\(index)")
+        try world.add(WireRule("", .all, .aclNotFound, includesInFlight: true))
+
+        for id in [waiting, world.submit("GET", "/v1/kv/a")] {
+            expectEqual(world.takeResponse(to: id, within: .seconds(2))?.response.status, .forbidden)
+        }
+    }
+
+    @Test func waitingRequest_keepsItsOtherRules_whenOneEnds() throws {
+        let world = try world()
+        let index = try require(world.index("/v1/kv/a"))
+        try world.add(WireRule("", .all, .delay(.fixed(.seconds(60)))), for: .seconds(1))
+        try world.add(WireRule("", .all, .indexZero))
+        let id = world.submit("GET", "/v1/kv/a?index=\(index)&wait=5s")
+        expectEqual(world.takeResponse(to: id, within: .seconds(6))?.response.headers[.consulIndex], "0")
+    }
+
+    @Test func firstRuleThatResponds_applies() throws {
         let world = try world()
         try world.add(WireRule("put", RequestMatch(method: "PUT"), .respond(status: 503)))
         let all = try world.add(WireRule("all", .all, .respond(status: 500, body: "No cluster leader")))

@@ -47,6 +47,17 @@ struct RandomFaultsCommandTests {
         expectEqual(outcome.status, 0, outcome.errors)
     }
 
+    @Test func largeSeed_isNotRounded() async throws {
+        let command = [BuiltCommand.path, "sim", "random-faults", "-for=1m", "-seed=1536083917929247875", "-print"]
+        let printed = try await BuiltCommand.run(Self.run + ["--"] + command)
+        try expectEqual(Scenario(parsing: printed.output).seed, 1_536_083_917_929_247_875)
+    }
+
+    @Test func agentThatJoins_rejectsRandomFaults() async throws {
+        let flags = ["-sim-random-faults=1m", "-retry-join=127.0.0.1:1", "--", "true"]
+        try await expect(BuiltCommand.run(Self.run + flags).errors, contains: "cannot be combined with a join")
+    }
+
     @Test func run_injectsRandomFaults_andExplainsHowToRepeatThem() async throws {
         let run = Self.run + ["-sim-servers=3", "-sim-random-faults=2m", "--", "sh", "-c"]
         let failed = try await BuiltCommand.run(run + ["fake-consul sim advance 20s; fake-consul sim faults; exit 3"])

@@ -259,7 +259,7 @@ struct SimDocumentEndpointTests {
         ]
 
         // The crash of an agent would make its restart impossible.
-        let possible = orders.filter { !$0.2.contains("leave") && !$0.2.contains("crash") }
+        let possible = orders.filter { !$0.2.contains("leave") && !$0.2.contains(#""kind":"crash""#) }
         for (method, path, body) in wire + others + possible + others {
             let answered = world.send(method, path, body, at: "c1", within: .seconds(2))
             guard let response = answered, response.status == 200, path.hasPrefix("/sim/") else { continue }
