@@ -49,7 +49,8 @@ extension World {
 
     private func namesRegisteredNode(_ request: Request) -> Bool {
         guard let node = JSONValue.reading(request.body)?.text("Node") else { return false }
-        return cluster.newestStore(of: cluster.agents[defaultAgent].identity.datacenter)?.catalog.node(named: node) != nil
+        return cluster.newestStore(of: cluster.agents[defaultAgent].identity.datacenter)?.catalog.node(named: node)
+            != nil
     }
 
     func steps(of failure: FailureMode) throws(FakeConsulError) -> [FailureStep] {
@@ -85,9 +86,9 @@ extension World {
         switch step {
         case .rule(var rule):
             rule.name = failure.name
-            let datacenter = cluster.agents[0].identity.datacenter
-            rule.match.query = rule.match.query.map { condition in
-                condition.rule == .equal("{datacenter}") ? .equal(condition.name, datacenter) : condition
+            if rule.match.query == [.equal("dc", "{remote}")] {
+                rule.match.query = [.present("dc")]
+                rule.match.exception = .equal("dc", cluster.agents[0].identity.datacenter)
             }
             try start(Injection(.wire(rule)), as: id, isPart: true)
         case .fault(let fault):

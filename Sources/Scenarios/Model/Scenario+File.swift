@@ -184,7 +184,8 @@ extension JSONValue {
     /// `json` also sorts members, but it rounds large numbers such as seeds, as Go does.
     private var sortingMembers: JSONValue {
         switch self {
-        case .object(let members): .object(members.sorted { $0.name < $1.name }.map { ($0.name, $0.value.sortingMembers) })
+        case .object(let members):
+            .object(members.sorted { $0.name < $1.name }.map { ($0.name, $0.value.sortingMembers) })
         case .array(let elements): .array(elements.map(\.sortingMembers))
         case .number(let text) where UInt64(text) == nil: .number(String(decoding: json, as: UTF8.self))
         default: self

@@ -213,7 +213,7 @@ public struct FailureMode: Hashable, Sendable {
 }
 
 enum FailureStep: Sendable {
-    /// Adds a wire rule. `{datacenter}` stands for the agents' datacenter.
+    /// Adds a wire rule. As the value of `dc`, `{remote}` matches any datacenter but the agents' own.
     case rule(WireRule)
     case fault(Fault)
     /// Sends a request to the agent that clients use, and another one to undo it. `{node}` is the agent's node name.

@@ -19,6 +19,8 @@ public struct RequestMatch: Hashable, Sendable {
     public var client: String?
     /// The request's ACL token; an empty string matches requests without a token, nil matches any.
     public var token: String?
+    /// Excludes requests that would match. Only named failures set it, so it has no JSON form.
+    var exception: QueryCondition?
 
     /// Creates a filter. A condition that is nil matches every request.
     public init(
@@ -54,6 +56,9 @@ public struct RequestMatch: Hashable, Sendable {
             return false
         }
         if let token, !context.token.matches(token) {
+            return false
+        }
+        if let exception, exception.isSatisfied(in: context.query) {
             return false
         }
 
