@@ -214,6 +214,8 @@ package final class World {
         case .control(let operation, let request):
             // A rejection is a valid outcome, and the request gets it as its response.
             _ = try? perform(operation, for: request)
+        case .driverRequest(let request, let id):
+            receivedControl(request, id: id)
         case .dns, .resolverAnswer, .probe, .command, .relay, .fetched, .effectCompleted, .listenFailed:
             report(input)
         case .hangUp(let id):

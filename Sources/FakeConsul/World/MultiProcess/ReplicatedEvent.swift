@@ -44,7 +44,8 @@ extension ReplicatedEvent: BinaryCodable {
     /// The ID of the client request that this process received; nil if the event is not a request.
     package var clientRequestID: RequestID? {
         switch self {
-        case .input(.request(_, let id, _)), .input(.control(_, let id?)): id.untagged
+        case .input(.request(_, let id, _)), .input(.control(_, let id?)), .input(.driverRequest(_, let id)):
+            id.untagged
         default: nil
         }
     }
@@ -56,6 +57,8 @@ extension ReplicatedEvent: BinaryCodable {
             .input(.request(request, id.tagged(joinID), agent: agent))
         case .input(.control(let operation, let id)):
             .input(.control(operation, id?.tagged(joinID)))
+        case .input(.driverRequest(let request, let id)):
+            .input(.driverRequest(request, id.tagged(joinID)))
         case .input(.dns(let packet, let id, let agent, let isTCP, let clientRequestID)):
             .input(.dns(packet, id.tagged(joinID), agent: agent, isTCP: isTCP, client: clientRequestID))
         case .input(.hangUp(let id)):

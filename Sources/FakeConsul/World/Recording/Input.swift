@@ -5,6 +5,9 @@ package indirect enum Input {
     case request(Request, RequestID, agent: Int)
     /// An operation, with the request to the control API that waits for its result.
     case control(ControlOperation, RequestID?)
+    /// A request to the control API for the drivers of a shared world, such as an advance of their clocks. It is
+    /// replicated, but not recorded, because it doesn't change the world itself.
+    case driverRequest(Request, RequestID)
     case dns([UInt8], RequestID, agent: Int, isTCP: Bool, client: String)
     case resolverAnswer(UInt64, [UInt8]?)
     case probe(ProbeID, ProbeResult)
@@ -120,6 +123,8 @@ extension Input: BinaryCodable {
             writer.enumCase(24, failures)
         case .control(let operation, let id):
             writer.enumCase(25, operation, id)
+        case .driverRequest(let request, let id):
+            writer.enumCase(26, request, id)
         }
     }
 
@@ -192,6 +197,8 @@ extension Input: BinaryCodable {
             self = .listenFailed(try reader.value())
         case 25:
             self = .control(try reader.value(), try reader.value())
+        case 26:
+            self = .driverRequest(try reader.value(), try reader.value())
         case let kind:
             throw reader.decodingError("unknown input type \(kind)")
         }

@@ -50,6 +50,13 @@ enum SimAPI {
                 // The world responds, also with an error.
                 _ = try? world.perform(operation, for: id)
             case .command(let command):
+                if let replicate = world.replicate, request.method != .get {
+                    // The request is authorized, so other processes don't need its token.
+                    var shared = request
+                    shared.headers = HTTPHeaders()
+                    return replicate(.driverRequest(shared, id))
+                }
+
                 cluster.effects.append(
                     .control(id, command) { outcome in
                         respond { .json(try outcome.get()) }
