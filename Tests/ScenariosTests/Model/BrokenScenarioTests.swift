@@ -191,7 +191,7 @@ struct BrokenScenarioTests {
         step { wire { match { path = "/" } ⇒ 1:13: missing closing }
         step { partition = [["s1"] ⇒ 1:20: missing closing ]
         step { transfer = "s2" } ⇒ 1:8: transfer: unknown field; did you mean transfer_leadership?
-        step { crash = "s1" colour = "red" } ⇒ 1:21: colour: unknown field; valid fields are name, at, after, wait, times, every, for, crash
+        step { crash = "s1" colour = "red" } ⇒ 1:21: colour: unknown field; valid fields are name, at, after, wait, times, every, for, optional, crash
         load "a" { watchers = 3 service = "wbe" } given { register = "web" } ⇒ 1:25: service: nothing registers "wbe"; did you mean web?
         load "a" { registrars = 3 service = "web" } expect { that = "instances of wbe >= 1" } ⇒ 1:45: expect: nothing registers "wbe"; did you mean web?
         load "a" { writers = 3 keys = "a/" at = "3s" after = "leader elected" } ⇒ 1:46: after: cannot be combined with at
