@@ -38,7 +38,13 @@ extension AgentProcess {
             [SIGCHLD, SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2],
             on: loop
         ) { signal in
-            guard let running = child else { return self.stop(with: 128 + signal) }
+            guard let running = child else {
+                // The shell of a scenario's step can exit before the command starts, or after it has exited.
+                if signal != SIGCHLD {
+                    self.stop(with: 128 + signal)
+                }
+                return
+            }
 
             if signal != SIGCHLD {
                 return running.forward(signal)
