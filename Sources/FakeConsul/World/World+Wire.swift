@@ -95,12 +95,9 @@ extension World {
             updateListeners()
         }
 
-        for id in wire.interceptions.keys.inOrder {
-            guard let interception = wire.interceptions[id],
-                interception.matches.contains(where: { $0.serial == serial })
-            else {
-                continue
-            }
+        let affected = wire.interceptions.filter { $0.value.matches.contains { $0.serial == serial } }
+        for id in affected.keys.inOrder {
+            guard let interception = wire.interceptions[id] else { continue }
 
             if case .hang = entry.plan.handling {
                 wire.interceptions[id] = nil

@@ -71,9 +71,7 @@ extension Scenario {
         seed = UInt64(schedule.text("seed"))
         duration = max(try GoDuration.parse(schedule.text("for")), Self.durationRange.lowerBound)
         steps = try schedule.list("entries").map { entry in
-            let injection = try Injection(
-                body: Array(cluster.renamingAgents(in: entry["fault"] ?? .null).orderedJSON.utf8)
-            )
+            let injection = try cluster.renamedInjection(entry["fault"] ?? .null)
             return Step(FaultSchedule.Entry(at: try GoDuration.parse(entry.text("at")), injection))
         }
     }
@@ -286,7 +284,7 @@ private struct RecordedSteps {
         case .inject(var injection):
             // The result has the seed of random faults.
             injection.fault = result.faults.first?.fault ?? injection.fault
-            if let renamed = try? Injection(body: Array(renamingAgents(in: injection.json).orderedJSON.utf8)) {
+            if let renamed = try? renamedInjection(injection.json) {
                 add(.fault(renamed.fault), at: time, named: name, for: renamed.lifetime)
             }
         case .undo:
@@ -304,8 +302,13 @@ private struct RecordedSteps {
         }
     }
 
+    /// Parses an injection, and gives its agents the names that they have in the scenario.
+    func renamedInjection(_ json: JSONValue) throws(FakeConsulError) -> Injection {
+        try Injection(body: Array(renamingAgents(in: json).orderedJSON.utf8))
+    }
+
     /// Replaces the agents' names in the selectors of a fault or a wire rule.
-    func renamingAgents(in value: JSONValue, isSelector: Bool = false) -> JSONValue {
+    private func renamingAgents(in value: JSONValue, isSelector: Bool = false) -> JSONValue {
         switch value {
         case .object(let members):
             let fields = ["selector", "from", "to", "groups", "agent"]

@@ -315,9 +315,11 @@ class Faults:
     ) -> Fault:
         """Adds a wire rule: `wire(actions.reset(), method="GET", path="/v1/kv/*")`.
 
-        A request must match all arguments, and gets the first rule that it matches. `*` in a path
-        is a wildcard. The rule skips the first `after` requests, then applies with `probability`,
-        at most `count` times. If it replaces Consul's response, the request is not executed unless
+        A request must match all arguments, and `*` in a path is a wildcard. All matching rules
+        apply in order, until one replaces the response or breaks the connection.
+
+        The rule skips the first `after` requests, then applies with `probability`, at most `count`
+        times. If it replaces Consul's response, the request is not executed unless
         `executes_request` is true. It applies to new requests, and with `includes_in_flight` to
         pending ones too, such as blocking queries.
         """

@@ -56,7 +56,7 @@ struct WireRuleTable {
         entries.contains { $0.refuses && $0.rule.match.appliesTo(agent, isInstance: isInstance) }
     }
 
-    /// Returns the rules that apply to the request, in order, up to the first one that is final.
+    /// Returns the rules that apply to the request, in order. A final rule ends the list.
     ///
     /// - Parameter serial: The only rule to try; nil for all.
     mutating func match(

@@ -10,10 +10,10 @@ struct RandomFaultsCommandTests {
     private static let run = ["run", "-sim-addr=127.0.0.1:0", "-sim-paused", "-sim-seed=7"]
 
     private func runScenario(_ text: String, _ options: String...) async throws -> BuiltCommand.Outcome {
-        let file = FileManager.default.temporaryDirectory.appendingPathComponent("\(UUID()).hcl")
-        try Data(text.utf8).write(to: file)
-        defer { try? FileManager.default.removeItem(at: file) }
-        return try await BuiltCommand.run(["scenario", "run", file.path] + options)
+        let folder = TemporaryDirectory()
+        defer { withExtendedLifetime(folder) {} }
+        folder.write(Array(text.utf8), to: "test.hcl")
+        return try await BuiltCommand.run(["scenario", "run", folder.path + "/test.hcl"] + options)
     }
 
     @Test func failingSchedule_isShrunk_saved_andFailsAgain() async throws {
