@@ -67,6 +67,7 @@ struct PublicNamesTests {
             Step.self,
             TraceState.self,
             VirtualInstant.self,
+            Verdict.self,
             WireAction.self,
             WireDelay.self,
             WireHeader.self,

@@ -41,6 +41,70 @@ package enum JUnit {
         return xml + "</testsuite>\n"
     }
 
+    /// One check, as a test case.
+    package struct Check {
+        let name: String
+        /// Nil if the check does not apply. The details then say why.
+        let verdict: Verdict?
+        let details: String
+
+        package init(_ name: String, _ verdict: Verdict?, details: String = "") {
+            self.name = name
+            self.verdict = verdict
+            self.details = details
+        }
+    }
+
+    /// A failed check is a `failure`, and an inconclusive one an `error`, or `skipped` if the user allows it. The
+    /// evidence of a pass is its output.
+    ///
+    /// - Parameters:
+    ///   - raftMultipliers: the multipliers of the clusters that the tests ran on.
+    ///   - isOfCopy: true if those clusters were copies of a real datacenter.
+    package static func xml(
+        _ title: String,
+        raftMultipliers: [Int],
+        isOfCopy: Bool = false,
+        allowsInconclusive: Bool,
+        _ checks: [Check]
+    ) -> String {
+        let title = escape(title)
+        let results = checks.map { element(for: $0, allowsInconclusive: allowsInconclusive) }
+        var xml = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
+        if isOfCopy {
+            xml += "<!-- \(DatacenterCopy.reportWarning) -->\n"
+        }
+
+        xml += "<testsuite name=\"\(title)\" tests=\"\(checks.count)\""
+        for (attribute, tag) in [("failures", "<failure"), ("errors", "<error"), ("skipped", "<skipped")] {
+            xml += " \(attribute)=\"\(results.count { $0.hasPrefix(tag) })\""
+        }
+        xml += ">\n"
+
+        if !raftMultipliers.isEmpty {
+            let value = Set(raftMultipliers).sorted().map(String.init).joined(separator: ",")
+            xml += "  <properties><property name=\"raft_multiplier\" value=\"\(value)\"/></properties>\n"
+        }
+
+        for (check, result) in zip(checks, results) {
+            xml += "  <testcase classname=\"\(title)\" name=\"\(escape(check.name))\">\n    \(result)\n  </testcase>\n"
+        }
+
+        return xml + "</testsuite>\n"
+    }
+
+    private static func element(for check: Check, allowsInconclusive: Bool) -> String {
+        let details = escape(check.details)
+        let reason = escape(check.verdict?.reason ?? "")
+        return switch check.verdict {
+        case nil: "<skipped message=\"\(details)\"/>"
+        case .passed: "<system-out>\(reason)</system-out>"
+        case .failed: "<failure message=\"\(reason)\">\(details)</failure>"
+        case .inconclusive where allowsInconclusive: "<skipped message=\"inconclusive: \(reason)\"/>"
+        case .inconclusive: "<error message=\"inconclusive: \(reason)\">\(details)</error>"
+        }
+    }
+
     private static func escape(_ text: String) -> String {
         var escaped = ""
         for scalar in text.unicodeScalars {

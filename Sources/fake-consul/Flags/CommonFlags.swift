@@ -62,6 +62,8 @@ enum CommonFlags {
 }
 
 extension CommandCall {
+    var allowsInconclusive: Bool { isOn("allow-inconclusive") }
+
     /// Reads `-seeds`: a range such as `5..10`, or a count, which stands for the seeds from 1.
     func seeds() throws -> ClosedRange<UInt64>? {
         guard let text = values["seeds"] else { return nil }
