@@ -106,7 +106,8 @@ def play(binary, *arguments):
     )
     output = process.stdout.read()
     _, status, usage = os.wait4(process.pid, 0)
-    if status != 0:
+    # A scenario that misses an expectation at this size can still be timed.
+    if os.waitstatus_to_exitcode(status) not in (0, 2, 3):
         raise SystemExit("%s failed with %s" % (binary, " ".join(arguments)))
 
     # The table of `-vary` has no virtual time.

@@ -97,7 +97,7 @@ if not chromium:
 with tempfile.TemporaryDirectory() as directory:
     title, texts = open_report(chromium, directory, "leader-loss", 0)
     check("the title has the result", title == "leader-loss: passed", title)
-    check("the verdict is first", texts["verdict"].startswith("✓ Passed"), texts["verdict"])
+    check("the verdict is first", texts["verdict"].startswith("✓ PASS"), texts["verdict"])
     for text in ("crash leader", "no leader for", "candidate", "all faults healed", "orders"):
         check("the diagram shows '%s'" % text, text in texts["diagram"], texts["diagram"])
 
@@ -115,7 +115,7 @@ with tempfile.TemporaryDirectory() as directory:
     verdict = texts["verdict"]
     check(
         "the verdict says when and what",
-        verdict.startswith("✗ Failed at 5s: always leader elected"),
+        verdict.startswith("✗ FAIL at 5s: always leader elected"),
         verdict,
     )
     check(

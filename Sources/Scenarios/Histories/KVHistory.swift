@@ -8,7 +8,7 @@ import FakeConsul
 /// var history = KVHistory()
 /// let put = history.invoke(.put("blue"), "color", by: 1, at: .seconds(1))
 /// history.complete(put, .done(true), at: .seconds(2))
-/// LinearizabilityChecker.check(history)          // .valid
+/// LinearizabilityChecker.check(history)          // PASS: 2 operations
 /// ```
 ///
 /// Only the order of the calls to `invoke` and `complete` matters; the times are for reports. Use a unique value for
@@ -342,8 +342,8 @@ struct KVHistoryRecorder {
         }
     }
 
-    /// Returns a description of a linearizability violation, or nil if there is none.
-    mutating func findViolation() -> String? {
+    /// Checks that the history is linearizable. Returns nil if no client has read anything that could be checked.
+    mutating func check() -> Verdict? {
         // A write that got no response and was never read cannot change the result, but slows down the search.
         history.drop { operation in
             if case .put(let value) = operation.action,
@@ -361,10 +361,6 @@ struct KVHistoryRecorder {
             return touched.contains { $0.hasSuffix("/") ? key.hasPrefix($0) : key == $0 }
         }
 
-        if case .violated(let message) = LinearizabilityChecker.check(history) {
-            return message
-        }
-
-        return nil
+        return history.hasObservations ? LinearizabilityChecker.check(history) : nil
     }
 }

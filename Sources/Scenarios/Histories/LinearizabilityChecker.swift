@@ -1,25 +1,19 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
+
 /// Checks whether a history of a KV store is linearizable: whether each operation could have taken effect at one
 /// instant between its request and its response.
 ///
 /// Each key is checked separately (Herlihy and Wing's locality), with the search of Wing and Gong and Lowe's cache of
 /// visited configurations. The search can take exponential time, so it stops at a limit.
 public enum LinearizabilityChecker {
-    /// The result of a check.
-    public enum Result: Sendable, Equatable {
-        /// The history is linearizable.
-        case valid
-        /// The history is not linearizable. The message names the key and the first operation that does not fit.
-        case violated(String)
-        /// The search reached its limit without a result.
-        case unknown
-    }
-
     /// Checks a history.
     ///
     /// - Parameter limit: the maximum number of configurations to visit for each key.
-    public static func check(_ history: KVHistory, limit: Int = 200_000) -> Result {
+    /// - Returns: a failure that names the key and the first operation that does not fit. The verdict is inconclusive
+    ///   if the search reaches its limit, or if no response depends on the stored data.
+    public static func check(_ history: KVHistory, limit: Int = 200_000) -> Verdict {
         var keyNumbers = StringInterner()
         var byKey: [[KVHistory.Operation]] = []
         for operation in history.operations {
@@ -30,7 +24,7 @@ public enum LinearizabilityChecker {
             byKey[position].append(operation)
         }
 
-        var verdict = Result.valid
+        var gaps: [String] = []
         for operations in byKey {
             let key = operations[0].key
             var search = LinearizationSearch(KVStep.steps(of: operations), limit: limit)
@@ -38,13 +32,30 @@ public enum LinearizabilityChecker {
             case .found:
                 continue
             case .limitReached:
-                verdict = .unknown
+                gaps = ["the search reached its limit for key \(key)"]
             case .none(let stuckAt):
-                return .violated("key \(key), \(operations.count) operations; no order explains \(operations[stuckAt])")
+                return .failed("key \(key), \(operations.count) operations; no order explains \(operations[stuckAt])")
             }
         }
 
-        return verdict
+        return Verdict(
+            violation: nil,
+            gaps: gaps,
+            evidence: history.hasObservations ? Verdict.Evidence(history.operations.count, "operation") : nil,
+            otherwise: "the history has no completed read or conditional write"
+        )
+    }
+}
+
+extension KVHistory {
+    /// True if a response depends on the stored data. Without one, any order explains the history.
+    var hasObservations: Bool {
+        operations.contains { operation in
+            switch operation.action {
+            case .put, .delete: false
+            default: operation.outcome != .unknown
+            }
+        }
     }
 }
 

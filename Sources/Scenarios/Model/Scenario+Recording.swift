@@ -116,7 +116,7 @@ extension Scenario {
                 continue
             }
 
-            if let aborted = runs.first(where: { $0.outcome == .aborted }) {
+            if let aborted = runs.first(where: \.isAborted) {
                 throw FakeConsulError(aborted.failures.joined())
             }
 
@@ -124,6 +124,8 @@ extension Scenario {
             if runs.allSatisfy(\.passed), let longest = runs.compactMap({ $0.checks.first?.longest }).max() {
                 let limit = Duration.seconds(10 + 2 * (longest.nanoseconds / 1_000_000_000))
                 expectations = [Expect("leader elected", within: limit)]
+            } else if runs.allSatisfy({ $0.failures.isEmpty && $0.checks.first?.longest == .zero }) {
+                expectations = [Expect(always: "leader elected")]
             }
 
             if !omissions.isEmpty {

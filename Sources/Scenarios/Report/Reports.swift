@@ -156,22 +156,15 @@ extension ScenarioRun {
 
     /// The report in the JUnit XML format, for CI systems.
     public var junit: String {
-        let expected = zip(scenario.expectations, checks).map { expectation, check in
-            (
-                name: expectation.text,
-                found: check.failedAt == nil ? nil : check.failureDescription,
-                gap: check.untestedReason
-            )
-        }
+        let details = description
         let others =
-            findings.map { (name: $0, found: Optional($0), gap: String?.none) } + [
-                ("the cluster converges", problem?.reason, nil)
-            ]
+            findings.map { Check(name: $0, verdict: .failed($0)) } + [Check(name: "the scenario", verdict: verdict)]
         return JUnit.xml(
             title,
             raftMultipliers: [raftMultiplier],
             isOfCopy: !scenario.copyOf.isEmpty,
-            (expected + others).map { ($0.name, $0.found.map { ($0, description) }, $0.gap) }
+            allowsInconclusive: allowsInconclusive && !isAborted,
+            (allChecks + others).map { JUnit.Check($0.name, $0.verdict, details: details) }
         )
     }
 
@@ -186,7 +179,8 @@ extension ScenarioRun {
                 .string(scenario.summary + (scenario.copyOf.isEmpty ? "" : " " + DatacenterCopy.reportWarning))
             ),
             ("seed", .number("\(seed)")),
-            ("result", .string(outcome.rawValue)),
+            ("verdict", .string(verdict.name)),
+            ("reason", .string(verdict.reason)),
             ("seconds", .seconds(duration)),
             ("command", .string(command)),
             ("raft_multiplier", .number(raftMultiplier)),
@@ -203,9 +197,6 @@ extension ScenarioRun {
 
         if let healedAt {
             members.append(("healed_at", .seconds(healedAt)))
-        }
-        if let reason = problem?.reason {
-            members.append(("reason", .string(reason)))
         }
 
         return .object(members)
@@ -278,19 +269,19 @@ extension ScenarioRun {
         let check = checks[number]
         return [
             "what": .string(scenario.expectations[number].text),
-            "passed": .bool(check.failedAt == nil),
-            "found": .string(check.resultDescription),
+            "verdict": .string(check.verdict.name),
+            "reason": .string(check.verdict.reason),
             "at": check.failedAt.map { .seconds($0) } ?? .null,
             "line": .number(scenario.source.line(of: "expect[\(number)]")),
         ]
     }
 
     private var otherFindings: [JSONValue] {
-        findings.map {
+        (findings.map { Check(name: $0, verdict: .failed("")) } + otherChecks).map {
             [
-                "what": .string($0),
-                "passed": .bool(false),
-                "found": "",
+                "what": .string($0.name),
+                "verdict": .string($0.verdict.name),
+                "reason": .string($0.verdict.reason),
                 "at": .seconds(duration),
                 "line": .number(0),
             ]

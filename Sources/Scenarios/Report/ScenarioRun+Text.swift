@@ -18,8 +18,8 @@ extension ScenarioRun: CustomStringConvertible {
             lines.append("  did not converge: \(reason)")
         }
 
-        if passed {
-            lines += expectationLines + ["  " + statistics]
+        if !verdict.isFailure {
+            lines += (allChecks.isEmpty ? ["  " + verdict.reason] : checkLines) + ["  " + statistics]
         } else {
             lines += ["  " + statistics] + randomFaultLines + ["  Events before the failure:"]
             lines += events(before: violations.first?.at ?? duration).map { "    \(Self.time($0.at))  \($0.text)" }
@@ -35,20 +35,17 @@ extension ScenarioRun: CustomStringConvertible {
 
     /// The first line of the report: `PASS leader-loss (seed 1, 45.0s simulated)`.
     var summary: String {
-        let status =
-            switch outcome {
-            case .passed: "PASS"
-            case .failed, .notConverged: "FAIL"
-            case .aborted: "ERROR"
-            }
+        let status = isAborted ? "ERROR" : verdict.label
         return "\(status) \(title) (seed \(seed), \(Self.time(duration)) simulated)"
     }
 
-    /// A line for each expectation of a run that passed, with the measured values in a column.
-    private var expectationLines: [String] {
-        let texts = scenario.expectations.map(\.text)
-        let width = texts.map(\.count).filter { $0 <= Self.maxColumnWidth }.max() ?? 0
-        return zip(texts, checks).map { "  ok  \(pad($0, to: width))  \($1.resultDescription)" }
+    /// A line for each check, with its evidence in a column.
+    private var checkLines: [String] {
+        let labelWidth = allChecks.map(\.verdict.label.count).max() ?? 0
+        let width = allChecks.map(\.name.count).filter { $0 <= Self.maxColumnWidth }.max() ?? 0
+        return allChecks.map {
+            "  \(pad($0.verdict.label, to: labelWidth))  \(pad($0.name, to: width))  \($0.verdict.reason)"
+        }
     }
 
     /// The last random faults before the first failure.
@@ -70,7 +67,10 @@ extension ScenarioRun: CustomStringConvertible {
         let requestCount = requests.count { $0.response == nil }
         if requestCount > 0 {
             let errorCount = requests.count { $0.response?.isError ?? false }
-            parts += [counted(requestCount, "request"), counted(errorCount, "error")]
+            parts += [
+                counted(requestCount, commandUnderTest == nil ? "request" : "simulated request"),
+                counted(errorCount, "error"),
+            ]
         }
 
         if scenario.steps.contains(where: \.action.isRandomFaults) {
@@ -80,11 +80,6 @@ extension ScenarioRun: CustomStringConvertible {
         let skippedCount = scenario.steps.count - Set(timeline.steps.map(\.step)).count
         if skippedCount > 0 {
             parts.append("\(skippedCount) of \(counted(scenario.steps.count, "step")) not run")
-        }
-
-        let untestedCount = passed ? checks.count { $0.untestedReason != nil } : 0
-        if untestedCount > 0 {
-            parts.append("\(untestedCount) of \(counted(checks.count, "expectation")) not tested")
         }
 
         return (parts + [Self.timing([raftMultiplier])]).joined(separator: ", ")
@@ -185,11 +180,6 @@ extension ScenarioRun {
             .sorted { ($0.value, $0.key) < ($1.value, $1.key) }
             .map { (load: $0.key, at: $0.value) }
     }
-}
-
-extension ExpectationCheck {
-    /// The measured value, plus the reason if the run did not exercise the expectation.
-    var resultDescription: String { measuredValue + (untestedReason.map { " (not tested: \($0))" } ?? "") }
 }
 
 extension Timeline.Span {

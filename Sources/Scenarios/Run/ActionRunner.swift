@@ -104,16 +104,16 @@ final class ActionRunner {
     private func show(
         _ what: String,
         _ detail: String,
-        summary: String? = nil,
-        on agents: [String] = [],
+        of fault: FaultState? = nil,
         for time: Duration? = nil
     ) -> () -> Void {
         let band = run.timeline.recordStart(
             Timeline.Span(
                 what: what,
                 detail: detail,
-                summary: summary,
-                agents: agents,
+                summary: fault?.summary,
+                closesPorts: fault?.fault.closesPorts ?? false,
+                agents: fault?.agents ?? [],
                 from: run.now
             )
         )
@@ -179,7 +179,7 @@ final class ActionRunner {
     /// Shows a fault in the timeline until it ends, and lets its step undo it.
     private func track(_ state: FaultState, of step: Int?, for time: Duration?, _ done: @escaping Completion) {
         let fault = state.fault
-        let end = show(fault.kind, fault.detail, summary: state.summary, on: state.agents, for: time)
+        let end = show(fault.kind, fault.detail, of: state, for: time)
         if fault.isInstantaneous {
             end()
         }

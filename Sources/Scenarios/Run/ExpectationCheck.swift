@@ -19,8 +19,10 @@ struct ExpectationCheck {
     private(set) var measuredValue = ""
     /// True while a condition on the cluster's state has never been false, even before the expectation became active.
     private var wasAlwaysTrue: Bool
-    /// The reason why the run does not exercise the expectation; nil if it does.
-    private(set) var untestedReason: String?
+    /// True once the subject of the condition has existed: see `RunningScenario.hasSubject`.
+    private var hasSeenSubject = false
+    private var evaluations = 0
+    private(set) var verdict = Verdict.inconclusive("the run ended before it was decided")
 
     init(_ expected: ResolvedScenario.Expectation?) {
         self.expected = expected
@@ -38,7 +40,13 @@ struct ExpectationCheck {
             wasAlwaysTrue = run.check(expected.condition, &stats).holds
         }
 
-        guard activate(expected, run, recheck) else { return }
+        let isActive = activate(expected, run, recheck)
+        // Keys and services may be expected to be gone, but clients must act while the expectation applies.
+        if !hasSeenSubject, isActive || expected.condition.measure.subject != .load {
+            hasSeenSubject = run.hasSubject(of: expected.condition)
+        }
+
+        guard isActive else { return }
 
         switch expected.mode {
         case .end:
@@ -64,7 +72,7 @@ struct ExpectationCheck {
 
             falseSince = since
             if run.now - since > limit {
-                failedAt = run.now
+                fail(at: run.now)
             }
         }
     }
@@ -100,6 +108,9 @@ struct ExpectationCheck {
         }
 
         stats = RequestStats(from: run.requests.count)
+        if expected.condition.isAboutPath, run.now > .zero {
+            stats?.earlierRequestsToPath = run.testbed.journal.requests(to: expected.condition.subject)
+        }
         return true
     }
 
@@ -110,6 +121,7 @@ struct ExpectationCheck {
         var stats = self.stats ?? RequestStats(from: 0)
         let state = run.check(expected.condition, &stats)
         self.stats = stats
+        evaluations += 1
         measuredValue = state.measuredValue
         return state.holds
     }
@@ -120,12 +132,14 @@ struct ExpectationCheck {
         hasToHold: Bool
     ) {
         if measure(expected, run) != hasToHold {
-            failedAt = run.now
+            fail(at: run.now)
         }
     }
 
-    /// The reason for a failure, such as `got 12%`.
-    var failureDescription: String { stats == nil ? measuredValue : "got \(measuredValue)" }
+    private mutating func fail(at time: Duration) {
+        failedAt = time
+        verdict = .failed("got \(measuredValue)")
+    }
 
     /// A description of the condition if it is false but still within its time limit; nil otherwise.
     var pending: String? {
@@ -134,51 +148,97 @@ struct ExpectationCheck {
     }
 
     /// Evaluates the expectation at the end of the run.
-    ///
-    /// - Parameter isCutShort: true if the run's command exited early. Expectations that never became active don't fail
-    ///   then.
-    mutating func conclude(_ assertion: Expect.Assertion, _ run: RunningScenario, isCutShort: Bool) {
-        guard failedAt == nil else { return }
+    mutating func conclude(_ assertion: Expect.Assertion, _ run: RunningScenario) {
+        if case .journal(let match, let expectation) = assertion {
+            verdict = run.testbed.journal.verify(JournalCheck(match, expectation)).verdict
+            failedAt = verdict.isFailure ? run.now : nil
+        }
 
-        if let expected {
-            if stats == nil {
-                measuredValue = "never evaluated"
-                if !isCutShort {
-                    failedAt = run.now
-                }
-            } else if case .end = expected.mode {
-                check(expected, run, hasToHold: true)
-            } else if case .within = expected.mode, !wasAlwaysTrue {
-                let needsLeader = expected.condition.measure == .leaders && expected.condition.comparison == .atLeast
-                let label = needsLeader ? "longest time without a leader" : "longest time to recover"
-                measuredValue = "\(label): \(GoDuration.format(.milliseconds(longest.milliseconds)))"
-            }
+        guard failedAt == nil, let expected else { return }
+        guard stats != nil else {
+            verdict = .inconclusive("never evaluated, because its start time or trigger did not come")
+            return
+        }
 
-            untestedReason = untestedReason(expected, in: run.scenario)
-        } else if case .journal(let match, let expectation) = assertion {
-            let verdict = run.testbed.journal.verify(JournalCheck(match, expectation))
-            measuredValue = verdict.reason
-            if !verdict.passed {
-                failedAt = run.now
-            }
+        if case .end = expected.mode {
+            check(expected, run, hasToHold: true)
+        } else if case .within = expected.mode {
+            let needsLeader = expected.condition.measure == .leaders && expected.condition.comparison == .atLeast
+            let label = needsLeader ? "longest time without a leader" : "longest time to recover"
+            measuredValue = "\(label): \(GoDuration.format(.milliseconds(longest.milliseconds)))"
+        }
+
+        if failedAt == nil, let stats {
+            verdict = verdictWithoutViolation(expected, stats, run)
         }
     }
 
-    private func untestedReason(_ expected: ResolvedScenario.Expectation, in scenario: Scenario) -> String? {
-        guard failedAt == nil, let stats else { return nil }
-
+    private func verdictWithoutViolation(
+        _ expected: ResolvedScenario.Expectation,
+        _ stats: RequestStats,
+        _ run: RunningScenario
+    ) -> Verdict {
         let condition = expected.condition
-        if condition.isTrivial(toHold: expected.mode.hasToHold, in: scenario) {
-            return "it can never fail"
+        if condition.isTrivial(toHold: expected.mode.hasToHold, in: run.scenario) {
+            return .inconclusive("it can never fail")
         }
         if wasAlwaysTrue {
-            return "it was true from the start"
+            return .inconclusive("it was true from the start; if it should stay true, use always")
         }
 
-        let isAboutRequests = condition.measure.isCumulative && condition.measure != .elections
-        let isEmpty = stats.requests == 0 && stats.responses == 0 && !condition.subject.hasPrefix("/")
-        return isAboutRequests && isEmpty ? "there were no requests" : nil
+        // A condition that was once false has shown that its subject exists.
+        let needsSubject = !expected.mode.mayBeFalse
+        var observed = (count: hasSeenSubject || !needsSubject ? evaluations : 0, noun: "evaluation")
+        var absence = "the simulated clients got no response; to check a command's requests, use journal"
+        switch condition.measure {
+        case .requests where condition.isAboutPath:
+            return pathVerdict(expected, stats, run)
+        case .requests:
+            observed = (stats.requests, "request")
+        case .errors, .slowest, .outage:
+            observed = (stats.responses, "response")
+        case .holders:
+            absence = "no client held the lock"
+        case .instances:
+            absence = "the service never had a passing instance"
+        case .value:
+            absence = "the key never existed"
+        case .backends, .outdated, .missing, .leaders, .elections, .index:
+            break
+        }
+
+        let evidence = Verdict.Evidence(
+            observed.count,
+            observed.noun,
+            detail: Double(measuredValue) == nil ? measuredValue : "last value \(measuredValue)"
+        )
+        return Verdict(violation: nil, evidence: evidence, otherwise: absence)
     }
+
+    /// Asks the journal for evidence. It knows whether it is complete, and what counts for a check of absence.
+    private func pathVerdict(
+        _ expected: ResolvedScenario.Expectation,
+        _ stats: RequestStats,
+        _ run: RunningScenario
+    ) -> Verdict {
+        let condition = expected.condition
+        let total = run.testbed.journal.requests(to: condition.subject)
+        let count = total - stats.earlierRequestsToPath
+        if count == 0, case .number(let bound, _) = condition.bound,
+            condition.comparison.holds(1, bound) == expected.mode.hasToHold
+        {
+            return .inconclusive("no request matched the path")
+        }
+
+        let match = JournalMatch(RequestMatch(path: PathPattern(condition.subject)))
+        let verdict = run.testbed.journal.verify(JournalCheck(match, .atMost(total))).verdict
+        return verdict.isPass
+            ? Verdict.Evidence(count, "request").map(Verdict.passed) ?? verdict : .inconclusive(verdict.reason)
+    }
+}
+
+extension Condition {
+    var isAboutPath: Bool { measure == .requests && subject.hasPrefix("/") }
 }
 
 /// The result of evaluating a condition at one moment.
@@ -239,6 +299,19 @@ extension RunningScenario {
         return ConditionState(holds: false, measuredValue: "")
     }
 
+    /// Returns true if there is something for a condition to measure now, such as a lock holder or a key.
+    fileprivate func hasSubject(of condition: Condition) -> Bool {
+        let load = condition.load(in: scenario)
+        let datacenter = condition.datacenter ?? testbed.agents[0].datacenter
+        return switch condition.measure {
+        case .value: testbed.state.value(of: condition.subject, in: datacenter) != nil
+        case .instances: testbed.state.passingCount(condition.subject, in: datacenter) > 0
+        case .holders: clients.contains { $0.load == load && $0.holdsLock }
+        case .backends, .outdated: viewCounts[load ?? -1]?.keys.contains { $0.lastResult != .nothing } ?? false
+        case .errors, .requests, .slowest, .outage, .missing, .leaders, .elections, .index: true
+        }
+    }
+
     private func requestMetric(_ condition: Condition, _ stats: RequestStats) -> Double {
         guard case .number(_, let unit) = condition.bound else { return 0 }
 
@@ -254,8 +327,8 @@ extension RunningScenario {
         case (_, .perSecond):
             return Double(stats.peakRate)
         default:
-            let isPath = condition.subject.hasPrefix("/")
-            return Double(isPath ? testbed.journal.requests(to: condition.subject) : stats.requests)
+            guard condition.isAboutPath else { return Double(stats.requests) }
+            return Double(testbed.journal.requests(to: condition.subject) - stats.earlierRequestsToPath)
         }
     }
 
@@ -359,6 +432,8 @@ struct RequestStats {
     private var outages: [Client: Duration] = [:]
     /// The peak number of requests within one second.
     private(set) var peakRate = 0
+    /// The requests in the journal that precede an expectation on a path.
+    var earlierRequestsToPath = 0
 
     private struct Client: Hashable {
         let load: Int

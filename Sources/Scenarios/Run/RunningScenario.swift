@@ -26,7 +26,9 @@ package final class RunningScenario {
     /// Violated invariants, and steps that did not run.
     private(set) var findings: [(text: String, at: Duration)] = []
     /// True if the command exited before all faults were healed.
-    private var isCutShort = false
+    private(set) var isCutShort = false
+    /// The invariants that applied to this run and were not violated.
+    private(set) var invariantChecks: [ScenarioRun.Check] = []
     private lazy var actions = ActionRunner(self)
     /// The schedules for the remaining repetitions of each step with random faults.
     private var schedules: [Int: [FaultSchedule]]
@@ -199,8 +201,9 @@ package final class RunningScenario {
     }
 
     private func begin() {
-        // Reports show the callers of each instance.
-        if !testbed.state.instances(since: startedAt).isEmpty {
+        // Reports show the callers of each instance, and checks of the journal need all of it.
+        let readsJournal = command != nil || resolved.expectations.contains { $0?.condition.isAboutPath ?? true }
+        if readsJournal || !testbed.state.instances(since: startedAt).isEmpty {
             testbed.journal.setCapacity(200_000)
         }
 
@@ -429,9 +432,6 @@ package final class RunningScenario {
         if status != 0 {
             findings.append(("the command exited with status \(status)", now))
         }
-        if status == 0, !isOver, let missing = missingEvent {
-            return end(with: (.aborted, "the command exited after \(ScenarioRun.time(now)), before \(missing)"))
-        }
         if healedAt == nil {
             isCutShort = true
         }
@@ -439,18 +439,6 @@ package final class RunningScenario {
         heal(isEarly: true)
         // Only the command needs real time. Speed up the clock for the time that the simulated clients still need.
         testbed.controlClock(.resume(rate: 20))
-    }
-
-    /// The event that a meaningful run requires, if it has not happened yet.
-    private var missingEvent: String? {
-        if timeline.steps.isEmpty, !scenario.steps.isEmpty {
-            return "the first step"
-        }
-        let faults = scenario.steps.indices.filter { scenario.steps[$0].action.isReversible }
-        let hasFault =
-            faults.isEmpty || !timeline.randomFaults.isEmpty
-            || timeline.steps.contains { faults.contains($0.step) && schedules[$0.step] == nil }
-        return hasFault ? nil : "the first fault"
     }
 
     private func heal(isEarly: Bool = false) {
@@ -524,18 +512,19 @@ package final class RunningScenario {
         }
     }
 
-    private func end(with problem: (outcome: ScenarioRun.Outcome, reason: String)?) {
+    private func end(with problem: (kind: ScenarioRun.Problem, reason: String)?) {
         isOver = true
         observer.onChange = {}
 
         if problem == nil {
             for (index, expectation) in scenario.expectations.enumerated() {
-                checks[index].conclude(expectation.assertion, self, isCutShort: isCutShort)
+                checks[index].conclude(expectation.assertion, self)
             }
 
-            let violation = kvHistory.findViolation()
-            if let violation {
-                findings.append(("lost write or stale read: \(violation)", now))
+            switch kvHistory.check() {
+            case .failed(let violation)?: findings.append(("lost write or stale read: \(violation)", now))
+            case let verdict?: invariantChecks.append(ScenarioRun.Check(name: "no lost write", verdict: verdict))
+            case nil: break
             }
         }
 

@@ -56,9 +56,9 @@ extension Scenario {
 }
 
 extension ScenarioRun {
-    /// The first failure, without the measured value; nil if the run passed or was aborted.
+    /// The first failure, without the measured value; nil if the run has not failed.
     fileprivate var firstFailure: String? {
-        passed || outcome == .aborted ? nil : violations.first?.what ?? outcome.rawValue
+        verdict.isFailure ? violations.first?.what ?? "did not converge" : nil
     }
 }
 

@@ -31,8 +31,7 @@ package struct ScenarioComparison: Sendable {
         /// A number for each column.
         let numbers: [Measurement]
         let raftMultiplier: Int
-        /// The first failure; nil if the run passed.
-        let firstFailure: String?
+        let verdict: Verdict
 
         /// - Parameter timed: the indexes of the expectations that have a column.
         init(_ run: ScenarioRun, timed: [Int]) {
@@ -61,7 +60,7 @@ package struct ScenarioComparison: Sendable {
             let outage = outages.max() ?? Measurement(value: 0)
             numbers = errorRates + [outage] + waits + [Measurement(value: Double(run.consulRequestCount))]
             raftMultiplier = run.raftMultiplier
-            firstFailure = run.passed ? nil : run.failures.first ?? run.outcome.rawValue
+            verdict = run.isAborted ? .failed(run.verdict.reason) : run.verdict
         }
     }
 
@@ -138,10 +137,19 @@ package struct ScenarioComparison: Sendable {
                     return runs.count == 1 ? text(median, number) : "\(text(median, number)) (\(text(worst, number)))"
                 }
 
-                let passCount = runs.count { $0.firstFailure == nil }
-                let result = runs.count == 1 ? runs[0].firstFailure ?? "passed" : "\(passCount) of \(runs.count) passed"
+                let verdict = Self.verdict(of: runs)
+                let share = "\(verdict.label): \(runs.count(where: \.verdict.isPass)) of \(runs.count) passed"
+                let result = runs.count > 1 ? share : verdict.isPass ? verdict.label : verdict.description
                 return values + cells + [result]
             }
+    }
+
+    /// The worst verdict of any combination.
+    package var verdict: Verdict { Verdict(combining: rows.map { Self.verdict(of: $0.runs) }) }
+
+    /// As in a search, it is enough that one of the seeds has evidence.
+    private static func verdict(of runs: [RunMetrics]) -> Verdict {
+        (runs.first(where: \.verdict.isFailure) ?? runs.first(where: \.verdict.isPass) ?? runs[0]).verdict
     }
 
     private static func summarize(
@@ -175,7 +183,9 @@ package struct ScenarioComparison: Sendable {
             return [
                 "values": .object(zip(names, values).map { ($0, .string($1)) }),
                 "runs": .number(runs.count),
-                "passed": .number(runs.count { $0.firstFailure == nil }),
+                "passed": .number(runs.count(where: \.verdict.isPass)),
+                "verdict": .string(Self.verdict(of: runs).name),
+                "reason": .string(Self.verdict(of: runs).reason),
                 "median": numbers(summaries.map(\.median)),
                 "worst": numbers(summaries.map(\.worst)),
                 "cut_off": .array(cutOff.map(JSONValue.string)),

@@ -4,14 +4,10 @@ import FakeConsul
 
 /// The result of one run of a scenario.
 public struct ScenarioRun: Sendable {
-    /// The overall result of a run.
-    public enum Outcome: String, Sendable {
-        /// All expectations and invariants were met, and the cluster converged.
-        case passed
-        /// An expectation failed, or an invariant was violated.
-        case failed
+    /// The reasons why a run ends without evaluating its expectations.
+    enum Problem: Sendable {
         /// The cluster did not converge after all faults were healed.
-        case notConverged = "not_converged"
+        case notConverged
         /// A step could not be executed, or the scenario is too large.
         case aborted
     }
@@ -23,7 +19,7 @@ public struct ScenarioRun: Sendable {
     /// The servers' `performance.raft_multiplier`. Elections, and the outages that they cause, scale with it.
     public let raftMultiplier: Int
 
-    /// The failed expectations, with the measured values; empty if the run passed.
+    /// The failed expectations, with the measured values; empty if the run passed or lacks evidence.
     public var failures: [String] {
         switch problem {
         case (.aborted, let reason)?: [reason]
@@ -32,14 +28,19 @@ public struct ScenarioRun: Sendable {
         }
     }
 
-    /// The overall result.
-    public var outcome: Outcome { problem?.outcome ?? (violations.isEmpty ? .passed : .failed) }
+    /// True if the ``verdict`` is a pass.
+    public var passed: Bool { verdict.isPass }
 
-    /// True if all expectations and invariants were met, and the cluster converged.
-    public var passed: Bool { outcome == .passed }
+    /// True if a step could not be executed, or the scenario is too large.
+    public var isAborted: Bool { problem?.kind == .aborted }
+
+    /// True to report inconclusive checks to JUnit as skipped, and not as errors.
+    public var allowsInconclusive = false
+    /// The number of seeds of a search that were inconclusive.
+    package internal(set) var inconclusiveSeeds = 0
 
     /// The reason why the run was aborted or did not converge; nil otherwise.
-    let problem: (outcome: Outcome, reason: String)?
+    let problem: (kind: Problem, reason: String)?
     /// All failures with their times, in order. `text` includes the measured value.
     let violations: [(what: String, text: String, at: Duration)]
     /// Violated invariants, and steps that did not run.
@@ -47,6 +48,8 @@ public struct ScenarioRun: Sendable {
     /// True if a step never ran, or a load never started.
     let isIncomplete: Bool
     let checks: [ExpectationCheck]
+    /// The checks besides the expectations. Violated invariants are in `findings` instead.
+    let otherChecks: [Check]
     /// The time at which the run started.
     let startedAt: Instant
     let timeline: Timeline
@@ -64,14 +67,14 @@ public struct ScenarioRun: Sendable {
     /// A hash of everything that happened in the cluster.
     public let traceHash: String
 
-    init(_ running: RunningScenario, _ problem: (outcome: Outcome, reason: String)?) {
+    init(_ running: RunningScenario, _ problem: (kind: Problem, reason: String)?) {
         scenario = running.scenario
         seed = running.testbed.seed
         raftMultiplier = running.testbed.state.raftMultiplier
         self.problem = problem
         let texts = zip(running.scenario.expectations, running.checks).compactMap { expectation, check in
             let what = expectation.text
-            return check.failedAt.map { (what: what, text: "\(what) (\(check.failureDescription))", at: $0) }
+            return check.failedAt.map { (what: what, text: "\(what) (\(check.verdict.reason))", at: $0) }
         }
 
         findings = running.findings.map(\.text)
@@ -81,6 +84,7 @@ public struct ScenarioRun: Sendable {
         violations = (texts + others).sorted { $0.at < $1.at }
         isIncomplete = running.isIncomplete
         checks = running.checks
+        otherChecks = problem == nil ? running.invariantChecks + running.coverageChecks : []
         startedAt = running.testbed.now - running.now
         timeline = running.timeline
         requests = running.requests
@@ -284,6 +288,7 @@ struct Timeline {
         var detail = ""
         /// `FaultState.summary`, which has the selector as it was written; nil for other spans.
         var summary: String?
+        var closesPorts = false
         let agents: [String]
         let from: Duration
         var to: Duration?

@@ -62,7 +62,8 @@ extension FakeConsul.Simulation {
 
         let failures = result.run.failures.map { "\n  " + $0 }.joined()
         if !result.isPartial, !result.run.passed {
-            throw FakeConsulError(.simulationFailed, "the scenario failed:" + failures)
+            let message = failures.isEmpty ? "is inconclusive: " + result.run.verdict.reason : "failed:" + failures
+            throw FakeConsulError(.simulationFailed, "the scenario " + message)
         }
 
         // The code that follows may rely on the missing steps. An error of another kind than the original failure makes

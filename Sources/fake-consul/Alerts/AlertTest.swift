@@ -69,7 +69,7 @@ struct AlertTest: Sendable {
         var ended: (run: ScenarioRun, at: Duration)?
         let running = try scenario.start(on: testbed) { ended = ($0, testbed.now - start) }
         _ = testbed.advance(within: Scenario.durationRange.upperBound * 2) { ended != nil }
-        guard let ended, ended.run.outcome != .aborted else {
+        guard let ended, !ended.run.isAborted else {
             throw FakeConsulError(
                 "\(scenario.source.name): \(ended?.run.failures.first ?? "the scenario did not finish")"
             )

@@ -87,7 +87,7 @@ enum ScenarioCommand {
 
         let reports = try ReportFiles(call, json: \ScenarioRun.json, html: \.html, junit: \.junit)
         let recording = call.values["record"]
-        let run: ScenarioRun
+        var run: ScenarioRun
         if let command = call.command {
             for flag in ["seeds", "shard", "shrink"] where call.values[flag] != nil {
                 throw CommandError("-\(flag): cannot be combined with a command")
@@ -103,18 +103,19 @@ enum ScenarioCommand {
             run = try scenario.run(seed: seed, recording: recording)
         }
 
+        run.allowsInconclusive = call.allowsInconclusive
         try reports.write(run)
         if call.isJSON {
             Terminal.print(run.json)
             throw CommandError("", status: status(of: run))
         }
 
-        if run.passed {
+        if status(of: run) == 0 {
             return call.command == nil ? Terminal.print("\(run)") : Terminal.printError("\(run)")
         }
 
         if call.values["shrink"] == nil ? call.values["seeds"] != nil : call.isOn("shrink"),
-            run.outcome != .aborted
+            run.verdict.isFailure
         {
             Terminal.printError("\(run)\n\nShrinking to the smallest scenario that still fails...\n")
             scenario = ProgressReporter.show(Progress(total: nil, unit: "attempt")) {
@@ -132,12 +133,7 @@ enum ScenarioCommand {
     }
 
     private static func status(of run: ScenarioRun) -> Int32 {
-        switch run.outcome {
-        case .passed: 0
-        case .aborted: 1
-        case .failed: 2
-        case .notConverged: 3
-        }
+        run.isAborted ? 1 : run.verdict.exitStatus(allowingInconclusive: run.allowsInconclusive)
     }
 
     /// Reads a scenario: a built-in one by its name, or a file. Names have no dots and slashes.
@@ -181,8 +177,10 @@ enum ScenarioCommand {
         }
 
         try reports.write(comparison)
+        let status = comparison.verdict.exitStatus(allowingInconclusive: call.allowsInconclusive)
         if call.isJSON {
-            return Terminal.print(comparison.json)
+            Terminal.print(comparison.json)
+            throw CommandError("", status: status)
         }
 
         if seeds.count > 1 {
@@ -191,6 +189,7 @@ enum ScenarioCommand {
 
         Terminal.table(comparison.table).forEach(Terminal.print)
         Terminal.print("Clusters ran with \(comparison.timing).")
+        throw CommandError("", status: status)
     }
 
     private static func searchSeeds(
@@ -214,7 +213,9 @@ enum ScenarioCommand {
         }
 
         if run.passed, count > 1, !call.isJSON {
-            Terminal.print("All \(count) seeds passed. Last run:")
+            let others = run.inconclusiveSeeds
+            let partial = "\(count - others) of \(count) seeds passed, and the others were inconclusive. Last pass:"
+            Terminal.print(others == 0 ? "All \(count) seeds passed. Last run:" : partial)
         }
 
         return run

@@ -58,7 +58,7 @@ struct RecordedScenarioTests {
         expectEqual(scenario.steps.map(\.name), ["", "", "", "", "", "", "f1", "", ""])
 
         let run = try scenario.run()
-        expectEqual(run.outcome, .passed, "\(run)\n\(scenario.text)")
+        expect(run.passed, "\(run)\n\(scenario.text)")
     }
 
     @Test func recordedUpgrade_keepsItsReleases_andLastsUntilItIsOver() throws {
@@ -83,7 +83,7 @@ struct RecordedScenarioTests {
         let scenario = try Scenario(Recording(recorded.bytes))
         for seed in 1...3 as ClosedRange<UInt64> {
             let run = try scenario.run(seed: seed)
-            expectEqual(run.outcome, .passed, "\(run)\n\(scenario.text)")
+            expect(run.passed, "\(run)\n\(scenario.text)")
         }
 
         expect(scenario.text, contains: "leader elected")
@@ -113,7 +113,7 @@ struct RecordedScenarioTests {
         expectEqual(scenario.steps.count, 4, scenario.text)
 
         let run = try scenario.run()
-        expectEqual(run.outcome, .passed, "\(run)")
+        expect(run.passed, "\(run)")
         expectEqual(run.instances.map(\.name), ["db-1", "web-1", "web-2", "web-3", "cache-1"])
     }
 
@@ -193,7 +193,7 @@ struct RecordedScenarioTests {
 
         let scenario = try scenario(of: recorded)
         let run = try scenario.run()
-        expectNotEqual(run.outcome, .aborted, "\(run)\n\(scenario.text)")
+        expect(!run.isAborted, "\(run)\n\(scenario.text)")
         expectGreaterThan(scenario.steps.count, 20, scenario.text)
     }
 }

@@ -233,7 +233,7 @@ struct ReplicationNetworkTests {
             1,
             "seed \(seed)"
         )
-        expectEqual(LinearizabilityChecker.check(clients.history), .valid, "seed \(seed)")
+        expectEqual(LinearizabilityChecker.check(clients.history).name, "passed", "seed \(seed)")
         expectGreaterThan(network.processes[0].core.replicatedLog.raft.log.firstIndex, 100, "seed \(seed)")
     }
 
@@ -268,7 +268,7 @@ struct ReplicationNetworkTests {
         clients.isStopped = true
         _ = network.converge()
         expectEqual(network.violation, nil)
-        expectEqual(LinearizabilityChecker.check(clients.history), .valid, "seed \(seed)")
+        expectEqual(LinearizabilityChecker.check(clients.history).name, "passed", "seed \(seed)")
         expectGreaterThan(clients.acknowledged, 20, "seed \(seed): \(clients.acknowledged)")
         expectLessThan(clients.slowest.time, .seconds(5), "seed \(seed): \(clients.slowest)")
         try expectLessThan(

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
 import FakeConsulTestSupport
 import Scenarios
 import Testing
@@ -7,7 +8,7 @@ import Testing
 struct LinearizabilityCheckerTests {
     /// Checks a history of one key, written in a small DSL: `1 put a` starts client 1's write of a, and `1 ok`
     /// completes it.
-    private func verdict(_ lines: String..., limit: Int = 1_000) -> LinearizabilityChecker.Result {
+    private func verdict(_ lines: String..., limit: Int = 1_000) -> Verdict {
         var history = KVHistory()
         var open: [Int: KVHistory.OperationID] = [:]
         for (time, line) in lines.enumerated() {
@@ -39,8 +40,8 @@ struct LinearizabilityCheckerTests {
         return LinearizabilityChecker.check(history, limit: limit)
     }
 
-    private func isViolated(_ verdict: LinearizabilityChecker.Result) -> Bool {
-        if case .violated = verdict {
+    private func isViolated(_ verdict: Verdict) -> Bool {
+        if case .failed = verdict {
             true
         } else {
             false
@@ -48,44 +49,44 @@ struct LinearizabilityCheckerTests {
     }
 
     @Test func emptyHistory_isValid() {
-        expectEqual(LinearizabilityChecker.check(KVHistory()), .valid)
+        expectEqual(LinearizabilityChecker.check(KVHistory()).name, "inconclusive")
     }
 
     @Test func readAfterWrite_isValid_andAStaleOneIsNot() {
-        expectEqual(verdict("1 put a", "1 ok", "2 get", "2 saw a 5"), .valid)
+        expectEqual(verdict("1 put a", "1 ok", "2 get", "2 saw a 5").name, "passed")
         expect(isViolated(verdict("1 put a", "1 ok", "2 get", "2 nothing")))
         expect(isViolated(verdict("1 put a", "1 ok", "1 put b", "1 ok", "2 get", "2 saw a 5")))
     }
 
     @Test func readDuringAWrite_maySeeEither() {
-        expectEqual(verdict("1 put a", "2 get", "2 nothing", "1 ok"), .valid)
-        expectEqual(verdict("1 put a", "2 get", "2 saw a 5", "1 ok"), .valid)
+        expectEqual(verdict("1 put a", "2 get", "2 nothing", "1 ok").name, "passed")
+        expectEqual(verdict("1 put a", "2 get", "2 saw a 5", "1 ok").name, "passed")
     }
 
     /// The second read started after the first had completed.
     @Test func valueThatIsSeen_isNotUnseenAgain() {
         expect(isViolated(verdict("1 put a", "2 get", "2 saw a 5", "3 get", "3 nothing", "1 ok")))
-        expectEqual(verdict("1 put a", "2 get", "3 get", "2 saw a 5", "3 nothing", "1 ok"), .valid)
+        expectEqual(verdict("1 put a", "2 get", "3 get", "2 saw a 5", "3 nothing", "1 ok").name, "passed")
     }
 
     @Test func lostWrite_mayShowAtAnyLaterTime_orNever() {
-        expectEqual(verdict("1 put a", "1 lost", "2 get", "2 nothing"), .valid)
-        expectEqual(verdict("1 put a", "1 lost", "2 get", "2 nothing", "2 get", "2 saw a 5"), .valid)
+        expectEqual(verdict("1 put a", "1 lost", "2 get", "2 nothing").name, "passed")
+        expectEqual(verdict("1 put a", "1 lost", "2 get", "2 nothing", "2 get", "2 saw a 5").name, "passed")
         expect(isViolated(verdict("1 put a", "1 lost", "2 get", "2 saw a 5", "2 get", "2 nothing")))
-        expectEqual(verdict("1 delete", "1 lost", "2 put a", "2 ok", "3 get", "3 nothing"), .valid)
+        expectEqual(verdict("1 delete", "1 lost", "2 put a", "2 ok", "3 get", "3 nothing").name, "passed")
     }
 
     @Test func rejectedWrite_changesNothing() {
         expect(isViolated(verdict("1 put a", "1 no", "2 get", "2 saw a 5")))
-        expectEqual(verdict("1 put a", "1 no", "2 get", "2 nothing"), .valid)
+        expectEqual(verdict("1 put a", "1 no", "2 get", "2 nothing").name, "passed")
     }
 
     @Test func checkAndSet_dependsOnTheIndex() {
-        expectEqual(verdict("1 cas a 0", "1 ok", "2 cas b 0", "2 no", "2 get", "2 saw a 5"), .valid)
+        expectEqual(verdict("1 cas a 0", "1 ok", "2 cas b 0", "2 no", "2 get", "2 saw a 5").name, "passed")
         expect(isViolated(verdict("1 cas a 0", "1 ok", "2 cas b 0", "2 ok")))
         expectEqual(
-            verdict("1 put a", "1 ok", "2 get", "2 saw a 5", "2 cas b 5", "2 ok", "1 get", "1 saw b 6"),
-            .valid
+            verdict("1 put a", "1 ok", "2 get", "2 saw a 5", "2 cas b 5", "2 ok", "1 get", "1 saw b 6").name,
+            "passed"
         )
         expect(isViolated(verdict("1 put a", "1 ok", "2 get", "2 saw a 5", "2 cas b 5", "2 no")))
         expect(isViolated(verdict("1 put a", "1 ok", "2 cas b 5", "2 no", "2 get", "2 saw a 5")))
@@ -142,8 +143,8 @@ struct LinearizabilityCheckerTests {
 
         // Setting a key to its current value keeps its index.
         expectEqual(
-            verdict("1 put a", "1 ok", "1 get", "1 saw a 5", "1 put a", "1 ok", "1 get", "1 saw a 5"),
-            .valid
+            verdict("1 put a", "1 ok", "1 get", "1 saw a 5", "1 put a", "1 ok", "1 get", "1 saw a 5").name,
+            "passed"
         )
         expect(
             isViolated(
@@ -164,7 +165,7 @@ struct LinearizabilityCheckerTests {
     @Test func violation_saysWhere() {
         expectEqual(
             verdict("1 put a", "1 ok", "2 get", "2 nothing"),
-            .violated("key k, 2 operations; no order explains client 2, 2.0 seconds to 3.0 seconds: get k: not found")
+            .failed("key k, 2 operations; no order explains client 2, 2.0 seconds to 3.0 seconds: get k: not found")
         )
     }
 
@@ -180,7 +181,7 @@ struct LinearizabilityCheckerTests {
             history.complete(get, .found(key, modifyIndex: 5), at: .zero)
         }
 
-        expectEqual(LinearizabilityChecker.check(history), .valid)
+        expectEqual(LinearizabilityChecker.check(history).name, "passed")
         let get = history.invoke(.get, "b", by: 1, at: .zero)
         history.complete(get, .notFound, at: .zero)
         expect(isViolated(LinearizabilityChecker.check(history)))
@@ -196,13 +197,13 @@ struct LinearizabilityCheckerTests {
         }
 
         history.complete(read, .found("else", modifyIndex: 5), at: .zero)
-        expectEqual(LinearizabilityChecker.check(history, limit: 500), .unknown)
+        expectEqual(LinearizabilityChecker.check(history, limit: 500).name, "inconclusive")
         expect(isViolated(LinearizabilityChecker.check(history, limit: 100_000)))
     }
 
     /// A thousand operations on one key by ten clients, with the responses of a correct store.
     @Test func longHistory_isCheckedWithinTheLimit() {
         var store = SimulatedRegister(seed: 1)
-        expectEqual(LinearizabilityChecker.check(store.history(operations: 1_000, clients: 10)), .valid)
+        expectEqual(LinearizabilityChecker.check(store.history(operations: 1_000, clients: 10)).name, "passed")
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
 import FakeConsulTestSupport
 import Testing
 
@@ -17,7 +18,7 @@ struct LinearizabilityRandomTests {
             let expected = BruteForceChecker.explains(history)
             counts[expected, default: 0] += 1
             let verdict = LinearizabilityChecker.check(history)
-            let isValid = verdict == .valid
+            let isValid = !verdict.isFailure
             expectEqual(isValid, expected, "seed \(seed): \(verdict)\n\(history.text)")
 
             if seed % 4 == 0 {
@@ -34,8 +35,8 @@ struct LinearizabilityRandomTests {
         for seed in 1...40 as ClosedRange<UInt64> {
             var store = SimulatedRegister(seed: seed)
             let right = store.history(operations: 150, clients: 6)
-            expectEqual(LinearizabilityChecker.check(right), .valid, "seed \(seed)")
-            if case .violated = LinearizabilityChecker.check(store.corrupted(right)) {
+            expectEqual(LinearizabilityChecker.check(right).name, "passed", "seed \(seed)")
+            if case .failed = LinearizabilityChecker.check(store.corrupted(right)) {
                 violated += 1
             }
         }

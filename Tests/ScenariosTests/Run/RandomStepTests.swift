@@ -39,10 +39,10 @@ struct RandomStepTests {
             Step(.fault(.crash("s1")))
             Step(.fault(.pause("s1")))
         }
-        try expectEqual(scenario.run().outcome, .aborted)
+        try expect(scenario.run().isAborted)
 
         scenario.steps[1].isOptional = true
-        try expectEqual(scenario.run().outcome, .passed)
+        try expect(scenario.run().passed)
     }
 
     @Test(arguments: [

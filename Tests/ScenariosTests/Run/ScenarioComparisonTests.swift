@@ -97,7 +97,7 @@ struct ScenarioComparisonTests {
     @Test func manySeeds_haveAMedianAndAWorst() throws {
         let table = try Self.table("writers=1,3", seeds: 1...3)
         expectEqual(table.count, 3)
-        expectEqual(table[1].last, "0 of 3 passed")
+        expectEqual(table[1].last, "FAIL: 0 of 3 passed")
         expect(table[1][1], hasSuffix: "%)", "\(table)")
     }
 

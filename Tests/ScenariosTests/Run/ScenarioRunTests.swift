@@ -53,11 +53,13 @@ struct ScenarioRunTests {
     @Test func passedRun_reportsEachExpectation() throws {
         let lines = try Self.loss(errors: "50%").run(seed: 1).description.split(separator: "\n").map(String.init)
 
-        expectEqual(lines.count, 4)
+        expectEqual(lines.count, 5)
         expect(lines[0], hasPrefix: "PASS Scenario (seed 1, ")
-        expect(lines[1], hasPrefix: "  ok  leader elected within 20s  longest time without a leader: ")
-        expect(lines[2], hasPrefix: "  ok  errors of orders < 50%     ")
-        expect(lines[3], hasSuffix: " errors, raft_multiplier 5")
+        expect(lines[1], hasPrefix: "  PASS  leader elected within 20s  ")
+        expect(lines[1], contains: " evaluations, longest time without a leader: ")
+        expect(lines[2], hasPrefix: "  PASS  errors of orders < 50%     ")
+        expect(lines[3], hasPrefix: "  PASS  no lost write ")
+        expect(lines[4], hasSuffix: " errors, raft_multiplier 5")
     }
 
     @Test func run_isTheSameForASeed() throws {
@@ -77,7 +79,7 @@ struct ScenarioRunTests {
     @Test func failedExpectation_isReported_withTheMinimizedScenario() throws {
         let scenario = Self.loss(errors: "1")
         let run = try scenario.run(seed: 1)
-        expectEqual(run.outcome, .failed)
+        expect(run.verdict.isFailure)
         expectEqual(run.failures.count, 1)
         expect(run.description, hasPrefix: "FAIL Scenario (seed 1, ")
         expect(run.description, contains: "errors of orders < 1 (got ")
@@ -85,7 +87,7 @@ struct ScenarioRunTests {
         expect(run.description, contains: "fake-consul scenario run FILE -seed 1")
 
         let short = scenario.minimized(seed: 1)
-        try expectEqual(short.run(seed: 1).outcome, .failed)
+        try expect(short.run(seed: 1).verdict.isFailure)
         expectEqual(short.loads.count, 1)
         expectEqual(short.steps.count, 1)
         expectEqual(short.expectations.count, 1)
@@ -146,7 +148,7 @@ struct ScenarioRunTests {
         let run = try Scenario("Nobody writes the key.", convergenceTimeout: .seconds(20)) {
             Expect("value of color = green", within: .seconds(120))
         }.run()
-        expectEqual(run.outcome, .notConverged, "\(run)")
+        expect(run.verdict.reason.hasPrefix("did not converge"), "\(run)")
     }
 
     @Test func loads_startAtTheirTriggers() throws {
@@ -201,38 +203,6 @@ struct ScenarioRunTests {
         expect(run.passed, "\(run)")
     }
 
-    @Test func untestedExpectations_areNamed() throws {
-        let gaps = [
-            (Expect("instances of web = 2"), "it was true from the start"),
-            (Expect("leader elected", within: .seconds(5)), "it was true from the start"),
-            (Expect("errors <= 100%"), "it can never fail"),
-            (Expect(never: "holders of jobs > 2"), "it can never fail"),
-            (Expect("errors of late < 5%"), "there were no requests"),
-            (Expect(always: "holders of jobs <= 1"), nil),
-            (Expect("value of color = red"), nil),
-        ]
-
-        let run = try Scenario("Little happens.", duration: .seconds(20)) {
-            Given(.register("web", instances: 2))
-            Load("jobs", .lockers(2, lock: "lock"))
-            Load("late", .writers(1, keys: "a/", rate: .perHour(1)), at: .seconds(19))
-            Step(.put("color", value: "red"))
-
-            for (expectation, _) in gaps {
-                expectation
-            }
-        }.run()
-
-        let expectations = try require(JSONValue.reading(Array(run.json.utf8))?["expectations"]).elements
-        let found = expectations.map { $0.text("found") }
-        for (found, (_, gap)) in zip(found, gaps) {
-            expect(
-                gap.map { found.hasSuffix("(not tested: \($0))") } ?? !found.contains("not tested"),
-                "\(found)"
-            )
-        }
-    }
-
     @Test func report_hasABarForEachFault() throws {
         let rule = WireRule("", RequestMatch(path: "/v1/kv/*"), .delay(.fixed(.seconds(1))))
         let run = try Scenario("All kinds of faults.") {
@@ -276,7 +246,7 @@ struct ScenarioRunTests {
 
     @Test func stepThatCannotRun_abortsTheRun() throws {
         let run = try Scenario("No real time.") { Step(.run("true")) }.run()
-        expectEqual(run.outcome, .aborted)
+        expect(run.isAborted)
         expectEqual(run.failures, ["step 1: commands require real time: run the scenario with -- COMMAND"])
     }
 
@@ -300,7 +270,7 @@ struct ScenarioRunTests {
             Load("audit", .readers(2, keys: "orders/", .consistent))
             Step(.fault(.wire(lie)), for: .seconds(20))
         }.run()
-        expectEqual(run.outcome, .failed)
+        expect(run.verdict.isFailure)
         expectEqual(
             run.failures.first?.hasPrefix("lost write or stale read: "),
             true,
@@ -310,7 +280,7 @@ struct ScenarioRunTests {
 
     @Test func reports_escapeWhatTheyShow() throws {
         let run = try Scenario("</script><b>\u{0} & \"x\"") { Expect("value of <k> = \"&\"") }.run()
-        expectEqual(run.outcome, .failed)
+        expect(run.verdict.isFailure)
         expect(!run.html.contains("</script><b>"))
         expect(run.html, contains: #"\u003c/script\u003e"#)
         expect(run.junit, contains: "&lt;k> = &quot;&amp;&quot;", "\(run.junit)")

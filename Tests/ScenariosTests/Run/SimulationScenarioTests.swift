@@ -12,7 +12,7 @@ struct SimulationScenarioTests {
         Step(.fault(.wire(WireRule("", RequestMatch(method: "DELETE"), .reset()))), for: .seconds(10))
         Step(.fault(.fail(.indexGoesBack)), for: .seconds(10))
         Step(.fault(.crash("c1")), for: .seconds(10))
-        Expect("leader elected")
+        Expect(always: "leader elected")
     }
 
     @Test func steps_areListedAsFaults_andHealedAtTheEnd() async throws {

@@ -50,12 +50,12 @@ export const stepsOf = ({ steps = [] }) =>
   );
 
 export const expectationsOf = ({ expectations = [], seconds }) =>
-  expectations.map(({ passed, what, found, at }) =>
+  expectations.map(({ verdict, what, reason, at }) =>
     instant(
       at ?? seconds,
-      passed ? "passed" : "failed",
-      passed ? "✓" : "✗",
-      what + (found && `: ${found}`),
+      verdict,
+      { passed: "✓", failed: "✗", inconclusive: "?" }[verdict],
+      what + (reason && `: ${reason}`),
     ),
   );
 

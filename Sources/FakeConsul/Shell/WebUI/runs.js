@@ -61,8 +61,8 @@ function play(player, run, command) {
   const { diagram } = viewer;
   let started = null;
   const toggle = button(line, "Pause", () => (started === null ? start() : stop()));
-  for (const { kind, label } of expectationsOf(run)) {
-    put(line, "span", `${kind === "passed" ? "✓" : "✗"} ${label}`);
+  for (const { mark, label } of expectationsOf(run)) {
+    put(line, "span", `${mark} ${label}`);
   }
 
   putCommand(add(line, "code"), command);

@@ -109,7 +109,7 @@ extension Testbed {
             completion(isFailure ? nil : reply?.addresses, code)
         }
 
-        driver.sendDNS(packet, at: agent, completion: end)
+        driver.sendDNS(packet, at: agent, client: Request.inProcessAddress, completion: end)
         if !isDone {
             driver.after(limit) { end(nil) }
         }

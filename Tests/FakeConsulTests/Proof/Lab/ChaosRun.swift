@@ -60,7 +60,7 @@ struct ChaosRun {
             return report("no agreement \(Self.recoveryTime) after the last fault was healed")
         }
 
-        if case .violated(let text) = LinearizabilityChecker.check(clients.history) {
+        if case .failed(let text) = LinearizabilityChecker.check(clients.history) {
             return report("not linearizable: \(text)")
         }
 

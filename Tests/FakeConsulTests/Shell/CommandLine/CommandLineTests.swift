@@ -152,15 +152,22 @@ struct CommandLineTests {
 
         let lateStep = #"step { at = "1h"  register = "web" }"#
         let early = try await runScenario(lateStep, "true")
-        expectEqual(early.status, 1, "\(early)")
-        expect(early.errors, contains: "before the first step", "\(early)")
+        expectEqual(early.status, 3, "\(early)")
+        expect(early.errors, contains: "not run, because the command exited", "\(early)")
 
-        // The command exits as soon as the first step has run.
+        // The command exits as soon as the step has run.
         let pipe = folder.path + "/pipe"
         expectEqual(mkfifo(pipe, 0o600), 0)
-        let steps = #"step { at = "0s"  run = "echo > \#(pipe)" }"# + "\n" + lateStep
-        let passed = try await runScenario(steps, "cat \(pipe)")
+        let steps = #"step { at = "0s"  run = "echo > \#(pipe)" }"#
+        let passed = try await runScenario(steps, "cat \(pipe); fake-consul kv put a b")
         expectEqual(passed.status, 0, "\(passed)")
+
+        let idle = try await runScenario(
+            steps + "\n" + #"load "dns" { resolvers = 1  service = "consul" }"#,
+            "cat \(pipe)"
+        )
+        expectEqual(idle.status, 3, "\(idle)")
+        expect(idle.errors, contains: "it sent no request")
 
         let failed = try await runScenario(steps, "cat \(pipe); exit 7")
         expectEqual(failed.status, 2, "\(failed)")

@@ -175,7 +175,7 @@ struct DatacenterSourceTests {
         )
         scenario.copyOf = snapshot
         let run = try scenario.run(seed: 1)
-        expectEqual(run.outcome, .failed, "\(run)")
+        expect(run.verdict.isFailure, "\(run)")
     }
 
     @Test func restore_waitsForTheTokens_ofServersThatLostTheirData() throws {

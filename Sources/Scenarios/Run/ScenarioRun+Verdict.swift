@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+extension ScenarioRun {
+    /// One check of a run: an expectation, an invariant, or a precondition for the others to mean anything.
+    struct Check {
+        let name: String
+        let verdict: Verdict
+    }
+
+    /// The overall result. A run that was aborted is inconclusive.
+    public var verdict: Verdict {
+        if case (.aborted, let reason)? = problem {
+            return .inconclusive(reason)
+        }
+
+        let gaps = allChecks.filter { !$0.verdict.isPass }.map { "\($0.name): \($0.verdict.reason)" }
+        let steps = Set(timeline.steps.map(\.step)).count
+        // Convergence is always checked.
+        let evidence =
+            Verdict.Evidence(checks.count, "expectation", detail: counted(steps, "step"))
+            ?? Verdict.Evidence(otherChecks.count + 1, "built-in check", detail: counted(steps, "step"))
+        return Verdict(
+            violation: failures.first,
+            gaps: gaps,
+            evidence: evidence,
+            otherwise: "nothing was checked"
+        )
+    }
+
+    /// The expectations, and then the other checks.
+    var allChecks: [Check] {
+        zip(scenario.expectations, checks).map { Check(name: $0.text, verdict: $1.verdict) } + otherChecks
+    }
+}
+
+/// Checks that the faults of a run have happened, and have reached the command under test.
+extension RunningScenario {
+    var coverageChecks: [ScenarioRun.Check] {
+        let ran = Set(timeline.steps.map(\.step))
+        let faultSteps = scenario.steps.indices.filter { scenario.steps[$0].action.isFault }
+        var checks: [ScenarioRun.Check] = []
+
+        for step in faultSteps.filter(ran.contains) {
+            if let reason = missingEffect(of: step) {
+                checks.append(ScenarioRun.Check(name: "step \(step + 1)", verdict: .inconclusive(reason)))
+            }
+        }
+
+        if checks.isEmpty, timeline.faults.isEmpty, faultSteps.contains(where: { scenario.steps[$0].isOptional }) {
+            checks.append(ScenarioRun.Check(name: "faults", verdict: .inconclusive("none of them was possible")))
+        }
+
+        // A step can also miss its time by waiting, or because a command has exited.
+        if let step = scenario.steps.indices.first(where: { !ran.contains($0) }), !isIncomplete {
+            let time = ScenarioRun.time(healedAt ?? now)
+            let reason = isCutShort ? "the command exited after \(time)" : "the scenario ended after \(time)"
+            checks.append(
+                ScenarioRun.Check(name: "step \(step + 1)", verdict: .inconclusive("not run, because \(reason)"))
+            )
+        }
+
+        if scenario.steps.isEmpty, scenario.given.isEmpty, scenario.loads.isEmpty, command == nil {
+            checks.append(
+                ScenarioRun.Check(name: "the cluster", verdict: .inconclusive("nothing happened; add a step"))
+            )
+        }
+
+        if command != nil {
+            checks.append(ScenarioRun.Check(name: "the command", verdict: commandVerdict))
+        }
+        return checks
+    }
+
+    private func missingEffect(of step: Int) -> String? {
+        if scenario.steps[step].action.isRandomFaults, !timeline.randomFaults.contains(where: { $0.step == step }) {
+            return "it injected no random fault"
+        }
+        return nil
+    }
+
+    private var commandVerdict: Verdict {
+        let entries = (testbed.journal.requests(after: 0) + testbed.journal.calls(after: 0)).filter(\.isFromProgram)
+        let start = testbed.now - now
+        let requests = entries.map { entry in
+            (agent: entry.agent, from: entry.at - start, to: entry.duration.map { entry.at - start + $0 } ?? now)
+        }
+
+        // The effects of an instantaneous fault, or of a step that changes data, have no known end.
+        let periods =
+            timeline.faults.isEmpty
+            ? timeline.steps.prefix(1).map { (from: $0.at, to: now) }
+            : timeline.faults.map { (from: $0.from, to: $0.to == $0.from ? now : $0.to ?? now) }
+        let during = requests.count { request in periods.contains { $0.from <= request.to && request.from <= $0.to } }
+
+        // While its agent's port is closed, a command leaves no trace. It shows itself by coming back.
+        let outlastedClosedPort = timeline.faults.contains { fault in
+            guard fault.closesPorts else { return false }
+            let own = requests.filter { fault.agents.isEmpty || fault.agents.contains($0.agent) }
+            return own.contains { $0.from < fault.from } && own.contains { $0.from >= fault.to ?? now }
+        }
+
+        let subject =
+            timeline.faults.isEmpty ? "after the first step" : "during \(periods.count > 1 ? "a" : "the") fault"
+        let blindSpot = timeline.faults.contains(where: \.closesPorts) ? "; refused connections are not visible" : ""
+        let missedFaults = !requests.isEmpty && !periods.isEmpty && during == 0 && !outlastedClosedPort
+        return Verdict(
+            violation: nil,
+            gaps: missedFaults ? ["\(counted(requests.count, "request")), but none \(subject)\(blindSpot)"] : [],
+            evidence: Verdict.Evidence(
+                requests.count,
+                "request",
+                detail: periods.isEmpty ? "" : "\(during) \(subject)\(blindSpot)"
+            ),
+            otherwise: "it sent no request to this cluster; it must use CONSUL_HTTP_ADDR or CONSUL_DNS_ADDR"
+        )
+    }
+}
+
+extension JournalEntry {
+    /// False for the requests of simulated clients, of steps, of the agents' health checks and of the web UI.
+    fileprivate var isFromProgram: Bool {
+        client != Request.inProcessAddress && !["Consul Health Check", "web UI"].contains(userAgent)
+    }
+}
+
+extension Fault {
+    /// True if connections to the affected agents are refused while the fault lasts.
+    var closesPorts: Bool {
+        switch self {
+        case .crash, .restart, .leave, .upgrade, .fail(.connectionRefused): true
+        case .wire(let rule): rule.actions.contains(.refuse)
+        default: false
+        }
+    }
+}

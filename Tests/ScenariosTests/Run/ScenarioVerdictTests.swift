@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulTestSupport
+import Testing
+
+@testable import FakeConsul
+@testable import Scenarios
+
+/// Every kind of expectation passes a correct subject, fails a buggy one, and doesn't pass an idle one.
+struct ScenarioVerdictTests {
+    struct Row: CustomTestStringConvertible {
+        let expectation: String
+        let correct: String
+        /// What makes the correct subject violate the expectation.
+        let bug: String
+        var idle = ""
+
+        var testDescription: String { expectation }
+    }
+
+    private static let writers = #"load "a" { writers = 2  keys = "a/"  rate = "2/s" } "#
+    private static let idleWriters = #"load "a" { writers = 1  keys = "a/"  rate = "1/h"  at = "59s" } "#
+    private static let web = #"given { register = "web"  instances = 2 } "#
+    private static let watchers = #"load "a" { watchers = 2  service = "web" } "#
+    private static let lockers =
+        #"load "a" { lockers = 2  lock = "a"  hold_time = "10m"  misbehavior = "keeps a lost lock" } "#
+
+    private static func step(_ action: String, at second: Int = 5) -> String {
+        #"step { at = "\#(second)s"  \#(action) } "#
+    }
+
+    private static func ofWriters(_ expectation: String, bug: String) -> Row {
+        Row(expectation: expectation, correct: writers, bug: bug, idle: idleWriters)
+    }
+
+    private static let rows: [Row] = [
+        ofWriters(#"that = "errors of a < 1%""#, bug: step(#"fail = "acl-not-found""#)),
+        ofWriters(#"that = "outage of a < 5s""#, bug: step(#"crash = "servers""#)),
+        ofWriters(#"that = "slowest of a < 1s""#, bug: step(#"fail = "slow-responses""#)),
+        ofWriters(#"that = "requests < 20/s""#, bug: #"load "b" { readers = 1  keys = "a/"  rate = "40/s" }"#),
+        ofWriters(
+            #"that = "requests of /v1/kv/* < 500""#,
+            bug: #"load "b" { readers = 1  keys = "a/"  rate = "9/s" }"#
+        ),
+        ofWriters(#"that = "requests of /v1/session/* = 0""#, bug: #"load "b" { lockers = 1  lock = "b" }"#),
+        ofWriters(
+            #"journal = { match = { path = "/v1/session/*" }  at_most = 0 }"#,
+            bug: #"load "b" { lockers = 1  lock = "b" }"#
+        ),
+        Row(expectation: #"that = "index >= 100""#, correct: writers, bug: step(#"crash = "servers""#, at: 0)),
+        Row(
+            expectation: #"that = "leader elected"  within = "30s""#,
+            correct: step(#"crash = "leader""#),
+            bug: step(#"crash = "servers""#, at: 6)
+        ),
+        Row(expectation: #"that = "elections = 0""#, correct: step(#"crash = "c1""#), bug: step(#"crash = "leader""#)),
+        Row(
+            expectation: #"never = "instances of web > 2""#,
+            correct: web + step(#"deregister = "web"  instances = 1"#),
+            bug: step(#"register = "web"  instances = 5"#, at: 9),
+            idle: step(#"put = "a""#)
+        ),
+        Row(
+            expectation: #"never = "value of color = red""#,
+            correct: step(#"put = "color"  value = "blue""#),
+            bug: step(#"put = "color"  value = "red""#, at: 9),
+            idle: step(#"put = "colour"  value = "red""#)
+        ),
+        Row(
+            expectation: #"always = "holders of a <= 1""#,
+            correct: lockers,
+            bug: step(#"fail = "session-gone""#),
+            idle: lockers + #"config { acl { enabled = true  default_policy = "deny" } }"#
+        ),
+        Row(
+            expectation: #"always = "backends of a <= 2""#,
+            correct: web + watchers,
+            bug: step(#"register = "web"  instances = 3"#),
+            idle: web
+                + #"load "a" { watchers = 1  service = "web"  datacenter = "dc1"  token = "unknown" } token = "root" "#
+                + #"config { acl { enabled = true  tokens { initial_management = "root" } } }"#
+        ),
+        Row(
+            expectation: #"that = "outdated of a = 0"  within = "5s""#,
+            correct: web + watchers + step(#"register = "web"  instances = 3"#, at: 9),
+            bug: step(#"stop = "a""#),
+            idle: web + watchers
+        ),
+        Row(
+            expectation: #"that = "missing of a = 0"  within = "30s""#,
+            correct: #"load "a" { registrars = 2  service = "web" } "# + step(#"fail = "unknown-service""#),
+            bug: step(#"stop = "a""#, at: 4),
+            idle: #"load "a" { registrars = 2  service = "web" }"#
+        ),
+    ]
+
+    private static func scenario(_ text: String) throws -> Scenario {
+        try Scenario(parsing: "clients = 2\nduration = \"60s\"\n" + text)
+    }
+
+    @Test(arguments: rows)
+    func expectation_tellsCorrectBuggyAndIdleSubjectsApart(_ row: Row) throws {
+        let runs = try [row.correct, row.correct + row.bug, row.idle].map {
+            try Self.scenario("\($0)\nexpect { \(row.expectation) }").run()
+        }
+
+        expect(runs[0].passed, "\(runs[0])")
+        expect(runs[1].checks[0].verdict.isFailure, "\(runs[1])")
+        expect(!runs[2].passed && !runs[2].isAborted, "\(runs[2])")
+    }
+
+    @Test func everyMeasureAndAssertion_hasARow() throws {
+        let scenarios = try Self.rows.map { try Self.scenario("\($0.correct)\nexpect { \($0.expectation) }") }
+        let measures = try scenarios.compactMap { try ResolvedScenario($0).expectations[0]?.condition.measure }
+        expectEqual(Set(measures), Set(Condition.Measure.allCases))
+        expectEqual(Set(scenarios.map { $0.expectations[0].assertion.kindName }), Set(Expect.Assertion.names))
+    }
+
+    @Test(arguments: [
+        ("", "nothing happened"),
+        (#"expect { always = "leader elected" }"#, "nothing happened"),
+        (writers + #"expect { that = "errors <= 100%" }"#, "it can never fail"),
+        (writers + #"expect { that = "requests of /v1/kvv/* < 10" }"#, "no request matched"),
+        (writers + #"expect { always = "errors = 0"  after = "no leader" }"#, "never evaluated"),
+        (step(#"random_faults = [{ kind = "resume"  selector = "s1" }]  for = "30s""#), "no random fault"),
+        (step(#"resume = "s1"  optional = true"#), "none of them was possible"),
+        (step(#"put = "a""#) + #"step { wait = "5m"  crash = "leader" }"#, "step 2: not run"),
+    ])
+    func runWithoutEvidence_isInconclusive(_ text: String, _ reason: String) throws {
+        var run = try Self.scenario(text).run()
+        expect(run.description, hasPrefix: "INCONCLUSIVE")
+        expect(run.verdict.reason, contains: reason)
+        expect(run.junit, contains: "<error message=\"inconclusive: ")
+
+        run.allowsInconclusive = true
+        expect(!run.junit.contains("<error"))
+    }
+
+    @Test(
+        arguments: [
+            ([], "pause", "INCONCLUSIVE: it sent no request"),
+            ([1, 20], "pause", "INCONCLUSIVE: 2 requests, but none during the fault"),
+            ([1, 7], "pause", "PASS: 2 requests, 1 during the fault"),
+            ([1], "crash", "INCONCLUSIVE: 1 request, but none during the fault; refused connections are not visible"),
+            ([1, 20], "crash", "PASS: 2 requests, 0 during the fault; refused connections are not visible"),
+        ] as [([Int], String, String)]
+    )
+    func command_mustMeetAFault(seconds: [Int], kind: String, verdict: String) throws {
+        let scenario = try Self.scenario(Self.writers + Self.step(#"\#(kind) = "c1"  for = "5s""#))
+        let testbed = try scenario.makeTestbed(seed: 1)
+        defer { testbed.cancelTimers() }
+
+        var request = try require(Request(method: "GET", target: "/v1/kv/b", headers: [], body: []))
+        request.remoteAddress = "127.0.0.1:50000"
+        var result: ScenarioRun?
+        let running = try scenario.start(on: testbed, for: ["tests"], timing: .init(warmUpTime: .zero)) { result = $0 }
+        for second in seconds {
+            testbed.after(.seconds(second)) { testbed.driver.send(request, to: 3) { _, _ in } }
+        }
+
+        testbed.advance(by: .seconds(30))
+        running.commandExited(with: 0)
+        _ = withExtendedLifetime(running) { testbed.advance(within: .seconds(600)) { result != nil } }
+        expect(result?.otherChecks.last?.verdict.description ?? "", hasPrefix: verdict)
+        expectEqual(result?.passed, verdict.hasPrefix("PASS"))
+    }
+
+    @Test func search_passes_ifSomeSeedsHaveEvidence() throws {
+        let expectation = #"expect { that = "leader elected"  within = "40s" }"#
+        let some = try Self.scenario(Self.step(#"crash = "s1""#) + expectation).run(seeds: 1...10)
+        expect(some.passed, "\(some)")
+        expect(some.inconclusiveSeeds, isIn: 1...9)
+
+        let none = try Self.scenario(Self.step(#"crash = "c1""#) + expectation).run(seeds: 1...3)
+        expectEqual(none.verdict.name, "inconclusive")
+    }
+}
