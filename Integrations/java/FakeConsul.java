@@ -25,6 +25,11 @@ public final class FakeConsul implements BeforeAllCallback, BeforeEachCallback, 
 
     @Override
     public void beforeAll(ExtensionContext context) throws IOException {
+        if (!System.getenv().getOrDefault("FAKE_CONSUL_ENCLOSING", "").isEmpty()) {
+            throw new IOException("The tests run inside `fake-consul run` or a scenario, whose faults would not reach "
+                + "a second cluster. Run them directly, or connect to CONSUL_HTTP_ADDR. "
+                + "To start one anyway, unset FAKE_CONSUL_ENCLOSING.");
+        }
         process = new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
         String line = CompletableFuture.supplyAsync(() -> process.inputReader().lines().findFirst().orElse(null))
             .completeOnTimeout(null, 60, TimeUnit.SECONDS).join();

@@ -59,6 +59,7 @@ public struct FakeConsulTrait: TestTrait, SuiteTrait, TestScoping {
             return try await Self.overriddenCount.withValue(position, operation: function)
         }
 
+        try FakeConsul.checkIsNotEnclosed()
         guard let seeds else {
             _ = try await passes(test, testCase, with: options, function)
             return

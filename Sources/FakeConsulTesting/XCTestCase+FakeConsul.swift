@@ -30,6 +30,7 @@ extension XCTestCase {
         function: String = #function,
         isolation: isolated (any Actor)? = #isolation
     ) async throws -> FakeConsul {
+        try FakeConsul.checkIsNotEnclosed()
         let observer = await MainActor.run { FailureObserver.shared }
         return adopt(try await FakeConsul.start(options.recording(test: function)), observer)
     }
@@ -57,6 +58,7 @@ extension XCTestCase {
             throw FakeConsulError("call startFakeConsul on the main thread, or await it")
         }
 
+        try FakeConsul.checkIsNotEnclosed()
         let observer = MainActor.assumeIsolated { FailureObserver.shared }
         return adopt(try runBlocking { try await FakeConsul.start(options.recording(test: function)) }, observer)
     }
@@ -80,6 +82,7 @@ extension XCTestCase {
         isolation: isolated (any Actor)? = #isolation,
         _ body: (FakeConsul) async throws -> Void
     ) async throws {
+        try FakeConsul.checkIsNotEnclosed()
         let observer = await MainActor.run { FailureObserver.shared }
 
         for options in try options.forEachSeed(seeds) {

@@ -25,6 +25,6 @@ struct BlockingTests {
             #expect(throws: FakeConsulError.self) { try consul.blocking { await $0.leader } }
         }
 
-        try await FakeConsul.current.simulate { block($0.consul) }
+        try await FakeConsul.current.simulate(allowsInconclusive: true) { block($0.consul) }
     }
 }

@@ -91,7 +91,7 @@ struct FakeConsulTraitFailureTests {
 
     @Test func knownIssuesAndWarnings_areNotFailures() async throws {
         let result = try await run(seeds: 1...2) { consul in
-            try await consul.simulate { _ in
+            try await consul.simulate(allowsInconclusive: true) { _ in
                 withKnownIssue { Issue.record("known") }
                 Issue.record("warning", severity: .warning)
             }

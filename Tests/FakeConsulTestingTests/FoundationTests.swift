@@ -55,7 +55,7 @@ struct FoundationTests {
 
     @Test func baseURL_throws_whenTheAgentHasNoPort() async throws {
         try await withFakeConsul { consul in
-            _ = try await consul.simulate { sim in
+            _ = try await consul.simulate(allowsInconclusive: true) { sim in
                 #expect(throws: FakeConsulError.self) { try sim.servers[0].baseURL }
             }
         }

@@ -120,7 +120,9 @@ def test_a_write_that_is_not_confirmed_raises(consul_agent, method, status, body
 
 def test_clear_does_not_stop_at_a_key_that_has_disappeared(consul_agent):
     consul_agent.kv.update(a="1", b="2")
-    with consul_agent.faults.wire(actions.respond(404), method="GET", path="/v1/kv/a"):
+    with consul_agent.faults.wire(
+        actions.respond(404), method="GET", path="/v1/kv/a", allow_inconclusive=True
+    ):
         consul_agent.kv.clear()
     assert list(consul_agent.kv) == []
 

@@ -277,8 +277,8 @@ def test_named_failures(consul_agent):
     assert "403" in consul_agent.faults.failures()["acl-not-found"]
     with pytest.raises(FakeConsulError, match='unknown failure "bad-weather"'):
         consul_agent.faults.fail("bad-weather")
-    with pytest.raises(FakeConsulError, match="<f. fail index-zero> is not a wire rule"):
-        consul_agent.faults.fail("index-zero").applied()
+    with pytest.raises(FakeConsulError, match="<f. fail session-gone> does not act on single"):
+        consul_agent.faults.fail("session-gone").applied()
 
 
 @pytest.mark.parametrize(

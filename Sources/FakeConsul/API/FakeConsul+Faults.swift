@@ -25,6 +25,9 @@ extension FakeConsul {
             }
         }
 
+        if state.applied != nil {
+            loop.simulation?.evidence.requiredFaults.insert(state.id)
+        }
         return FaultHandle(id: state.id, agents: state.agents, consul: self, resetCount: host.resetCount)
     }
 
@@ -61,30 +64,59 @@ extension FakeConsul {
     }
 
     /// Injects a fault while `body` runs, and undoes it afterwards, even if `body` throws.
+    ///
+    /// - Throws: ``FakeConsulError`` with the code `inconclusive` if it acts on requests but was applied to none,
+    ///   unless `allowsInconclusive` is true. Inside `simulate`, the run becomes inconclusive instead.
     public func withFault<Result>(
         _ fault: Fault,
+        allowsInconclusive: Bool = false,
         isolation: isolated (any Actor)? = #isolation,
         _ body: () async throws -> Result
     ) async throws -> Result {
-        try await withCleanup(inject(fault).undo, body)
+        let (handle, needsEvidence) = try await injectForScope(fault, allowsInconclusive: allowsInconclusive)
+        let result = try await withCleanup(handle.undo, body)
+        guard needsEvidence else { return result }
+
+        let verdict = await handle.state?.verdict ?? .inconclusive("a reset has discarded the counts of \(handle.id)")
+        guard verdict.isPass else {
+            throw FakeConsulError(.inconclusive, "\(verdict). To accept that, pass allowsInconclusive: true.")
+        }
+        return result
+    }
+
+    private func injectForScope(_ fault: Fault, allowsInconclusive: Bool) throws -> (FaultHandle, needsEvidence: Bool) {
+        let handle = try inject(fault)
+        if allowsInconclusive {
+            loop.simulation?.evidence.requiredFaults.remove(handle.id)
+            return (handle, false)
+        }
+        return (handle, loop.simulation == nil && world.faultState(handle.id)?.applied != nil)
     }
 
     /// Injects a failure mode while `body` runs, and undoes it afterwards, even if `body` throws.
+    ///
+    /// - Throws: ``FakeConsulError`` with the code `inconclusive` if it acts on requests but was applied to none,
+    ///   unless `allowsInconclusive` is true. Inside `simulate`, the run becomes inconclusive instead.
     public func withFault<Result>(
         _ failure: FailureMode,
+        allowsInconclusive: Bool = false,
         isolation: isolated (any Actor)? = #isolation,
         _ body: () async throws -> Result
     ) async throws -> Result {
-        try await withCleanup(inject(failure).undo, body)
+        try await withFault(Fault.fail(failure), allowsInconclusive: allowsInconclusive, isolation: isolation, body)
     }
 
     /// Adds a wire rule while `body` runs, and removes it afterwards, even if `body` throws.
+    ///
+    /// - Throws: ``FakeConsulError`` with the code `inconclusive` if it acts on requests but was applied to none,
+    ///   unless `allowsInconclusive` is true. Inside `simulate`, the run becomes inconclusive instead.
     public func withFault<Result>(
         _ rule: WireRule,
+        allowsInconclusive: Bool = false,
         isolation: isolated (any Actor)? = #isolation,
         _ body: () async throws -> Result
     ) async throws -> Result {
-        try await withCleanup(inject(rule).undo, body)
+        try await withFault(Fault.wire(rule), allowsInconclusive: allowsInconclusive, isolation: isolation, body)
     }
 
     /// Undoes all faults, failure modes and wire rules.
@@ -120,6 +152,13 @@ public struct FaultHandle: Sendable {
     let consul: FakeConsul
     /// After a reset, the same ID belongs to another fault.
     let resetCount: Int
+
+    /// The fault's state. After its end, only a fault that counts requests still has one, until the next reset.
+    public var state: FaultState? {
+        get async {
+            await consul.run { $0.host.resetCount == resetCount ? $0.world.faultState(id) : nil }
+        }
+    }
 
     /// Undoes the fault. Does nothing if it has already ended.
     public func undo() async {

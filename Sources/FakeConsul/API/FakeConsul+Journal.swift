@@ -8,8 +8,8 @@ extension FakeConsul {
     ///
     /// ```swift
     /// let writes = JournalMatch(RequestMatch(method: "PUT", path: "/v1/kv/*"))
-    /// #expect(await consul.journal.verify(writes, .exactly(1)).passed)
-    /// #expect(await consul.journal.verify(.all, .atMostPerSecond(5)).passed)
+    /// #expect(await consul.journal.verify(writes, .exactly(1)).verdict.isPass)
+    /// #expect(await consul.journal.verify(.all, .atMostPerSecond(5)).verdict.isPass)
     /// ```
     public struct RequestJournal: Sendable {
         let consul: FakeConsul
@@ -28,6 +28,10 @@ extension FakeConsul {
         }
 
         /// Checks whether the matching requests meet an expectation.
+        ///
+        /// Requests of the typed helpers, such as `kv.put`, don't count. The verdict is inconclusive if no request
+        /// matches, if the journal has dropped requests, or if a port that a client uses was closed. To pass an
+        /// expectation of 0, a client must have sent some other request.
         public func verify(
             _ match: JournalMatch,
             _ expectation: JournalExpectation

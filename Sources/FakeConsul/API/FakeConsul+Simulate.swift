@@ -29,16 +29,19 @@ extension FakeConsul {
     ///
     /// - Parameters:
     ///   - timeLimit: the virtual time after which a body that hasn't returned fails.
+    ///   - allowsInconclusive: true to return the report of a run that lacks evidence, instead of throwing.
     ///   - function: the test's name for the command that repeats a failed run, unless the simulation knows it.
     ///   - fileID: the caller's file, for error messages.
     ///   - line: the caller's line, for error messages.
     ///   - body: the test.
     /// - Returns: the summary of the run.
     /// - Throws: ``FakeConsulError`` with the code `simulationFailed` if the run fails, `outsideSimulation` if a task
-    ///   has left the simulation, or `invalidArgument` if the cluster has been used before; or `CancellationError`.
+    ///   has left the simulation, `inconclusive` if the run lacks evidence, or `invalidArgument` if the cluster has
+    ///   been used before; or `CancellationError`.
     @discardableResult
     public func simulate(
         timeLimit: Duration = .seconds(3600),
+        allowsInconclusive: Bool = false,
         function: String = #function,
         fileID: StaticString = #fileID,
         line: UInt = #line,
@@ -57,6 +60,10 @@ extension FakeConsul {
 
         let test = SimulationTest(consul: self, body: body, callSite: CallSite(fileID, line))
         let outcome = try await test.run(settings)
+        if case .inconclusive(let reason) = outcome.report.verdict, !allowsInconclusive {
+            let message = "Seed \(seed) is inconclusive: \(reason). To accept that, pass allowsInconclusive: true."
+            throw FakeConsulError(.inconclusive, message, report: outcome.report)
+        }
         guard outcome.failure != nil else { return outcome.report }
 
         let name = (options.testName ?? function).prefix { $0 != "(" }
@@ -65,9 +72,9 @@ extension FakeConsul {
 
     /// Starts a cluster, runs your own code inside it, and stops it.
     ///
-    /// The run is the same as with ``simulate(timeLimit:function:fileID:line:_:)``. It starts sooner, because no
-    /// cluster with ports is started first. Without the trait, a failed `#expect` doesn't end the run and isn't shrunk,
-    /// so use `always` and `eventually`.
+    /// The run is the same as with ``simulate(timeLimit:allowsInconclusive:function:fileID:line:_:)``. It starts
+    /// sooner, because no cluster with ports is started first. Without the trait, a failed `#expect` doesn't end the
+    /// run and isn't shrunk, so use `always` and `eventually`.
     ///
     /// - Returns: the summary of the run.
     /// - Throws: ``FakeConsulError`` if the cluster cannot start or the run fails, or `CancellationError`.
@@ -75,6 +82,7 @@ extension FakeConsul {
     public static func simulate(
         _ options: Options,
         timeLimit: Duration = .seconds(3600),
+        allowsInconclusive: Bool = false,
         function: String = #function,
         fileID: StaticString = #fileID,
         line: UInt = #line,
@@ -83,7 +91,13 @@ extension FakeConsul {
         var options = options
         options.startsIsolated = true
         return try await withFakeConsul(options, function: function) {
-            try await $0.simulate(timeLimit: timeLimit, fileID: fileID, line: line, body)
+            try await $0.simulate(
+                timeLimit: timeLimit,
+                allowsInconclusive: allowsInconclusive,
+                fileID: fileID,
+                line: line,
+                body
+            )
         }
     }
 
@@ -199,7 +213,9 @@ private struct SimulationTest: Sendable {
     }
 
     private func repeats(_ outcome: SimulationOutcome, _ settings: SimulationRun.Settings) async throws -> Bool {
-        let again = try await run(settings)
+        var again = try await run(settings)
+        // The messages of the same failure may differ in details.
+        again.report.verdict = outcome.report.verdict
         return again.report == outcome.report && again.failure?.kind == outcome.failure?.kind
     }
 

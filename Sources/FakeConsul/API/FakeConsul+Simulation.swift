@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MIT
 
 extension FakeConsul {
-    /// The inside of a simulation, as the body of ``FakeConsul/simulate(timeLimit:function:fileID:line:_:)`` sees it.
+    /// The inside of a simulation, as the body of
+    /// ``FakeConsul/simulate(timeLimit:allowsInconclusive:function:fileID:line:_:)`` sees it.
     ///
     /// All tasks of a simulation share one thread, and alternate only where they suspend. The closures that you pass to
     /// it therefore don't have to be `Sendable`, and can share the body's variables.
@@ -36,7 +37,7 @@ extension FakeConsul {
         ) -> Task<Void, Never> {
             let callSite = CallSite(fileID, line)
             guard run.admitsCurrentTask("called spawn", at: callSite) else { return Task {} }
-            return run.spawn("the task spawned at \(callSite)", operation)
+            return run.spawn("the task spawned at \(callSite)", as: .spawned, operation)
         }
 
         /// Fails the simulation as soon as the condition is false. From now on, it is checked whenever a task suspends,
@@ -57,6 +58,9 @@ extension FakeConsul {
         ///
         /// From now on, the condition is checked after every event, once all tasks wait. No other task runs during the
         /// check, unless the condition itself sleeps or sends a request. Such a condition is checked every 100 ms.
+        ///
+        /// It is checked once more after the body has returned. The run is inconclusive if that check doesn't complete,
+        /// or if one check takes more than 30 seconds or most of the run.
         public func always(
             _ name: String,
             fileID: StaticString = #fileID,
@@ -66,11 +70,14 @@ extension FakeConsul {
             let callSite = CallSite(fileID, line)
             guard run.admitsCurrentTask("called always", at: callSite) else { return }
 
-            run.spawn("the invariant at \(callSite)") {
+            let invariant = run.evidence.addAsyncInvariant("\(GoQuote.quote(name)) (\(callSite))", at: clock.now)
+            run.spawn("the invariant at \(callSite)", as: .invariant) {
                 var checkedAt = clock.now
                 while try await awaitChange(after: checkedAt, until: nil) {
                     checkedAt = clock.now
+                    invariant.beginEvaluation(at: checkedAt, isFinal: run.hasBodyReturned)
                     guard try await condition() else { return run.fail(Self.violation(of: name, at: callSite)) }
+                    invariant.endEvaluation(at: clock.now)
                 }
             }
         }
@@ -78,6 +85,7 @@ extension FakeConsul {
         /// Waits until the condition is true, and fails the simulation if that takes longer than the limit.
         ///
         /// The condition is checked after every event. If it sleeps or sends a request, it is checked every 100 ms.
+        /// The run is inconclusive if it ends although the condition was never true.
         ///
         /// - Throws: any error of the condition, or `CancellationError` if the simulation has failed.
         public func eventually(
@@ -97,11 +105,14 @@ extension FakeConsul {
             let timer = run.fail(.check(message, at: callSite.description), after: limit)
             defer { run.cancel(timer) }
 
+            let gap = run.evidence.openGap("\(subject) (\(callSite)) was never true: await it in the body")
+
             var checkedAt = clock.now
             while try await !condition() {
                 _ = try await awaitChange(after: checkedAt, until: .latest)
                 checkedAt = clock.now
             }
+            run.evidence.closeGap(gap)
             run.conditionWasMet()
         }
 

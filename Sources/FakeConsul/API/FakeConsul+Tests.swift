@@ -56,6 +56,16 @@ func withCleanup<Result>(
 
 /// Support for test frameworks.
 extension FakeConsul {
+    /// Throws if the tests run inside another simulation, whose faults would not reach a fixture's cluster.
+    package static func checkIsNotEnclosed(environment: (String) -> String? = { Environment[$0] }) throws {
+        guard environment(Host.enclosingVariable) != nil else { return }
+
+        throw FakeConsulError(
+            "the tests run inside `fake-consul run` or a scenario, whose faults would not reach a second cluster. "
+                + "Run them directly, or connect to CONSUL_HTTP_ADDR. To start one anyway, unset \(Host.enclosingVariable)."
+        )
+    }
+
     /// True if the test has been marked as failed.
     package nonisolated var hasTestFailed: Bool { hasFailed { $0 } }
 

@@ -19,6 +19,9 @@ extension FakeConsul {
     /// - Throws: ``FakeConsulError`` with the code `timedOut` and the state that was found instead, or
     ///   `CancellationError`.
     public func wait(for condition: Condition, within limit: Duration = .seconds(30)) async throws {
+        guard condition.minimum > 0 else {
+            throw FakeConsulError("at least \(condition.minimum) is always true; to wait for none, use wait(until:)")
+        }
         try await wait(within: limit, cause: condition.cause) { condition.unmet(self) }
     }
 
@@ -73,6 +76,16 @@ extension FakeConsul {
         _ unmet: () async throws -> UnmetCondition?
     ) async throws {
         let wait = await Wait(cause: cause, start: now, realStart: loop.clock.now, limit: limit)
+        let simulation = loop.simulation
+        try simulation?.checkCurrentTask(waitingFor: "a condition", at: nil)
+        let task = SimulatedTask.current.get()?.name ?? "a task"
+        let gap = simulation?.evidence.openGap("\(task) was still waiting for a condition: await it in the body")
+        defer {
+            if let gap {
+                simulation?.evidence.closeGap(gap)
+            }
+        }
+
         while true {
             let checkedAt = clock.now
             guard let unmet = try await unmet() else { return }
@@ -133,6 +146,8 @@ extension FakeConsul {
         }
 
         let cause: Cause
+        /// The number of instances or clients to wait for.
+        var minimum = 1
         /// Returns nil once the condition is met.
         let unmet: @Sendable (isolated FakeConsul) -> UnmetCondition?
 
@@ -146,19 +161,19 @@ extension FakeConsul {
 
         /// At least `count` instances of a service pass all their checks, according to the catalog.
         public static func healthy(_ service: String, _ count: Int = 1) -> Condition {
-            Condition(cause: .either) { $0.missingInstances(of: service, count) }
+            Condition(cause: .either, minimum: count) { $0.missingInstances(of: service, count) }
         }
 
         /// At least `count` clients are waiting in blocking queries.
         public static func blockedQueries(_ count: Int) -> Condition {
-            Condition(cause: .clients) { consul in
+            Condition(cause: .clients, minimum: count) { consul in
                 UnmetCondition(of: "blocked query", "blocked queries", count, found: consul.blockedQueries)
             }
         }
 
         /// At least `count` clients are sleeping on the simulation's `clock`. The tasks of `simulate` don't count.
         public static func sleepers(_ count: Int) -> Condition {
-            Condition(cause: .clients) { consul in
+            Condition(cause: .clients, minimum: count) { consul in
                 UnmetCondition(
                     of: "sleeping client",
                     "sleeping clients",

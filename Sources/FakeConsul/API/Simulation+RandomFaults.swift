@@ -28,6 +28,11 @@ extension FakeConsul.Simulation {
         var injected: [FaultID] = []
         var rejection: FakeConsulError?
 
+        let gap = run.evidence.openGap("randomFaults injected no fault: await it in the body, with kinds that apply")
+        if run.settings.faults != nil {
+            run.evidence.closeGap(gap)
+        }
+
         // The faults are injected one by one, so that a rerun can leave some of them out.
         try await withCleanup({ await undo(injected) }) {
             for entry in schedule.entries {
@@ -38,6 +43,7 @@ extension FakeConsul.Simulation {
                     let fault = try await consul.perform(.inject(entry.injection))[0]
                     injected.append(fault.id)
                     run.recordFault(number, fault)
+                    run.evidence.closeGap(gap)
                 } catch {
                     rejection = kinds.contains(.fault(entry.injection.fault)) ? error : rejection
                 }

@@ -21,9 +21,15 @@ extension FakeConsul {
             request.agent = agent
             request.token = token
 
+            let role = SimulatedTask.current.get()?.role ?? .body
+            request.isOwn = role == .invariant || role == .body && request.isOwn
+
             let line = "\(request.method) \(request.target)"
             return try await consul.loop.suspend(for: line, at: callSite) { [request] host, resume in
-                try ClientExchange(request, on: host, completion: resume).start()
+                if request.isOwn, role == .body {
+                    host.loop.simulation?.evidence.countHelperRequest()
+                }
+                return try ClientExchange(request, on: host, completion: resume).start()
             }
         }
 
@@ -45,6 +51,7 @@ extension FakeConsul {
             let mode = method == "GET" ? (target.contains("?") ? "&" : "?") + "consistent" : ""
             var request = ClientRequest(method, target + mode, headers: [], body: body)
             request.advancesClock = true
+            request.isOwn = true
             var response = try await send(request, at: nil)
 
             let deadline = consul.clock.now + Self.retryPeriod

@@ -45,11 +45,12 @@ final class ExporterScrape {
         then: @escaping () -> Void
     ) {
         let headers = target.token.isEmpty ? [] : [(name: HTTPHeader.consulToken.name, value: target.token)]
-        guard let driver, let request = Request(method: "GET", target: requestTarget, headers: headers, body: []) else {
+        guard let driver, var request = Request(method: "GET", target: requestTarget, headers: headers, body: []) else {
             isUp = false
             return then()
         }
 
+        request.markAsOwn()
         driver.send(request, to: target.agent, within: Self.timeout) { [self] response in
             let isEmptyList = response.status == 404 && requestTarget.hasPrefix("/v1/kv/")
             if response.status == 200 {

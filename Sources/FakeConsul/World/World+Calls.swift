@@ -7,7 +7,8 @@ extension World {
     /// - Parameters:
     ///   - location: the address, as `ip:port`.
     ///   - client: the caller's address.
-    func recordMissedCall(_ location: String, by client: String) {
+    ///   - request: the request that an in-process caller wanted to send.
+    func recordMissedCall(_ location: String, by client: String, request: Request? = nil) {
         if replicateOrRecord(.missedCall(location, client: client)) {
             return
         }
@@ -23,7 +24,12 @@ extension World {
 
         let message =
             isCurrentAddress ? "nothing is listening at \(location)" : "\(instance.name) has moved from \(location)"
-        cluster.journal.recordFailedConnection(message, from: client, at: instance.number, now: cluster.now)
+        let rule = cluster.faults.rules.countRefusal(at: instance.name, isInstance: true)
+        if let request {
+            cluster.journal.recordRefusal(of: request, at: instance.number, rule: rule, now: cluster.now)
+        } else {
+            cluster.journal.recordFailedConnection(message, from: client, at: instance.number, now: cluster.now)
+        }
     }
 
     /// Delivers a request to an instance.

@@ -73,6 +73,10 @@ extension World {
             }
         case .heal:
             result.faults = cluster.faultStates
+            for state in result.faults {
+                keepFinalCounts(of: state)
+            }
+
             // Agents recover first, because the end of a named failure can send requests to them.
             let newestFirst = cluster.faults.active.reversed()
             for fault in newestFirst.filter(\.fault.isAppliedByCluster) + newestFirst {
@@ -127,6 +131,10 @@ extension World {
 
     /// Ends a fault, and the faults that it owns. Does nothing for those that have already ended.
     func end(_ id: FaultID) {
+        if let fault = cluster.faults[id], !fault.isPart {
+            keepFinalCounts(of: cluster.state(of: fault))
+        }
+
         for child in cluster.faults.children(of: id).reversed() {
             end(child.id)
         }
@@ -142,6 +150,22 @@ extension World {
         }
         if case .fail(let failure) = fault.fault {
             endFailure(failure, sending: fault.undoRequests)
+        }
+    }
+
+    /// Returns the state of an active fault, or the final state of one that counted requests.
+    func faultState(_ id: FaultID) -> FaultState? {
+        guard let fault = cluster.faults[id] else { return endedFaults.last { $0.id == id } }
+        return fault.isPart ? nil : cluster.state(of: fault)
+    }
+
+    /// Must be called before the fault's parts end, because they hold the counts.
+    private func keepFinalCounts(of state: FaultState) {
+        guard state.applied != nil, !endedFaults.contains(where: { $0.id == state.id }) else { return }
+
+        endedFaults.append(state)
+        if endedFaults.count > FaultTable.maxActiveFaults {
+            endedFaults.removeFirst()
         }
     }
 

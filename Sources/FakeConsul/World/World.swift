@@ -15,6 +15,8 @@ package final class World {
     var lastInternalRequest: UInt64 = 0
     /// The agents whose listeners are closed by a rule.
     var refusingAgents: Set<Int> = []
+    /// The final states of the latest faults that counted requests and have ended, oldest first.
+    var endedFaults: [FaultState] = []
     /// The history of the cluster, for diagrams.
     let history = History()
     /// The time at which the world was ready for its first client.
@@ -38,6 +40,7 @@ package final class World {
 
     static var routes: [Route] { (API.endpoints + ServiceMesh.endpoints).flatMap { $0.routes } }
     private static let router = Router(routes)
+    private static let routePatterns = routes.map { $0.pattern }
 
     /// Creates a world. Its agents have started and, if they can, elected leaders.
     ///
@@ -256,9 +259,7 @@ package final class World {
 
         if refusingAgents.contains(agent) {
             // Only requests without a socket get here, because the listener is closed.
-            if agent >= Instance.first {
-                cluster.journal.recordStart(request, id: id, at: agent, now: cluster.now)
-            }
+            recordRefusal(of: request, at: agent)
             return cluster.effects.append(.hangUp(id, .reset, Response()))
         }
 
@@ -273,6 +274,12 @@ package final class World {
         if wire.interceptions[id] == nil, cluster.requests.open.contains(id) {
             wire.waiting[id] = (request, agent)
         }
+    }
+
+    /// Records a request that found its port closed, in the journal and for the rules that have closed the port.
+    func recordRefusal(of request: Request, at agent: Int) {
+        let rule = cluster.faults.rules.countRefusal(at: cluster.name(of: agent), isInstance: agent >= Instance.first)
+        cluster.journal.recordRefusal(of: request, at: agent, rule: rule, now: cluster.now)
     }
 
     func receivedControl(_ request: Request, id: RequestID, access: SimAccess = SimAccess()) {
@@ -440,7 +447,8 @@ package final class World {
         return JournalReader(
             journal: cluster.journal,
             agents: agents,
-            instances: cluster.instances.all.map(\.name)
+            instances: cluster.instances.all.map(\.name),
+            routes: Self.routePatterns
         )
     }
 
@@ -467,6 +475,10 @@ package final class World {
                 return cluster.journal.recordEnd(id, .none, now: cluster.now)
             }
             cluster.journal.recordResponse(id, Int(answer[3] & 0xf), bytes: answer.count, now: cluster.now)
+        case .refuseConnections(let agent), .acceptConnections(let agent), .closePort(let agent), .openPort(let agent):
+            // The current state decides, because a port that reopens in the same turn refuses no connection.
+            let isClosed = cluster.links[MachineID(agent)] == .dead || refusingAgents.contains(agent)
+            cluster.journal.recordPort(of: agent, isClosed: isClosed, now: cluster.now)
         default:
             break
         }

@@ -168,8 +168,7 @@ package final class DirectRequests {
     private var lastSerial: UInt64 = 0
 
     private var questions: [RequestID: ([UInt8]?) -> Void] = [:]
-    /// Starts high, so that it never collides with the serials of queries that arrive over sockets.
-    private var lastQuestion: UInt64 = 1 << 62
+    private var lastQuestion = RequestID.firstInProcessQuery
 
     /// The number of HTTP requests that have no response yet.
     var count: Int { waiting.count }

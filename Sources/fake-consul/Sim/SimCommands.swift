@@ -496,7 +496,8 @@ extension Subcommand {
 
     /// Describes a fault that was undone. A deployment or an upgrade only stops; it is not rolled back.
     private static func undone(_ value: JSONValue) -> String {
-        (isPlanned(value) ? "Stopped: " : "Undone: ") + fault(value)
+        let line = (isPlanned(value) ? "Stopped: " : "Undone: ") + fault(value)
+        return value.text("verdict") == "inconclusive" ? "\(line)\n\(Verdict.inconclusive(value.text("reason")))" : line
     }
 }
 

@@ -40,24 +40,34 @@ extension Subcommand {
     ]
 
     private static func journal(_ call: CommandCall) throws {
+        let expected = expectations.filter { call.values[$0] != nil }
         if call.arguments == ["clear"] {
+            guard expected.isEmpty else { throw CommandError("clear: cannot be combined with an expectation") }
             return try call.report("DELETE", "/sim/v1/journal") { response in
                 ["Removed \(response.count("deleted", of: "request"))"]
             }
         }
 
         try call.rejectArguments()
-        let expected = expectations.filter { call.values[$0] != nil }
         guard let expectation = expected.first else { return try list(call) }
         guard expected.count == 1 else { throw CommandError("Pass only one expectation at a time") }
+        guard call.values["limit"] == nil else { throw CommandError("-limit: cannot be combined with an expectation") }
 
         let response = try call.send("POST", "/sim/v1/journal/verify", check(expectation, call))
-        let verdict = JSONValue.reading(response.body) ?? .null
-        let lines = [verdict.text("reason")] + verdict.list("violations").map(entry)
+        let result = JSONValue.reading(response.body) ?? .null
+        let reason = result.text("reason")
+        guard result.text("verdict") != "passed" else {
+            return Terminal.print(call.isJSON ? response.text : "PASS: " + reason)
+        }
+
+        let verdict: Verdict = result.text("verdict") == "inconclusive" ? .inconclusive(reason) : .failed(reason)
+        let lines = [verdict.description] + result.list("violations").map(entry)
         Terminal.print(call.isJSON ? response.text : lines.joined(separator: "\n"))
 
-        if verdict["passed"] != .bool(true) {
-            throw CommandError("FAIL: the requests do not meet the expectation")
+        let status = verdict.exitStatus(allowingInconclusive: call.allowsInconclusive)
+        if status != 0 {
+            let hint = "The check lacks evidence. To accept that, pass -allow-inconclusive"
+            throw CommandError(verdict.isFailure ? "The requests do not meet the expectation" : hint, status: status)
         }
     }
 

@@ -77,7 +77,7 @@ struct FakeConsulEventsTests {
         try await withFakeConsul(Self.manual) { consul in
             let before = try await consul.events()
             let inside = Locked<FakeConsul.Events?>(nil)
-            try await consul.simulate { sim in
+            try await consul.simulate(allowsInconclusive: true) { sim in
                 let events = try await sim.consul.events()
                 inside { $0 = events }
                 try await sim.consul.inject(.crash("c1"))

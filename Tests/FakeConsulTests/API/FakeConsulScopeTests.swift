@@ -68,7 +68,7 @@ struct FakeConsulScopeTests {
                 expectNil(leader)
             }
 
-            try await consul.withFault(WireRule("", .all, .reset())) {
+            try await consul.withFault(WireRule("", .all, .reset()), allowsInconclusive: true) {
                 try await expect(leader(of: consul) != nil)
             }
         }

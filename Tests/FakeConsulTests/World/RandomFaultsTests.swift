@@ -46,7 +46,8 @@ struct RandomFaultsTests {
         expectEqual(run.timeline.randomFaults.map(\.entry), log.entries)
 
         let times = log.entries.map(\.at)
-        let report = try await FakeConsul.simulate(.init(servers: 3, clients: 1, seed: 7)) { sim in
+        let report = try await FakeConsul.simulate(.init(servers: 3, clients: 1, seed: 7), allowsInconclusive: true) {
+            sim in
             _ = sim.makeRandomNumberGenerator()
             try await sim.randomFaults(kinds, for: .seconds(120))
         }

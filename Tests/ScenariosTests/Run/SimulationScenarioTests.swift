@@ -167,7 +167,7 @@ struct SimulationScenarioTests {
         var options = options
         options.seed = 1
         options.clock = .manual
-        return try await withFakeConsul(options) { try await $0.simulate(body) }
+        return try await withFakeConsul(options) { try await $0.simulate(allowsInconclusive: true, body) }
     }
 
     private func failure(

@@ -15,7 +15,7 @@ With pytest, use the fixtures `consul_agent` and `consul_cluster`.
 from . import actions
 from ._binary import find_binary
 from .clock import Clock
-from .errors import FakeConsulError
+from .errors import FakeConsulError, InconclusiveError
 from .exams import ExamReport, exam
 from .faults import Fault, Faults
 from .journal import Journal, Request
@@ -30,6 +30,7 @@ __all__ = [
     "FakeConsulError",
     "Fault",
     "Faults",
+    "InconclusiveError",
     "Journal",
     "Instance",
     "KV",

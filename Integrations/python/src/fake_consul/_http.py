@@ -8,6 +8,9 @@ from typing import NamedTuple
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
+# The journal's checks ignore these requests, because they are not from the code under test.
+_USER_AGENT = "fake-consul-helper"
+
 
 class Response(NamedTuple):
     status: int
@@ -29,7 +32,7 @@ def request(
     connection = http.client.HTTPConnection(address, timeout=timeout)
     try:
         data = body.encode() if isinstance(body, str) else body
-        connection.request(method, target, data, {token_header: token})
+        connection.request(method, target, data, {token_header: token, "User-Agent": _USER_AGENT})
         response = connection.getresponse()
         return Response(response.status, response.read(), response.headers)
     except http.client.HTTPException as error:

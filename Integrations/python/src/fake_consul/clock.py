@@ -9,6 +9,7 @@ from typing import Any, Literal
 
 from ._control import Control
 from ._values import Duration, duration_text, parse_time
+from ._waiting import in_background, require_no_loop
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
@@ -55,9 +56,14 @@ class Clock:
     def sleep(self, duration: Duration) -> None:
         """Waits for this much virtual time. A paused clock must be advanced by another thread.
 
-        Raises `FakeConsulError` after five real minutes.
+        Raises `FakeConsulError` after five real minutes, or on a running asyncio loop.
         """
+        require_no_loop("clock.sleep")
         self._control.call("POST", "/clock/sleep", {"for": duration_text(duration)})
+
+    async def sleep_async(self, duration: Duration) -> None:
+        """Like `sleep`, but lets other asyncio tasks run."""
+        await in_background(lambda: self.sleep(duration))
 
     def _advance(self, **fields: Any) -> datetime:
         return parse_time(self._control.call("POST", "/clock/advance", fields)["now"])

@@ -4,3 +4,7 @@
 
 class FakeConsulError(Exception):
     """The simulation failed to start, has stopped, or rejected a request."""
+
+
+class InconclusiveError(AssertionError):
+    """Nothing failed, but a check lacks the evidence to pass."""

@@ -3,13 +3,15 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Sequence
 from typing import Any, Union
 
 from ._control import Control, Json, without_none
 from ._values import Duration, Query, duration_text
+from ._waiting import running_loop
 from .actions import Action
-from .errors import FakeConsulError
+from .errors import FakeConsulError, InconclusiveError
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
@@ -18,10 +20,18 @@ Group = Union[str, Sequence[str]]
 
 
 class Fault:
-    """A fault that is active until `undo()`, the end of its `with` block, or its lifetime."""
+    """A fault that is active until `undo()`, the end of its `with` block, or its lifetime.
 
-    def __init__(self, control: Control, response: Json) -> None:
+    A `with` block raises `InconclusiveError` if the fault acts on requests but was applied to none,
+    unless it was injected with `allow_inconclusive`. It also does if asyncio tasks had no chance to
+    run during the block.
+    """
+
+    def __init__(self, control: Control, response: Json, allow_inconclusive: bool = False) -> None:
         self._control = control
+        self._counts_requests = "applied" in response
+        self._allow_inconclusive = allow_inconclusive
+        self._is_loop_blocked = False
         self.id: str = response["id"]
         self.kind: str = response["kind"]
         self.agents: list[str] = response["agents"]
@@ -34,17 +44,38 @@ class Fault:
         self._control.undo(self.id)
 
     def applied(self) -> int:
-        """Returns how many requests a wire rule has been applied to. Raises once it has ended."""
-        if self.kind != "wire":
-            raise FakeConsulError(f"{self!r} is not a wire rule.")
+        """Returns how many requests the fault has been applied to, also after it has ended."""
+        if not self._counts_requests:
+            raise FakeConsulError(f"{self!r} does not act on single requests.")
         count: int = self._control.call("GET", f"/faults/{self.id}")["applied"]
         return count
 
     def __enter__(self) -> Fault:
+        if loop := running_loop():
+            self._is_loop_blocked = True
+            loop.call_soon(self._loop_did_run)
         return self
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, error_type: object, *_: object) -> None:
         self.undo()
+        if error_type is not None or self._allow_inconclusive:
+            return
+
+        if self._counts_requests:
+            state = self._control.call("GET", f"/faults/{self.id}")
+            if state["verdict"] != "passed":
+                raise InconclusiveError(
+                    f"INCONCLUSIVE: {state['reason']}. "
+                    "To accept that, pass allow_inconclusive=True."
+                )
+        elif self._is_loop_blocked and running_loop() and len(asyncio.all_tasks()) > 1:
+            raise InconclusiveError(
+                f"INCONCLUSIVE: no other asyncio task ran during {self!r}. "
+                "Await something inside the block, or call undo() instead of using `with`."
+            )
+
+    def _loop_did_run(self) -> None:
+        self._is_loop_blocked = False
 
     def __repr__(self) -> str:
         return f"<{self.id} {self.summary}>"
@@ -121,9 +152,8 @@ class Faults:
 
     def cut(self, *, sender: Group, receiver: Group, lifetime: Duration | None = None) -> Fault:
         """Drops all messages in one direction."""
-        return self._inject(
-            "partition", **{"from": _group(sender)}, to=_group(receiver), lifetime=lifetime
-        )
+        ends: Json = {"from": _group(sender), "to": _group(receiver)}
+        return self._inject("partition", lifetime=lifetime, **ends)
 
     def slow(
         self,
@@ -222,9 +252,22 @@ class Faults:
             "gray", selector=selector, error=error, stall=duration_text(stall), lifetime=lifetime
         )
 
-    def dns(self, selector: str, answers: str, *, lifetime: Duration | None = None) -> Fault:
+    def dns(
+        self,
+        selector: str,
+        answers: str,
+        *,
+        lifetime: Duration | None = None,
+        allow_inconclusive: bool = False,
+    ) -> Fault:
         """Breaks DNS. `answers` is `servfail`, `nxdomain`, `empty`, `truncated` or `silence`."""
-        return self._inject("dns", selector=selector, answers=answers, lifetime=lifetime)
+        return self._inject(
+            "dns",
+            selector=selector,
+            answers=answers,
+            lifetime=lifetime,
+            allow_inconclusive=allow_inconclusive,
+        )
 
     def scale(self, service: str, count: int, *, create: bool = False) -> Fault:
         """Starts or removes instances of a service, until there are `count`.
@@ -293,9 +336,13 @@ class Faults:
             lifetime=lifetime,
         )
 
-    def fail(self, name: str, *, lifetime: Duration | None = None) -> Fault:
+    def fail(
+        self, name: str, *, lifetime: Duration | None = None, allow_inconclusive: bool = False
+    ) -> Fault:
         """Reproduces a named failure, such as `no-leader`. `failures()` lists all names."""
-        return self._inject("fail", name=name, lifetime=lifetime)
+        return self._inject(
+            "fail", name=name, lifetime=lifetime, allow_inconclusive=allow_inconclusive
+        )
 
     def wire(
         self,
@@ -312,6 +359,7 @@ class Faults:
         lifetime: Duration | None = None,
         executes_request: bool = False,
         includes_in_flight: bool = False,
+        allow_inconclusive: bool = False,
     ) -> Fault:
         """Adds a wire rule: `wire(actions.reset(), method="GET", path="/v1/kv/*")`.
 
@@ -340,7 +388,12 @@ class Faults:
             "executes_request": executes_request,
             "includes_in_flight": includes_in_flight,
         }
-        return self._inject("wire", rule=without_none(rule), lifetime=lifetime)
+        return self._inject(
+            "wire",
+            rule=without_none(rule),
+            lifetime=lifetime,
+            allow_inconclusive=allow_inconclusive,
+        )
 
     def random_faults(
         self, *kinds: str | Json, seed: int | None = None, lifetime: Duration
@@ -368,9 +421,17 @@ class Faults:
         """Undoes all faults."""
         self._control.call("DELETE", "/faults")
 
-    def _inject(self, kind: str, lifetime: Duration | None = None, **fields: Any) -> Fault:
+    def _inject(
+        self,
+        kind: str,
+        lifetime: Duration | None = None,
+        allow_inconclusive: bool = False,
+        **fields: Any,
+    ) -> Fault:
         fault = {"kind": kind, "for": duration_text(lifetime), **fields}
-        return Fault(self._control, self._control.call("POST", "/faults", fault))
+        return Fault(
+            self._control, self._control.call("POST", "/faults", fault), allow_inconclusive
+        )
 
 
 def _group(group: Group) -> list[str]:

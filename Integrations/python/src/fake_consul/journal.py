@@ -8,6 +8,7 @@ from datetime import datetime, timedelta
 
 from ._control import Control, Json
 from ._values import Duration, Query, duration_text, parse_duration, parse_time, time_text
+from .errors import InconclusiveError
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
@@ -102,8 +103,14 @@ class Journal:
         agent: str | None = None,
         status: int | str | None = None,
         since: datetime | None = None,
-    ) -> None:
+        allow_inconclusive: bool = False,
+    ) -> str:
         """Raises `AssertionError` unless the matching requests meet the expectation.
+
+        Returns the evidence, such as `12 requests, 0 matching`. Requests of `kv` and `register`
+        don't count. Raises `InconclusiveError` if no request matches, the journal has dropped some,
+        or a port that a client uses was closed; with `allow_inconclusive`, it returns that reason.
+        To pass an expectation of 0, a client must have sent some other request.
 
         Pass exactly one expectation:
 
@@ -124,11 +131,16 @@ class Journal:
             "at_most_per_second": at_most_per_second,
             "no_index_older_than": duration_text(no_index_older_than),
         }
-        verdict = self._control.call("POST", "/journal/verify", check)
-        if not verdict["passed"]:
-            raise AssertionError(
-                "\n  ".join([verdict["reason"], *(str(_request(e)) for e in verdict["violations"])])
+        result = self._control.call("POST", "/journal/verify", check)
+        reason: str = result["reason"]
+        if result["verdict"] == "failed":
+            requests = (str(_request(entry)) for entry in result["violations"])
+            raise AssertionError("\n  ".join([f"FAIL: {reason}", *requests]))
+        if result["verdict"] != "passed" and not allow_inconclusive:
+            raise InconclusiveError(
+                f"INCONCLUSIVE: {reason}. To accept that, pass allow_inconclusive=True."
             )
+        return reason
 
     def clear(self) -> None:
         """Clears the journal."""

@@ -27,6 +27,12 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    # Without `await`, a wait ends at once. Python reports that only as a warning in a destructor.
+    forgotten = r"coroutine '(FakeConsul|Clock)\.\w+_async' was never awaited"
+    config.addinivalue_line("filterwarnings", f"error:{forgotten}")
+    config.addinivalue_line(
+        "filterwarnings", f"error:(?s).*{forgotten}:pytest.PytestUnraisableExceptionWarning"
+    )
     config.addinivalue_line(
         "markers",
         "fake_consul(servers, clients, datacenters, from_, instances, consul_version, seed, "
@@ -70,6 +76,7 @@ def consul_agent(request: pytest.FixtureRequest) -> Iterator[FakeConsul]:
 
     During the test, `CONSUL_HTTP_ADDR` is its address. The tests of a session share one process.
     """
+    _require_not_enclosed()
     if request.node.get_closest_marker("fake_consul"):
         yield from _start(request)
     else:
@@ -83,7 +90,18 @@ def consul_cluster(request: pytest.FixtureRequest) -> Iterator[FakeConsul]:
     During the test, `CONSUL_HTTP_ADDR` is the client agent's address. To configure the cluster,
     mark the test: `@pytest.mark.fake_consul(servers=5, seed=7)`.
     """
+    _require_not_enclosed()
     yield from _start(request, servers=3)
+
+
+def _require_not_enclosed() -> None:
+    """A fixture can't join the enclosing simulation: each test needs its own data and faults."""
+    if os.environ.get("FAKE_CONSUL_ENCLOSING"):
+        raise FakeConsulError(
+            "The tests run inside `fake-consul run` or a scenario, whose faults would not reach "
+            "this fixture's cluster. Run pytest directly, or connect to CONSUL_HTTP_ADDR without "
+            "the fixture. To start a second cluster anyway, unset FAKE_CONSUL_ENCLOSING."
+        )
 
 
 def _start(request: pytest.FixtureRequest, **arguments: Any) -> Iterator[FakeConsul]:

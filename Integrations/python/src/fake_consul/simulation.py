@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+import asyncio
+import inspect
 import json
 import os
 import secrets
@@ -16,6 +18,7 @@ from ._control import Control, Rejected
 from ._http import Response, request
 from ._process import Process
 from ._values import parse_time
+from ._waiting import checked, require_no_loop
 from .clock import Clock
 from .errors import FakeConsulError
 from .faults import Faults
@@ -26,6 +29,8 @@ __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
 AGENT_TIMEOUT = 60
 """The timeout of requests to agents, in real seconds."""
+
+_POLL_INTERVAL = 0.02
 
 T = TypeVar("T")
 
@@ -168,12 +173,28 @@ class FakeConsul:
         return state
 
     def wait_until(self, condition: Callable[[], object], timeout: float = 30) -> None:
-        """Waits until the condition is true. Raises `TimeoutError` after `timeout` real seconds."""
+        """Waits until the condition is true. Raises `TimeoutError` after `timeout` real seconds.
+
+        On a running asyncio loop, it raises `FakeConsulError`: use `wait_until_async`.
+        """
+        require_no_loop("wait_until")
         self._wait_for(condition, timeout)
 
+    async def wait_until_async(self, condition: Callable[[], object], timeout: float = 30) -> None:
+        """Like `wait_until`, but lets other asyncio tasks run. The condition may be `async`."""
+        await self._wait_for_async(condition, timeout)
+
     def wait_for_leader(self, timeout: float = 30) -> str:
-        """Waits until there is a leader, and returns its name."""
+        """Waits until there is a leader, and returns its name.
+
+        On a running asyncio loop, it raises `FakeConsulError`: use `wait_for_leader_async`.
+        """
+        require_no_loop("wait_for_leader")
         return self._wait_for(lambda: self.leader, timeout)
+
+    async def wait_for_leader_async(self, timeout: float = 30) -> str:
+        """Like `wait_for_leader`, but lets other asyncio tasks run."""
+        return str(await self._wait_for_async(lambda: self.leader, timeout))
 
     def register(
         self,
@@ -231,14 +252,33 @@ class FakeConsul:
 
     def _wait_for(self, find: Callable[[], T | None], timeout: float) -> T:
         end = time.monotonic() + timeout
-        while not (found := find()):
-            self._process.require_running()
-            if time.monotonic() > end:
-                raise TimeoutError(
-                    f"The condition was not met within {timeout}s.{self._clock_hint()}"
-                )
-            time.sleep(0.02)
+        while not (found := checked(find())):
+            self._require_time_left(end, timeout)
+            time.sleep(_POLL_INTERVAL)
         return found
+
+    async def _wait_for_async(self, find: Callable[[], object], timeout: float) -> object:
+        end = time.monotonic() + timeout
+        while True:
+            found = find()
+            while inspect.isawaitable(found):
+                try:
+                    found = await asyncio.wait_for(
+                        found, max(end - time.monotonic(), _POLL_INTERVAL)
+                    )
+                except asyncio.TimeoutError:
+                    self._require_time_left(end, timeout)
+                    raise  # It is the condition's own timeout.
+            if checked(found):
+                return found
+
+            self._require_time_left(end, timeout)
+            await asyncio.sleep(_POLL_INTERVAL)
+
+    def _require_time_left(self, end: float, timeout: float) -> None:
+        self._process.require_running()
+        if time.monotonic() >= end:
+            raise TimeoutError(f"The condition was not met within {timeout}s.{self._clock_hint()}")
 
     def _clock_hint(self) -> str:
         is_paused = self._control.call("GET", "/clock")["mode"] == "paused"

@@ -149,6 +149,15 @@ final class FaultTable {
         restarts.removeValue(forKey: number)
     }
 
+    /// Counts a query for the `dns` faults of an agent.
+    func countDNSQuery(at agent: Int) {
+        for index in active.indices where active[index].affects(agent) {
+            if case .dns = active[index].fault {
+                active[index].queryCount += 1
+            }
+        }
+    }
+
     func state(of agent: Int) -> AgentFaults {
         AgentFaults(active.filter { $0.affects(agent) }.map(\.fault))
     }
@@ -253,6 +262,8 @@ struct ActiveFault: Sendable {
     var nextEntry: EventID?
     /// The entry of a wire rule in `FaultTable.rules`.
     var ruleSerial: UInt64?
+    /// The number of queries that a `dns` fault has broken.
+    fileprivate(set) var queryCount = 0
     /// The requests that revert a named failure's changes to Consul, such as maintenance mode.
     var undoRequests: [Request] = []
     /// The progress of an upgrade: see `FaultState`.

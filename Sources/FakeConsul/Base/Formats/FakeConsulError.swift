@@ -16,7 +16,7 @@ public struct FakeConsulError: Error, Hashable, Sendable, CustomStringConvertibl
     public struct Code: Hashable, Sendable, CustomStringConvertible {
         private enum Kind: String {
             case invalidArgument, startFailed, stopped, connectionRefused, connectionReset, errorResponse
-            case invalidResponse, timedOut, simulationFailed, outsideSimulation, bufferOverflow
+            case invalidResponse, timedOut, simulationFailed, outsideSimulation, bufferOverflow, inconclusive
         }
 
         private let kind: Kind
@@ -40,6 +40,8 @@ public struct FakeConsulError: Error, Hashable, Sendable, CustomStringConvertibl
         /// The code inside `simulate` violated an invariant, threw an error or got stuck. See
         /// ``FakeConsulError/report``.
         public static let simulationFailed = Code(kind: .simulationFailed)
+        /// Nothing failed, but the test lacks evidence, for example because a wire rule was never applied.
+        public static let inconclusive = Code(kind: .inconclusive)
         /// Code inside `simulate` ran outside the simulation's executor, so the run can't be repeated.
         public static let outsideSimulation = Code(kind: .outsideSimulation)
         /// More events were waiting to be read than the buffer holds, so the later ones are lost.
@@ -57,7 +59,8 @@ public struct FakeConsulError: Error, Hashable, Sendable, CustomStringConvertibl
     public let field: String
     /// The HTTP status code if the code is ``Code/errorResponse``; otherwise nil.
     public let status: Int?
-    /// The run that failed, with as few faults as possible, if the code is ``Code/simulationFailed``; otherwise nil.
+    /// The run that failed, with as few faults as possible, if the code is ``Code/simulationFailed``, or the run
+    /// that was inconclusive; otherwise nil.
     public let report: SimulationReport?
 
     /// Creates an error for an invalid argument.

@@ -17,6 +17,9 @@ final class Journal {
     private(set) var failures: [Int: Int] = [:]
     /// The time at which each index was reached, by datacenter.
     private(set) var indexes: [String: IndexHistory] = [:]
+    private(set) var coverage = JournalCoverage()
+    /// The number of requests that are not the simulation's own, including those that were dropped or cleared.
+    private(set) var clientRequestCount = 0
 
     static let defaultCapacity = 10_000
     static let maxCapacity = 1_000_000
@@ -28,7 +31,13 @@ final class Journal {
     var dropped: UInt64 { total - UInt64(records.count) }
 
     func recordStart(_ request: Request, id: RequestID, at agent: Int, now: Instant) {
-        add(id) { number in
+        let isHelper = request.userAgent == Request.helperUserAgent
+        let isOwn = isHelper || request.userAgent == JournalRecord.simulationClient
+        if !isOwn, request.remoteAddress != Request.inProcessAddress {
+            coverage.recordSocketClient(of: agent)
+        }
+
+        add(id, isOwn: isOwn, now: now) { number in
             JournalRecord(
                 number: number,
                 at: now,
@@ -37,7 +46,7 @@ final class Journal {
                 path: request.rawPath,
                 query: request.rawQuery,
                 client: request.remoteAddress,
-                userAgent: request.userAgent,
+                userAgent: isHelper ? "" : request.userAgent,
                 token: fingerprint(of: request.sentToken),
                 requestIndex: request.rawQuery.isEmpty ? 0 : request.query["index"].flatMap { UInt64($0) } ?? 0
             )
@@ -53,7 +62,11 @@ final class Journal {
         at agent: Int,
         now: Instant
     ) {
-        add(id) { number in
+        if id.serial < RequestID.firstInProcessQuery {
+            coverage.recordSocketClient(of: agent)
+        }
+
+        add(id, now: now) { number in
             JournalRecord(
                 number: number,
                 at: now,
@@ -72,12 +85,12 @@ final class Journal {
     /// Records a failed attempt to connect to a service instance.
     func recordFailedConnection(_ reason: String, from client: String, at agent: Int, now: Instant) {
         let id = RequestID(.dns, serial: 0)
-        add(id) { number in
+        add(id, now: now) { number in
             JournalRecord(
                 number: number,
                 at: now,
                 agent: agent,
-                method: HTTPMethod("TCP"),
+                method: .tcp,
                 path: "",
                 query: "",
                 client: client,
@@ -85,20 +98,39 @@ final class Journal {
                 token: .none,
                 requestIndex: 0,
                 message: reason,
-                endedAt: now
+                endedAt: now,
+                isRefused: true
             )
         }
 
         open[id] = nil
     }
 
-    private func add(_ id: RequestID, _ make: (UInt64) -> JournalRecord) {
+    /// Records a request of an in-process client that found the port closed.
+    func recordRefusal(of request: Request, at agent: Int, rule: String?, now: Instant) {
+        let id = RequestID(.driver, serial: 0)
+        recordStart(request, id: id, at: agent, now: now)
+        update(id) { record in
+            record.isRefused = true
+            record.message = "connection refused"
+            record.rule = rule ?? ""
+        }
+        recordEnd(id, .none, now: now)
+    }
+
+    func recordPort(of agent: Int, isClosed: Bool, now: Instant) {
+        coverage.recordPort(of: agent, isClosed: isClosed, now: now)
+    }
+
+    private func add(_ id: RequestID, isOwn: Bool = false, now: Instant, _ make: (UInt64) -> JournalRecord) {
         total += 1
+        clientRequestCount += isOwn ? 0 : 1
         if capacity == 0 {
-            return
+            return coverage.recordEviction(ofRequestAt: now, isOwn: isOwn)
         }
 
-        let record = make(total)
+        var record = make(total)
+        record.isOwn = isOwn
         if record.hasFailed {
             failures[record.agent, default: 0] += 1
         }
@@ -106,7 +138,9 @@ final class Journal {
         if records.count < capacity {
             records.append(record)
         } else {
-            records[position(of: total)] = record
+            let oldest = position(of: total)
+            coverage.recordEviction(ofRequestAt: records[oldest].at, isOwn: records[oldest].isOwn)
+            records[oldest] = record
         }
 
         open[id] = total
@@ -222,6 +256,10 @@ final class Journal {
     /// Changes the capacity and keeps the newest records.
     func resize(to capacity: Int) {
         let capacity = min(max(0, capacity), Self.maxCapacity)
+        for record in inOrder.dropLast(capacity) {
+            coverage.recordEviction(ofRequestAt: record.at, isOwn: record.isOwn)
+        }
+
         records = Array(inOrder.suffix(capacity))
         self.capacity = capacity
         base = records.first?.number ?? total + 1
@@ -233,6 +271,7 @@ final class Journal {
 
     /// Removes all records. New ones continue the numbering.
     func clear() {
+        coverage.clear()
         records = []
         failures = [:]
         base = total + 1
@@ -275,6 +314,11 @@ final class Journal {
 
         return lastToken.fingerprint
     }
+}
+
+extension RequestID {
+    /// The serials of in-process DNS queries start high, so that they never collide with those from sockets.
+    static let firstInProcessQuery: UInt64 = 1 << 62
 }
 
 /// The times at which a state reached its newest indexes.

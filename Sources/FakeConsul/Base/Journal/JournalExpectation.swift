@@ -15,15 +15,16 @@ public enum JournalExpectation: Hashable, Sendable {
 }
 
 /// The result of a check of the journal.
-public struct JournalVerdict: Sendable, Hashable, JSONWritable {
-    /// True if the requests meet the expectation.
-    public let passed: Bool
-    /// The number of matching requests.
+public struct JournalVerdict: Sendable, Hashable, CustomStringConvertible, JSONWritable {
+    /// The result with its evidence or its reason, such as `3 requests, expected at most 1`.
+    public let verdict: Verdict
+    /// The number of matching requests, without those of test helpers and of the simulation itself.
     public let count: Int
-    /// A description of the result, such as `3 requests, expected at most 1`.
-    public let reason: String
     /// The first 100 requests that violate the expectation. If there are too few requests, all of them are listed.
     public let violations: [JournalEntry]
+
+    /// The verdict with its reason, without the requests.
+    public var description: String { verdict.description }
 
     static let maxViolations = 100
 }
@@ -108,9 +109,9 @@ extension Field<JournalCheck> {
 extension JournalVerdict {
     func write(to json: inout JSONWriter) {
         json.object { json in
-            json.member("passed", passed)
+            json.member("verdict", verdict.name)
             json.member("count", count)
-            json.member("reason", reason)
+            json.member("reason", verdict.reason)
             json.member("violations", violations)
         }
     }

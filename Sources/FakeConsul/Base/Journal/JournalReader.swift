@@ -11,6 +11,8 @@ struct JournalReader {
     let agents: [AgentName]
     /// The names of the service instances, whose numbers follow `firstInstance`.
     var instances: [String] = []
+    /// The paths of Consul's routes. One that ends with a slash is a prefix.
+    let routes: [String]
     static let firstInstance = 1 << 20
 
     /// Throws an error if no request can match, as with an agent that does not exist.
@@ -31,55 +33,7 @@ struct JournalReader {
         records(match).count
     }
 
-    /// Checks the matching requests. The expectation does not hold if no request can match.
-    func verify(_ check: JournalCheck) -> JournalVerdict {
-        do throws(FakeConsulError) {
-            try self.check(check.match)
-        } catch {
-            return JournalVerdict(passed: false, count: 0, reason: error.description, violations: [])
-        }
-
-        let matching = records(check.match)
-        var isEnough = true
-        var violations: [JournalRecord]
-        let reason: String
-
-        switch check.expectation {
-        case .atLeast(let minimum):
-            isEnough = matching.count >= minimum
-            violations = []
-            reason = "\(counted(matching.count, "request")), expected at least \(minimum)"
-        case .atMost(let most):
-            violations = Array(matching.dropFirst(most))
-            reason = "\(counted(matching.count, "request")), expected at most \(most)"
-        case .exactly(let number):
-            isEnough = matching.count >= number
-            violations = Array(matching.dropFirst(number))
-            reason = "\(counted(matching.count, "request")), expected exactly \(number)"
-        case .atMostPerSecond(let most):
-            let worst: Int
-            (worst, violations) = Self.busiestSecond(matching, limit: most)
-            reason = "\(counted(worst, "request")) in the busiest second, expected at most \(most)"
-        case .noIndexOlderThan(let limit):
-            let oldest: Duration
-            (oldest, violations) = outdatedRequests(matching, limit: limit)
-            let message = "the oldest index was outdated for \(GoDuration.format(oldest))"
-            reason = "\(message), expected at most \(GoDuration.format(limit))"
-        }
-
-        if !isEnough {
-            violations = matching
-        }
-
-        return JournalVerdict(
-            passed: isEnough && violations.isEmpty,
-            count: matching.count,
-            reason: reason,
-            violations: violations.prefix(JournalVerdict.maxViolations).map(entry)
-        )
-    }
-
-    private func records(_ match: JournalMatch) -> [JournalRecord] {
+    func records(_ match: JournalMatch) -> [JournalRecord] {
         journal.inOrder.filter { match.matches($0, agent: name(of: $0.agent)) }
     }
 
@@ -91,12 +45,12 @@ struct JournalReader {
         return instances.indices.contains(position) ? instances[position] : ""
     }
 
-    private func entry(_ record: JournalRecord) -> JournalEntry {
+    func entry(_ record: JournalRecord) -> JournalEntry {
         JournalEntry(record, agent: name(of: record.agent))
     }
 
     /// Returns the highest number of requests in any second, and the requests above the limit.
-    private static func busiestSecond(
+    static func busiestSecond(
         _ matching: [JournalRecord],
         limit: Int
     ) -> (worst: Int, over: [JournalRecord]) {
@@ -120,7 +74,7 @@ struct JournalReader {
     }
 
     /// Returns the longest time for which an index in a request was outdated, and the requests above the limit.
-    private func outdatedRequests(
+    func outdatedRequests(
         _ matching: [JournalRecord],
         limit: Duration
     ) -> (oldest: Duration, late: [JournalRecord]) {

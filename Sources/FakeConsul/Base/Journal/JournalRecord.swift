@@ -52,11 +52,28 @@ struct JournalRecord {
     var blockedFor = Duration.zero
     /// The time of the response, or of the client's disconnect.
     var endedAt: Instant?
+    /// True for a request of the simulation or of a test helper, which says nothing about the client under test.
+    var isOwn = false
+    /// True if the port was closed, so that the request never arrived.
+    var isRefused = false
 }
 
 extension HTTPMethod {
     /// Stands for DNS queries, which have no method.
     static let dns = HTTPMethod("DNS")
+    /// Stands for failed connections to service instances, whose request is unknown.
+    static let tcp = HTTPMethod("TCP")
+}
+
+extension Request {
+    /// The user agent of test helpers, also in other languages, and of the simulation's own requests.
+    static let helperUserAgent = "fake-consul-helper"
+
+    /// Keeps the request out of the journal's checks.
+    mutating func markAsOwn() {
+        userAgent = Self.helperUserAgent
+        headers[.userAgent] = userAgent
+    }
 }
 
 extension JournalRecord {

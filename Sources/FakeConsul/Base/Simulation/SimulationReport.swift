@@ -12,6 +12,8 @@ public struct SimulationReport: Hashable, Sendable {
         public let summary: String
     }
 
+    /// The result, with what the run has observed or the reason why it has not passed.
+    public internal(set) var verdict: Verdict
     /// The seed of the run.
     public let seed: UInt64
     /// The length of the run, in virtual time.

@@ -56,6 +56,18 @@ struct WireRuleTable {
         entries.contains { $0.refuses && $0.rule.match.appliesTo(agent, isInstance: isInstance) }
     }
 
+    /// Counts a refused connection for the rules that close the port. Returns the name of the last one, if any.
+    mutating func countRefusal(at agent: String, isInstance: Bool) -> String? {
+        var name: String?
+        for index in entries.indices
+        where entries[index].refuses && entries[index].rule.match.appliesTo(agent, isInstance: isInstance) {
+            entries[index].matched += 1
+            entries[index].applied += 1
+            name = entries[index].rule.name
+        }
+        return name
+    }
+
     /// Returns the rules that apply to the request, in order. A final rule ends the list.
     ///
     /// - Parameter serial: The only rule to try; nil for all.

@@ -70,6 +70,7 @@ final class DNSResponder {
             )
 
             if let failureMode = agent.faults.dns {
+                cluster.faults.countDNSQuery(at: agent.number)
                 return respond(to: pending, failingWith: failureMode)
             }
             if let gray = agent.faults.gray {

@@ -59,6 +59,9 @@ extension Host {
 
     // MARK: Programs that use the simulation
 
+    /// Tells test fixtures that they run inside a simulation. `CONSUL_SIM_ADDR` can't, because users also export it.
+    static let enclosingVariable = "FAKE_CONSUL_ENCLOSING"
+
     /// This process's environment, with Consul's client variables pointing to the simulation.
     package var environmentForPrograms: [String] {
         // Prefer a client agent: it survives the loss of any server, so the command keeps working without the leader.
@@ -78,6 +81,7 @@ extension Host {
             ("CONSUL_SIM_ADDR", listeners.controlAddress),
             ("CONSUL_SIM_TOKEN", configuration.simulation.token),
             (ConsulRelease.environmentVariable, release == .defaultRelease ? nil : release.description),
+            (Self.enclosingVariable, listeners.controlAddress),
             ("PATH", Self.searchPath),
         ]
 

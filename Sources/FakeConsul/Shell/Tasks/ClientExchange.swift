@@ -13,6 +13,8 @@ struct ClientRequest: Sendable {
     var token = ""
     /// True if a manual clock advances while the request waits for a retry or a timeout.
     var advancesClock = false
+    /// True if the request sets up or inspects data for the test, and doesn't come from the code under test.
+    var isOwn = false
 
     init(_ method: String, _ target: String, headers: [(name: String, value: String)], body: [UInt8]) {
         self.method = method
@@ -47,11 +49,15 @@ final class ClientExchange {
             headers.append((tokenHeader, request.token))
         }
 
-        guard let parsed = Request(method: request.method, target: path, headers: headers, body: request.body) else {
+        guard var parsed = Request(method: request.method, target: path, headers: headers, body: request.body) else {
             throw FakeConsulError(
                 "invalid request \(GoQuote.quote("\(request.method) \(request.target)")): "
                     + "check the method and the headers, and percent-encode the target"
             )
+        }
+
+        if request.isOwn {
+            parsed.markAsOwn()
         }
 
         if let run = host.loop.simulation {
@@ -91,7 +97,9 @@ final class ClientExchange {
     private func connect(to address: String?, _ parsed: Request) {
         guard let number = acceptor(at: address) else {
             if let address {
-                host.world.recordMissedCall(address, by: Request.inProcessAddress)
+                host.world.recordMissedCall(address, by: Request.inProcessAddress, request: parsed)
+            } else {
+                host.world.recordRefusal(of: parsed, at: request.agent ?? 0)
             }
 
             let name = address ?? request.agent.map { host.plan.agents[$0].name } ?? "any agent"

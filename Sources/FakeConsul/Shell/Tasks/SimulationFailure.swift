@@ -2,12 +2,12 @@
 
 /// The result of one run of the user's tasks.
 struct SimulationOutcome: Sendable {
-    let report: SimulationReport
+    var report: SimulationReport
     /// The last requests before the failure.
     let lastRequests: [JournalEntry]
     /// The virtual time at which the run started.
     let start: Instant
-    /// Nil if the run passed.
+    /// Nil if the run has passed or is inconclusive.
     var failure: SimulationFailure?
 }
 

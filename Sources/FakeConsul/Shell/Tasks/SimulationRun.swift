@@ -31,6 +31,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     let host: Host
     let scheduler: TaskScheduler
     let settings: Settings
+    let evidence = SimulationEvidence()
     private let start: Instant
     private var loop: EventLoop { host.loop }
 
@@ -42,7 +43,9 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     private var completion: ((SimulationOutcome) -> Void)?
     private var isSliceScheduled = false
     private var graceTimer: EventID?
-    private var hasBodyReturned = false
+    /// The time until which invariants may take for their final evaluation; nil until the body has returned.
+    private var finalDeadline: Instant?
+    var hasBodyReturned: Bool { finalDeadline != nil }
     /// The state of the run when its tasks were cancelled. What they do afterwards is not part of it.
     private var outcome: SimulationOutcome?
     /// The tasks that weren't waiting for the simulation at that moment.
@@ -99,9 +102,9 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         scheduler.onJob = { self.scheduleSlice() }
         loop.scheduler { $0 = self }
 
-        spawn("the body at \(callSite)") {
+        spawn("the body at \(callSite)", as: .body) {
             try await body()
-            self.loop.perform { self.hasBodyReturned = true }
+            self.loop.perform { self.finalDeadline = self.host.now + SimulationEvidence.maxEvaluationTime }
         }
     }
 
@@ -113,7 +116,11 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
 
     /// Starts a task. The run fails if the task throws before it is cancelled.
     @discardableResult
-    func spawn(_ name: String, _ operation: @escaping () async throws -> Void) -> Task<Void, Never> {
+    func spawn(
+        _ name: String,
+        as role: SimulatedTask.Role,
+        _ operation: @escaping () async throws -> Void
+    ) -> Task<Void, Never> {
         let id = nextID()
         // All tasks share one thread, and alternate only where they suspend, as on an actor.
         nonisolated(unsafe) let operation = operation
@@ -121,7 +128,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         // The new task must not keep its parent's marker alive.
         let handle = SimulatedTask.current.withValue(nil) {
             Task(executorPreference: scheduler) { @Sendable [self] in
-                let marker = SimulatedTask(name) { [self] in loop.perform { self.taskEnded(id) } }
+                let marker = SimulatedTask(name, role: role) { [self] in loop.perform { self.taskEnded(id) } }
                 do {
                     try await SimulatedTask.current.withValue(marker, operation: operation)
                 } catch {
@@ -307,7 +314,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
                 return finishIfTasksEnded()
             }
 
-            if scheduler.hasForeignJob({ $0 }) || hasBodyReturned {
+            if scheduler.hasForeignJob({ $0 }) || hasBodyReturned && !evidence.awaitsFinalEvaluation {
                 cancelTasks()
             } else {
                 advanceClock()
@@ -353,8 +360,13 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
 
     private func advanceClock() {
         let deadlines = observers.compactMap(\.deadline) + [host.nextEvent].compactMap { $0 }
-        guard activeWaitCount > 0, let next = deadlines.min() else { return fail(.deadlock(waitSummary)) }
-        guard next <= start + settings.timeLimit else { return fail(.timeLimit(settings.timeLimit, waitSummary)) }
+        let next = deadlines.min() ?? .latest
+        if let finalDeadline {
+            guard next <= finalDeadline else { return cancelTasks() }
+        } else {
+            guard activeWaitCount > 0, !deadlines.isEmpty else { return fail(.deadlock(waitSummary)) }
+            guard next <= start + settings.timeLimit else { return fail(.timeLimit(settings.timeLimit, waitSummary)) }
+        }
 
         if next > host.now {
             let key = host.plan.seed &+ UInt64(truncatingIfNeeded: next.nanoseconds)
@@ -393,6 +405,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         hash.add(host.world.cluster.trace.hash.utf8)
         outcome = SimulationOutcome(
             report: SimulationReport(
+                verdict: evidence.verdict(of: host.world, syncInvariantCount: invariants.count, at: host.now),
                 seed: host.plan.seed,
                 duration: host.now - start,
                 faults: faults,
@@ -441,6 +454,9 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         let lateFailure = lateFailure ?? (interruptedTasks.isEmpty ? nil : .waitedOutside(interruptedTasks.unique))
         outcome.failure =
             cancellation ?? escape { $0 } ?? resumedOutside ?? failure?.followed(by: lateFailure) ?? lateFailure
+        if let failure = outcome.failure {
+            outcome.report.verdict = .failed(failure.message)
+        }
 
         loop.scheduler { $0 = nil }
         scheduler.close()

@@ -140,9 +140,11 @@ extension Cluster {
             advisories: fault.advisories
         )
 
-        if let rule = faults.rules.entries.first(where: { $0.serial == fault.ruleSerial }) {
-            state.matched = rule.matched
-            state.applied = rule.applied
+        addRequestCounts(of: fault, to: &state)
+        if case .fail = fault.fault {
+            for part in faults.children(of: fault.id) {
+                addRequestCounts(of: part, to: &state)
+            }
         }
 
         if case .deploy = fault.fault, faults[fault.id] != nil {
@@ -150,6 +152,17 @@ extension Cluster {
         }
 
         return state
+    }
+
+    private func addRequestCounts(of fault: ActiveFault, to state: inout FaultState) {
+        if case .dns = fault.fault {
+            state.add(matched: fault.queryCount, applied: fault.queryCount)
+        } else if let entry = faults.rules.entries.first(where: { $0.serial == fault.ruleSerial }) {
+            // Such a rule only exempts requests from a failure's other rules.
+            let isExemption = fault.isPart && entry.rule.actions == [WireAction.setHeaders([])]
+            state.add(matched: entry.matched, applied: isExemption ? 0 : entry.applied)
+            state.closesPorts = state.closesPorts || entry.refuses
+        }
     }
 
     // MARK: Applying faults

@@ -249,10 +249,34 @@ public struct FaultState: Hashable, Sendable, JSONConvertible, JSONWritable {
     public var waitsFor: String?
     /// The warnings and advice of an upgrade so far, oldest first.
     public var advisories: [String] = []
-    /// The number of requests that a wire rule has matched, including those that it let through; nil for other faults.
+    /// The number of requests that the fault has matched, including those that it let through. Nil if ``applied`` is.
     public var matched: Int?
-    /// The number of requests to which a wire rule was applied; nil for other faults.
+    /// The number of requests to which a wire rule or a DNS fault was applied. For a failure mode, it is the sum over
+    /// such parts. Nil for faults that don't act on single requests.
     public var applied: Int?
+    /// True if a rule of the fault refuses connections.
+    var closesPorts = false
+
+    /// Passed if the fault was applied to a request, and otherwise inconclusive. Nil if ``applied`` is.
+    public var verdict: Verdict? {
+        guard let matched, let applied else { return nil }
+
+        let absence =
+            if closesPorts {
+                "can't see refused connections over real sockets: reset connections instead of refusing them"
+            } else if matched > 0 {
+                "was never applied: it matched \(counted(matched, "request")), but let all through; send more"
+            } else {
+                "was never applied: no request matched; check its filter, and that the client sends one meanwhile"
+            }
+        let evidence = Verdict.Evidence(applied, "affected request")
+        return Verdict(violation: nil, evidence: evidence, otherwise: "\(id) (\(summary)) \(absence)")
+    }
+
+    mutating func add(matched: Int, applied: Int) {
+        self.matched = (self.matched ?? 0) + matched
+        self.applied = (self.applied ?? 0) + applied
+    }
 
     /// One line with the fault as it was given and the agents that this has selected: `slow leader (s2), latency 1s`.
     public var summary: String {
@@ -284,9 +308,11 @@ public struct FaultState: Hashable, Sendable, JSONConvertible, JSONWritable {
         if !advisories.isEmpty {
             members.append(("advisories", advisories.document))
         }
-        if let matched, let applied {
+        if let matched, let applied, let verdict {
             members.append(("matched", matched.document))
             members.append(("applied", applied.document))
+            members.append(("verdict", .string(verdict.name)))
+            members.append(("reason", .string(verdict.reason)))
         }
         return .object(members)
     }

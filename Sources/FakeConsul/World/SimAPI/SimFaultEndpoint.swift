@@ -18,10 +18,8 @@ enum SimFaultEndpoint {
     }
 
     private static func read(_ call: SimCall) throws -> SimResult {
-        guard let id = FaultID(call.tail), let fault = call.cluster.faults[id], !fault.isPart else {
-            throw unknown(call.tail)
-        }
-        return .json(call.cluster.state(of: fault))
+        guard let id = FaultID(call.tail), let state = call.world.faultState(id) else { throw unknown(call.tail) }
+        return .json(state)
     }
 
     private static func undo(_ call: SimCall) throws -> SimResult {

@@ -19,10 +19,10 @@ package final class JournalInspector {
     package var newestRequest: UInt64 { cluster.journal.total }
 
     /// Returns the requests to agents after this number that the journal still has, without those of the scenario
-    /// itself.
+    /// itself and refused connections.
     package func requests(after number: UInt64) -> [JournalEntry] {
         entries(after: number) {
-            $0.agent < Instance.first
+            $0.agent < Instance.first && !$0.isRefused
                 && ($0.client != Request.inProcessAddress || !$0.userAgent.isEmpty || $0.method == .dns)
         }
     }
@@ -43,7 +43,7 @@ package final class JournalInspector {
     package func requests(to path: String) -> Int {
         var seen = counts[path] ?? (upTo: 0, count: 0)
         let match = JournalMatch(RequestMatch(path: PathPattern(path)))
-        for record in cluster.journal.after(seen.upTo) where match.matches(record, agent: "") {
+        for record in cluster.journal.after(seen.upTo) where !record.isRefused && match.matches(record, agent: "") {
             seen.count += 1
         }
 

@@ -23,7 +23,9 @@ extension Testbed {
             return completion(ConsulResponse(.text("invalid request \(method) \(target)", .badRequest)))
         }
 
-        if !client.isEmpty {
+        if client.isEmpty {
+            request.markAsOwn()
+        } else {
             request.headers.add(.userAgent, client)
             request.userAgent = client
         }

@@ -60,6 +60,11 @@ package class Testbed {
         return try driver.world.perform(operation)
     }
 
+    /// Returns the state of an active fault, or the final state of one that counted requests.
+    package func faultState(_ id: FaultID) -> FaultState? {
+        driver.world.faultState(id)
+    }
+
     /// Passes a command to the driver's clock. The completion gets the error message, or nil.
     package func controlClock(_ command: ControlCommand, completion: @escaping (String?) -> Void = { _ in }) {
         var errorMessage: String?

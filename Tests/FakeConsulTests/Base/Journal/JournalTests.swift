@@ -49,8 +49,8 @@ struct JournalTests {
         var json = JSONWriter()
         entry.write(to: &json)
         expect(!String(decoding: json.bytes, as: UTF8.self).contains("secret"))
-        expect(verify(world, RequestMatch(token: "secret-1"), .exactly(1)).passed)
-        expect(verify(world, RequestMatch(token: ""), .exactly(1)).passed)
+        expect(verify(world, RequestMatch(token: "secret-1"), .exactly(1)).verdict.isPass)
+        expect(verify(world, RequestMatch(token: ""), .exactly(1)).verdict.isPass)
     }
 
     /// The old ACL endpoints take the token in their path, and Go rejects a query with a semicolon.
@@ -233,9 +233,9 @@ struct JournalTests {
             expectEqual(world.text("GET", "/sim/v1/journal?" + query).status, 200, query)
         }
 
-        let verdict = verify(world, RequestMatch(agent: "nope"), .exactly(0))
-        expect(!verdict.passed)
-        expect(verdict.reason, contains: "unknown agent")
+        let result = verify(world, RequestMatch(agent: "nope"), .exactly(0))
+        expect(!result.verdict.isPass)
+        expect(result.verdict.reason, contains: "unknown agent")
     }
 
     // MARK: Verifying
@@ -247,16 +247,16 @@ struct JournalTests {
         }
 
         let reads = RequestMatch(method: "GET", path: "/v1/kv/*")
-        expect(verify(world, reads, .atLeast(3)).passed)
-        expect(!verify(world, reads, .atLeast(4)).passed)
-        expect(verify(world, reads, .atMost(3)).passed)
-        expect(verify(world, reads, .exactly(3)).passed)
+        expect(verify(world, reads, .atLeast(3)).verdict.isPass)
+        expect(!verify(world, reads, .atLeast(4)).verdict.isPass)
+        expect(verify(world, reads, .atMost(3)).verdict.isPass)
+        expect(verify(world, reads, .exactly(3)).verdict.isPass)
 
-        let verdict = verify(world, reads, .atMost(1))
-        expect(!verdict.passed)
-        expectEqual(verdict.count, 3)
-        expectEqual(verdict.violations.map(\.number), [3, 4])
-        expectEqual(verdict.reason, "3 requests, expected at most 1")
+        let result = verify(world, reads, .atMost(1))
+        expect(!result.verdict.isPass)
+        expectEqual(result.count, 3)
+        expectEqual(result.violations.map(\.number), [3, 4])
+        expectEqual(result.verdict.reason, "3 requests, expected at most 1")
     }
 
     @Test func rate_isThatOfTheFullestSecond() throws {
@@ -267,11 +267,11 @@ struct JournalTests {
         }
 
         let reads = RequestMatch(method: "GET")
-        expect(verify(world, reads, .atMostPerSecond(4)).passed)
+        expect(verify(world, reads, .atMostPerSecond(4)).verdict.isPass)
 
-        let verdict = verify(world, reads, .atMostPerSecond(3))
-        expectEqual(verdict.violations.map(\.number), [5, 6, 7])
-        expectEqual(verdict.reason, "4 requests in the busiest second, expected at most 3")
+        let result = verify(world, reads, .atMostPerSecond(3))
+        expectEqual(result.violations.map(\.number), [5, 6, 7])
+        expectEqual(result.verdict.reason, "4 requests in the busiest second, expected at most 3")
     }
 
     @Test func clientWithAnOldIndex_isReported() throws {
@@ -280,10 +280,10 @@ struct JournalTests {
         _ = world.text("PUT", "/v1/kv/a", "two")
         world.advance(by: .seconds(20))
         _ = world.send("GET", "/v1/kv/a?index=\(index)")
-        let verdict = verify(world, .all, .noIndexOlderThan(.seconds(10)))
-        expectEqual(verdict.violations.map(\.number), [4])
-        expectEqual(verdict.reason, "the oldest index was outdated for 20s, expected at most 10s")
-        expect(verify(world, .all, .noIndexOlderThan(.seconds(20))).passed)
+        let result = verify(world, .all, .noIndexOlderThan(.seconds(10)))
+        expectEqual(result.violations.map(\.number), [4])
+        expectEqual(result.verdict.reason, "the oldest index was outdated for 20s, expected at most 10s")
+        expect(verify(world, .all, .noIndexOlderThan(.seconds(20))).verdict.isPass)
     }
 
     @Test func blockingClient_isNotReportedAsBehind() throws {
@@ -297,7 +297,7 @@ struct JournalTests {
             index = try require(response.headers[.consulIndex].flatMap { UInt64($0) })
         }
 
-        expect(verify(world, .all, .noIndexOlderThan(.zero)).passed)
+        expect(verify(world, .all, .noIndexOlderThan(.zero)).verdict.isPass)
     }
 
     // MARK: JSON

@@ -1,0 +1,95 @@
+# SPDX-License-Identifier: MIT
+"""Checks and scoped faults pass only with evidence."""
+
+import subprocess
+import sys
+
+import consul
+import pytest
+
+from fake_consul import InconclusiveError, actions, find_binary
+
+
+def run(*arguments):
+    return subprocess.run([find_binary(), *arguments], capture_output=True, text=True)
+
+
+def test_absence_needs_a_client_that_did_something(consul_agent):
+    consul_agent.kv["a"] = "b"
+    with pytest.raises(InconclusiveError, match="no client has sent a request"):
+        consul_agent.journal.verify(exactly=0, method="DELETE")
+
+    consul.Consul().kv.get("a")
+    assert consul_agent.journal.verify(exactly=0, method="DELETE") == "1 request, 0 matching"
+
+    consul.Consul().kv.delete("a")
+    with pytest.raises(AssertionError, match="FAIL: 1 request"):
+        consul_agent.journal.verify(exactly=0, method="DELETE", allow_inconclusive=True)
+
+
+def test_a_filter_that_matches_nothing_is_inconclusive(consul_agent):
+    consul.Consul().kv.get("a")
+    with pytest.raises(InconclusiveError, match="/v1/kvv/"):
+        consul_agent.journal.verify(at_most_per_second=5, path="/v1/kvv/*")
+    consul_agent.journal.verify(at_most_per_second=5, path="/v1/kvv/*", allow_inconclusive=True)
+
+
+def test_a_closed_port_is_inconclusive(consul_cluster):
+    consul.Consul().agent.services()
+    consul_cluster.faults.crash("c1").undo()
+    with pytest.raises(InconclusiveError, match="can't see refused connections to c1"):
+        consul_cluster.journal.verify(at_most_per_second=5)
+
+    consul_cluster.journal.clear()
+    consul.Consul().agent.services()
+    consul_cluster.journal.verify(at_most_per_second=5)
+
+
+def test_a_rule_that_was_never_applied_is_inconclusive(consul_agent):
+    with pytest.raises(InconclusiveError, match="never applied"):
+        with consul_agent.faults.wire(actions.reset(), path="/v1/kv", lifetime="1h"):
+            consul.Consul().kv.get("a")
+            consul_agent.clock.advance("1h")
+    with pytest.raises(InconclusiveError, match="can't see refused connections"):
+        with consul_agent.faults.fail("connection-refused"):
+            pass
+    with consul_agent.faults.fail("txn-conflict", allow_inconclusive=True):
+        pass
+    with pytest.raises(KeyError), consul_agent.faults.fail("txn-conflict"):
+        raise KeyError
+
+
+def test_a_failure_keeps_its_count_after_its_end(consul_agent):
+    with consul_agent.faults.fail("index-zero") as failure:
+        consul.Consul().kv.get("a")
+        consul_agent.faults.heal()
+    assert failure.applied() == 1
+
+
+@pytest.mark.parametrize(
+    "flags, status, label",
+    [
+        ("-at-most 1", 0, "PASS"),
+        ("-at-most 0 -allow-inconclusive", 2, "FAIL"),
+        ("-at-most 1 -method PUT", 3, "INCONCLUSIVE"),
+        ("-at-most 1 -method PUT -allow-inconclusive", 0, "INCONCLUSIVE"),
+        ("-at-most 0 clear", 1, ""),
+    ],
+)
+def test_the_command_exits_with_the_verdict(consul_agent, flags, status, label):
+    consul.Consul().kv.get("a")
+    result = run("sim", "journal", *flags.split())
+    assert (result.returncode, result.stdout.partition(":")[0]) == (status, label)
+
+
+@pytest.mark.parametrize("command", ["undo f1", "heal"])
+def test_the_command_reports_a_failure_that_was_never_applied(consul_agent, command):
+    consul_agent.faults.fail("txn-conflict")
+    assert "INCONCLUSIVE: f1 (fail txn-conflict) was never" in run("sim", *command.split()).stdout
+
+
+def test_fixtures_start_no_cluster_inside_another(pytester):
+    pytester.makepyfile("def test_a(consul_agent): ...\ndef test_b(consul_cluster): ...")
+    result = run("run", "--", sys.executable, "-m", "pytest", "-p", "no:cacheprovider")
+    assert "2 errors" in result.stdout
+    assert "Run pytest directly" in result.stdout

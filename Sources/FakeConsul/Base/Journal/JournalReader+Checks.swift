@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: MIT
+
+/// Decides checks of the journal. Only the requests of clients count, not those of the simulation or of test helpers.
+extension JournalReader {
+    func verify(_ check: JournalCheck) -> JournalVerdict {
+        do throws(FakeConsulError) {
+            try self.check(check.match)
+            try check.expectation.checkIsMeaningful()
+        } catch {
+            return JournalVerdict(verdict: .inconclusive(error.description), count: 0, violations: [])
+        }
+
+        let matching = clientRecords(check.match)
+        let (measured, excess) = measure(matching, for: check.expectation)
+        let isTooFew = matching.count < check.expectation.minimum
+        let eviction = evictionGap(in: check.match)
+        var gaps = eviction.map { [$0] } ?? []
+        var notes = self.notes(on: matching, for: check.match)
+
+        switch check.expectation {
+        case .atLeast:
+            // Missing requests can only add to the count.
+            gaps = isTooFew ? gaps : []
+        case .atMost, .exactly, .atMostPerSecond, .noIndexOlderThan:
+            let (used, unused) = closedPorts(in: check.match)
+            if !used.isEmpty {
+                gaps.append(
+                    "can't see refused connections to \(abbreviated(used, to: 5, name: name(of:))), whose port was "
+                        + "closed: reset connections with the failure connection-reset instead, or clear the journal "
+                        + "after the outage"
+                )
+            } else if !unused.isEmpty {
+                notes += "; can't see refused connections to \(abbreviated(unused, to: 5, name: name(of:)))"
+            }
+        }
+
+        if matching.isEmpty, let path = unknownPath(in: check.match.request) {
+            gaps.append("Consul has no endpoint for the path \(GoQuote.quote(path)): check its spelling and its *")
+        }
+
+        let isViolated = !excess.isEmpty || isTooFew && eviction == nil
+        let (evidence, absence) = self.evidence(for: check, matching, measured: measured, notes: notes)
+        return JournalVerdict(
+            verdict: Verdict(
+                violation: isViolated ? measured + notes : nil,
+                gaps: gaps,
+                evidence: evidence,
+                otherwise: absence + notes
+            ),
+            count: matching.count,
+            violations: (isViolated && isTooFew ? matching : excess).prefix(JournalVerdict.maxViolations).map(entry)
+        )
+    }
+
+    private func clientRecords(_ match: JournalMatch) -> [JournalRecord] {
+        records(match).filter { !$0.isOwn }
+    }
+
+    /// Returns the measurement in words, and the requests that are above the limit.
+    private func measure(_ matching: [JournalRecord], for expectation: JournalExpectation) -> (String, [JournalRecord])
+    {
+        let count = counted(matching.count, "request")
+        switch expectation {
+        case .atLeast(let minimum):
+            return ("\(count), expected at least \(minimum)", [])
+        case .atMost(let most):
+            return ("\(count), expected at most \(most)", Array(matching.dropFirst(most)))
+        case .exactly(let number):
+            return ("\(count), expected exactly \(number)", Array(matching.dropFirst(number)))
+        case .atMostPerSecond(let most):
+            let (worst, over) = Self.busiestSecond(matching, limit: most)
+            return ("\(counted(worst, "request")) in the busiest second, expected at most \(most)", over)
+        case .noIndexOlderThan(let limit):
+            let (oldest, late) = outdatedRequests(matching, limit: limit)
+            let message = "the oldest index was outdated for \(GoDuration.format(oldest))"
+            return ("\(message), expected at most \(GoDuration.format(limit))", late)
+        }
+    }
+
+    /// Returns the remarks that explain the count, each after a semicolon.
+    private func notes(on matching: [JournalRecord], for match: JournalMatch) -> String {
+        let refused = matching.count { $0.isRefused }
+        let own = count(match) - matching.count
+        let refusals = refused == 0 ? "" : "; including \(counted(refused, "refused connection"))"
+        return own == 0 ? refusals : "\(refusals); not counting \(own) from test helpers or the simulation"
+    }
+
+    /// Returns the requests that could have violated the check, and the reason to give if there are none.
+    private func evidence(
+        for check: JournalCheck,
+        _ matching: [JournalRecord],
+        measured: String,
+        notes: String
+    ) -> (Verdict.Evidence?, absence: String) {
+        let match = check.match
+        // The status is left out, so that a limit on errors passes if all requests have succeeded.
+        var scope = JournalMatch(match.request, since: match.since, until: match.until)
+        var detail = "\(matching.count) matching"
+
+        switch check.expectation {
+        case .noIndexOlderThan:
+            let count = matching.count { $0.requestIndex > 0 && !$0.isRefused }
+            return (
+                Verdict.Evidence(count, "blocking query", plural: "blocking queries", detail: measured + notes),
+                "no blocking query matches: check the filter, and that the client sends ?index="
+            )
+        case .atMost(0), .exactly(0), .atMostPerSecond(0):
+            scope.request = RequestMatch(client: match.request.client)
+        case .atMostPerSecond:
+            detail = measured
+        case .atLeast, .atMost, .exactly:
+            break
+        }
+
+        let total = journal.records.count { !$0.isOwn }
+        return (
+            Verdict.Evidence(clientRecords(scope).count, "request", detail: detail + notes),
+            total == 0
+                ? "no client has sent a request: check that it runs, and uses this simulation"
+                : "the filter matches none of \(counted(total, "request")): correct it, or expect exactly 0"
+        )
+    }
+
+    private func evictionGap(in match: JournalMatch) -> String? {
+        guard let evicted = journal.coverage.evicted, (match.since ?? evicted.until) <= evicted.until else {
+            return nil
+        }
+        return "the journal keeps \(counted(journal.capacity, "request")), and has dropped \(evicted.count): "
+            + "check and clear it more often, or check only the time since then"
+    }
+
+    /// Returns the closed ports at which requests may have been missed, by whether a client is known to use them.
+    private func closedPorts(in match: JournalMatch) -> (used: [Int], unused: [Int]) {
+        // A refused connection has no status.
+        guard match.statuses == nil, match.dnsStatus == nil else { return ([], []) }
+
+        let coverage = journal.coverage
+        let closed = coverage.closedPorts(since: match.since, until: match.until).filter {
+            match.request.appliesTo(name(of: $0))
+        }
+        guard !closed.isEmpty, !coverage.socketReceivers.isEmpty else { return ([], []) }
+
+        // A check of requests to Consul doesn't depend on the ports of service instances.
+        let called = Set(clientRecords(JournalMatch(match.request)).map { $0.agent })
+        let isNamed = match.request.agent != nil
+        let relevant = closed.filter { $0 < Self.firstInstance || isNamed || called.contains($0) }
+        let used = isNamed ? Set(relevant) : coverage.socketReceivers
+        return (relevant.filter { used.contains($0) }, relevant.filter { !used.contains($0) })
+    }
+
+    /// Returns the filter's path if it is meant for Consul's API, but matches none of the routes.
+    private func unknownPath(in match: RequestMatch) -> String? {
+        guard agents.contains(where: { match.appliesTo($0.name) }) else { return nil }
+        return match.path.flatMap(unknownPath(of:))
+    }
+
+    private func unknownPath(of pattern: PathPattern) -> String? {
+        switch pattern {
+        case .anyOf(let patterns):
+            return patterns.compactMap(unknownPath(of:)).first
+        case .prefix(let text):
+            return unknownPath(of: .glob(text + "*"))
+        case .exact(let text), .glob(let text):
+            // Other paths can belong to DNS or to service instances.
+            guard text.hasPrefix(instances.isEmpty ? "/" : "/v1/") else { return nil }
+
+            let start = String(text.prefix { $0 != "*" })
+            let isKnown = routes.contains { route in
+                let isBelow = route.hasSuffix("/") && start.hasPrefix(route)
+                return isBelow || (start == text ? route == text : route.hasPrefix(start))
+            }
+            return isKnown ? nil : text
+        }
+    }
+}
+
+extension JournalExpectation {
+    fileprivate var minimum: Int {
+        switch self {
+        case .atLeast(let number), .exactly(let number): number
+        case .atMost, .atMostPerSecond, .noIndexOlderThan: 0
+        }
+    }
+
+    fileprivate func checkIsMeaningful() throws(FakeConsulError) {
+        switch self {
+        case .atLeast(let number):
+            guard number > 0 else { throw FakeConsulError("at least \(number) can never fail: expect at least 1") }
+        case .atMost(let number), .exactly(let number), .atMostPerSecond(let number):
+            guard number >= 0 else { throw FakeConsulError("the expected number must not be negative") }
+        case .noIndexOlderThan:
+            break
+        }
+    }
+}

@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+import FakeConsulTestSupport
+import Testing
+
+/// Runs of `simulate` and scoped faults pass only with evidence.
+struct SimulationEvidenceTests {
+    private typealias Body = @Sendable (FakeConsul.Simulation) async throws -> Void
+
+    private func verdict(_ body: @escaping Body) async throws -> Verdict {
+        do {
+            let report = try await FakeConsul.simulate(.init(servers: 3, clients: 1, seed: 1), body)
+            expect(report.verdict.isPass)
+            return report.verdict
+        } catch let error as FakeConsulError {
+            let verdict = try require(error.report).verdict
+            expectEqual(error.code, verdict.isFailure ? .simulationFailed : .inconclusive)
+            return verdict
+        }
+    }
+
+    private func expectInconclusive(_ reason: String, _ body: @escaping Body) async throws {
+        let verdict = try await verdict(body)
+        expectEqual(verdict.name, "inconclusive", reason)
+        expect(verdict.reason, contains: reason)
+    }
+
+    enum Check: CaseIterable {
+        case always, asyncAlways, eventually, wait
+    }
+
+    /// The subject writes a key as the last act of the run. The idle one writes none.
+    @Test(arguments: Check.allCases, [("good", "passed"), ("bad", "failed"), ("", "inconclusive")])
+    func eachCheck_tellsCorrectBuggyAndIdleCodeApart(check: Check, subject: (key: String, verdict: String)) async throws
+    {
+        let verdict = try await verdict { sim in
+            var written = ""
+            if check == .always {
+                sim.always("never bad") { written != "bad" }
+            } else if check == .asyncAlways {
+                sim.always("never bad") { try await sim.kv.get("bad") == nil }
+            }
+
+            try await sim.clock.sleep(for: .seconds(1))
+            if !subject.key.isEmpty {
+                try await sim.kv.put(subject.key, "1")
+                written = subject.key
+            }
+
+            if check == .eventually {
+                try await sim.eventually(within: .seconds(1)) { written != "bad" }
+            } else if check == .wait {
+                try await sim.consul.wait(within: .seconds(1)) { written != "bad" }
+            }
+        }
+        expectEqual(verdict.name, subject.verdict, "\(verdict)")
+    }
+
+    @Test(arguments: [
+        (0, 900, "was never evaluated"), (1, 900, "was not evaluated at the end"), (1, 40, "was stuck for"),
+    ])
+    func invariant_isInconclusive_whenItsAgentIsFrozen(start: Int, length: Int, reason: String) async throws {
+        try await expectInconclusive(reason) { sim in
+            sim.always("responds") { try await sim.clients[0].send("GET", "/v1/agent/services").status == 200 }
+            try await sim.clock.sleep(for: .seconds(start))
+            try await sim.consul.inject(.pause("c1"), for: .seconds(length))
+            try await sim.send("PUT", "/v1/kv/a")
+            try await sim.clock.sleep(for: .seconds(45))
+        }
+    }
+
+    @Test func unfinishedWork_isInconclusive() async throws {
+        try await expectInconclusive("was never true") { sim in
+            sim.spawn { try await sim.eventually(within: .seconds(60)) { false } }
+            try await sim.send("PUT", "/v1/kv/a")
+        }
+        try await expectInconclusive("was still waiting") { sim in
+            sim.spawn { try await sim.consul.wait(for: .healthy("web")) }
+            try await sim.send("PUT", "/v1/kv/a")
+        }
+        try await expectInconclusive("injected no fault") { sim in
+            sim.spawn { try await sim.randomFaults(for: .seconds(60)) }
+            try await sim.send("PUT", "/v1/kv/a")
+        }
+    }
+
+    @Test func faults_areInconclusive_whenNoCodeMeetsThem() async throws {
+        try await expectInconclusive("sent no request") { sim in
+            try await sim.kv.put("a", "b")
+            try await sim.randomFaults(for: .seconds(10))
+        }
+        try await expectInconclusive("was never applied") { sim in
+            try await sim.consul.inject(.txnConflict)
+            try await sim.send("PUT", "/v1/kv/a")
+        }
+    }
+
+    @Test func inconclusiveRun_isReturned_whenAllowed() async throws {
+        let report = try await FakeConsul.simulate(.init(), allowsInconclusive: true) { _ in }
+        expectEqual(report.verdict.name, "inconclusive")
+    }
+
+    @Test func wait_rejectsAConditionThatIsAlwaysTrue() async throws {
+        try await withFakeConsul { consul in
+            await expectEqual(errorCode { try await consul.wait(for: .healthy("web", 0)) }, .invalidArgument)
+        }
+    }
+
+    @Test(arguments: [
+        Fault.wire(WireRule("", RequestMatch(path: "/v1/kv"), .reset())),
+        .fail(.txnConflict), .fail(.dnsFails), .fail(.datacenterCut),
+    ])
+    func scopedFault_isInconclusive_whenItIsNeverApplied(fault: Fault) async throws {
+        try await withFakeConsul { consul in
+            let code = await errorCode {
+                try await consul.withFault(fault) { try await consul.send("GET", "/v1/kv/a?dc=dc1") }
+            }
+            expectEqual(code, .inconclusive)
+            await expectEqual(consul.faults, [])
+            try await consul.withFault(fault, allowsInconclusive: true) {}
+        }
+    }
+
+    @Test func failureMode_keepsTheSumOfItsRules_afterItsEnd() async throws {
+        try await withFakeConsul(.init(clock: .manual)) { consul in
+            let failure = try await consul.inject(.agentAndCatalogDiffer, for: .seconds(1))
+            try await consul.send("GET", "/v1/catalog/service/web")
+            try await consul.send("GET", "/v1/health/service/web")
+            try await consul.advance(by: .seconds(2))
+            await expectEqual(consul.faults, [])
+            await expectEqual(failure.state?.verdict?.description, "PASS: 2 affected requests")
+        }
+    }
+
+    @Test func fixtures_areRejected_insideAnotherSimulation() async throws {
+        try FakeConsul.checkIsNotEnclosed { $0 == "CONSUL_SIM_ADDR" ? "127.0.0.1:8400" : nil }
+        let code = await errorCode {
+            try FakeConsul.checkIsNotEnclosed { $0 == "FAKE_CONSUL_ENCLOSING" ? "127.0.0.1:8400" : nil }
+        }
+        expectEqual(code, .invalidArgument)
+    }
+}
