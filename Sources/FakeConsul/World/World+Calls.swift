@@ -24,7 +24,11 @@ extension World {
 
         let message =
             isCurrentAddress ? "nothing is listening at \(location)" : "\(instance.name) has moved from \(location)"
-        let rule = cluster.faults.rules.countRefusal(at: instance.name, isInstance: true)
+        let rule = cluster.faults.rules.countRefusal(
+            at: instance.name,
+            isInstance: true,
+            isOwn: request?.isOwn ?? false
+        )
         if let request {
             cluster.journal.recordRefusal(of: request, at: instance.number, rule: rule, now: cluster.now)
         } else {

@@ -278,7 +278,11 @@ package final class World {
 
     /// Records a request that found its port closed, in the journal and for the rules that have closed the port.
     func recordRefusal(of request: Request, at agent: Int) {
-        let rule = cluster.faults.rules.countRefusal(at: cluster.name(of: agent), isInstance: agent >= Instance.first)
+        let rule = cluster.faults.rules.countRefusal(
+            at: cluster.name(of: agent),
+            isInstance: agent >= Instance.first,
+            isOwn: request.isOwn
+        )
         cluster.journal.recordRefusal(of: request, at: agent, rule: rule, now: cluster.now)
     }
 

@@ -110,6 +110,7 @@ struct SimulationEvidenceTests {
     @Test(arguments: [
         Fault.wire(WireRule("", RequestMatch(path: "/v1/kv"), .reset())),
         .fail(.txnConflict), .fail(.dnsFails), .fail(.datacenterCut),
+        .wire(WireRule("", .all, .respondEarly())),
     ])
     func scopedFault_isInconclusive_whenItIsNeverApplied(fault: Fault) async throws {
         try await withFakeConsul { consul in
@@ -119,6 +120,14 @@ struct SimulationEvidenceTests {
             expectEqual(code, .inconclusive)
             await expectEqual(consul.faults, [])
             try await consul.withFault(fault, allowsInconclusive: true) {}
+        }
+    }
+
+    @Test func scopedFault_needsMoreThanATestHelper() async throws {
+        try await withFakeConsul { consul in
+            let code = await errorCode { try await consul.withFault(.indexZero) { try await consul.kv.get("a") } }
+            expectEqual(code, .inconclusive)
+            _ = try await consul.withFault(.indexZero) { try await consul.send("GET", "/v1/kv/a") }
         }
     }
 

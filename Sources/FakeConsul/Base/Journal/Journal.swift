@@ -32,7 +32,7 @@ final class Journal {
 
     func recordStart(_ request: Request, id: RequestID, at agent: Int, now: Instant) {
         let isHelper = request.userAgent == Request.helperUserAgent
-        let isOwn = isHelper || request.userAgent == JournalRecord.simulationClient
+        let isOwn = request.isOwn
         if !isOwn, request.remoteAddress != Request.inProcessAddress {
             coverage.recordSocketClient(of: agent)
         }

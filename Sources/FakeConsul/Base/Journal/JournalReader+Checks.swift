@@ -35,7 +35,10 @@ extension JournalReader {
         }
 
         if matching.isEmpty, let path = unknownPath(in: check.match.request) {
-            gaps.append("Consul has no endpoint for the path \(GoQuote.quote(path)): check its spelling and its *")
+            gaps.append(
+                "the path \(GoQuote.quote(path)) looks mistyped: check its spelling and its *, leave out the query, "
+                    + "or name the service that it belongs to as the agent"
+            )
         }
 
         let isViolated = !excess.isEmpty || isTooFew && eviction == nil
@@ -148,7 +151,7 @@ extension JournalReader {
         return (relevant.filter { used.contains($0) }, relevant.filter { !used.contains($0) })
     }
 
-    /// Returns the filter's path if it is meant for Consul's API, but matches none of the routes.
+    /// Returns the filter's path if it is meant for Consul's API, but is probably a mistake.
     private func unknownPath(in match: RequestMatch) -> String? {
         guard agents.contains(where: { match.appliesTo($0.name) }) else { return nil }
         return match.path.flatMap(unknownPath(of:))
@@ -161,8 +164,14 @@ extension JournalReader {
         case .prefix(let text):
             return unknownPath(of: .glob(text + "*"))
         case .exact(let text), .glob(let text):
-            // Other paths can belong to DNS or to service instances.
-            guard text.hasPrefix(instances.isEmpty ? "/" : "/v1/") else { return nil }
+            guard text.hasPrefix("/") else { return nil }
+
+            // A path has no query, and only a wildcard makes it a prefix.
+            let lacksWildcard =
+                text.hasSuffix("/") && routes.contains { $0.hasSuffix("/") && text.hasPrefix($0) }
+                && count(JournalMatch(RequestMatch(path: .prefix(text))))
+                    > count(JournalMatch(RequestMatch(path: pattern)))
+            guard !text.contains("?"), !lacksWildcard else { return text }
 
             let start = String(text.prefix { $0 != "*" })
             let isKnown = routes.contains { route in

@@ -69,6 +69,9 @@ extension Request {
     /// The user agent of test helpers, also in other languages, and of the simulation's own requests.
     static let helperUserAgent = "fake-consul-helper"
 
+    /// True if the request comes from a test helper, the web UI or the simulation itself.
+    var isOwn: Bool { userAgent == Self.helperUserAgent || userAgent == JournalRecord.simulationClient }
+
     /// Keeps the request out of the journal's checks.
     mutating func markAsOwn() {
         userAgent = Self.helperUserAgent

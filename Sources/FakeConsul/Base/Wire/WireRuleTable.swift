@@ -10,6 +10,8 @@ struct WireRuleTable {
         fileprivate(set) var matched = 0
         /// The number of requests to which the rule applied.
         fileprivate(set) var applied = 0
+        /// The same number without test helpers' requests, and without those that the actions leave alone.
+        fileprivate(set) var affected = 0
         fileprivate var random: SeededRandom
         fileprivate var limiter = WireLimiter()
         fileprivate var responseCache = WireResponseCache()
@@ -57,12 +59,13 @@ struct WireRuleTable {
     }
 
     /// Counts a refused connection for the rules that close the port. Returns the name of the last one, if any.
-    mutating func countRefusal(at agent: String, isInstance: Bool) -> String? {
+    mutating func countRefusal(at agent: String, isInstance: Bool, isOwn: Bool) -> String? {
         var name: String?
         for index in entries.indices
         where entries[index].refuses && entries[index].rule.match.appliesTo(agent, isInstance: isInstance) {
             entries[index].matched += 1
             entries[index].applied += 1
+            entries[index].affected += isOwn ? 0 : 1
             name = entries[index].rule.name
         }
         return name
@@ -135,7 +138,10 @@ struct WireRuleTable {
         }
 
         if match.cacheKey == nil {
+            let blocks = request.blockingIndex != nil || request.query.has("hash")
+            let onlyInterrupts = plan.interrupt != nil && entries[index].rule.actions.count == 1
             entries[index].applied += 1
+            entries[index].affected += request.isOwn || onlyInterrupts && !blocks ? 0 : 1
         }
 
         return match

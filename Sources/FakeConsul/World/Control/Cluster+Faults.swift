@@ -156,11 +156,9 @@ extension Cluster {
 
     private func addRequestCounts(of fault: ActiveFault, to state: inout FaultState) {
         if case .dns = fault.fault {
-            state.add(matched: fault.queryCount, applied: fault.queryCount)
+            state.add(matched: fault.queryCount, applied: fault.queryCount, affected: fault.queryCount)
         } else if let entry = faults.rules.entries.first(where: { $0.serial == fault.ruleSerial }) {
-            // Such a rule only exempts requests from a failure's other rules.
-            let isExemption = fault.isPart && entry.rule.actions == [WireAction.setHeaders([])]
-            state.add(matched: entry.matched, applied: isExemption ? 0 : entry.applied)
+            state.add(matched: entry.matched, applied: entry.applied, affected: entry.affected)
             state.closesPorts = state.closesPorts || entry.refuses
         }
     }

@@ -254,26 +254,31 @@ public struct FaultState: Hashable, Sendable, JSONConvertible, JSONWritable {
     /// The number of requests to which a wire rule or a DNS fault was applied. For a failure mode, it is the sum over
     /// such parts. Nil for faults that don't act on single requests.
     public var applied: Int?
+    /// The number of requests of the code under test on which the fault had an effect.
+    var affected = 0
     /// True if a rule of the fault refuses connections.
     var closesPorts = false
 
-    /// Passed if the fault was applied to a request, and otherwise inconclusive. Nil if ``applied`` is.
+    /// Passed if the fault was applied to a client's request, and otherwise inconclusive. Nil if ``applied`` is.
     public var verdict: Verdict? {
         guard let matched, let applied else { return nil }
 
         let absence =
             if closesPorts {
                 "can't see refused connections over real sockets: reset connections instead of refusing them"
+            } else if applied > 0 {
+                "affected no client: it was only applied to test helpers, or it needs a blocking query"
             } else if matched > 0 {
                 "was never applied: it matched \(counted(matched, "request")), but let all through; send more"
             } else {
                 "was never applied: no request matched; check its filter, and that the client sends one meanwhile"
             }
-        let evidence = Verdict.Evidence(applied, "affected request")
+        let evidence = Verdict.Evidence(affected, "affected request")
         return Verdict(violation: nil, evidence: evidence, otherwise: "\(id) (\(summary)) \(absence)")
     }
 
-    mutating func add(matched: Int, applied: Int) {
+    mutating func add(matched: Int, applied: Int, affected: Int) {
+        self.affected += affected
         self.matched = (self.matched ?? 0) + matched
         self.applied = (self.applied ?? 0) + applied
     }

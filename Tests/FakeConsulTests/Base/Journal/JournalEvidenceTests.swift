@@ -74,8 +74,11 @@ struct JournalEvidenceTests {
 
     @Test(arguments: [
         (#"{"match":{"path":"/v1/kv/b"},"at_most_per_second":5}"#, "INCONCLUSIVE: the filter matches none of 6"),
-        (#"{"match":{"path":"/v1/kvv/*"},"exactly":0}"#, "INCONCLUSIVE: Consul has no endpoint"),
-        (#"{"match":{"path":"/v1/kv"},"at_most":0}"#, "INCONCLUSIVE: Consul has no endpoint"),
+        (#"{"match":{"path":"/v1/kvv/*"},"exactly":0}"#, "INCONCLUSIVE: the path"),
+        (#"{"match":{"path":"/v1/kv"},"at_most":0}"#, "INCONCLUSIVE: the path"),
+        (#"{"match":{"path":"/v1/kv/"},"at_most":0}"#, "INCONCLUSIVE: the path"),
+        (#"{"match":{"path":"/kv/*"},"at_most":0}"#, "INCONCLUSIVE: the path"),
+        (#"{"match":{"path":"/v1/kv/*?index=*"},"at_most":0}"#, "INCONCLUSIVE: the path"),
         (#"{"match":{"client":"10.0.0.1"},"at_most":0}"#, "INCONCLUSIVE: the filter"),
         (#"{"match":{"since":"2100-01-01T00:00:00Z"},"at_most":0}"#, "INCONCLUSIVE: the filter"),
         (#"{"match":{"method":"PUT"},"no_index_older_than":"1s"}"#, "INCONCLUSIVE: no blocking query"),
