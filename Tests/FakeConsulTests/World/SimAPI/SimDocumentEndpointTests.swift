@@ -309,8 +309,15 @@ private enum FaultSchemas {
             ),
             .init("agents", .list(.text()), "The names of the affected agents."),
             .init("summary", .text(), "One line with the fault as it was given, and the agents that this selected."),
-            .init("matched", .integer, optional: true, "The number of requests that a wire rule has matched."),
-            .init("applied", .integer, optional: true, "The number of requests to which a wire rule was applied."),
+            .init("matched", .integer, optional: true, "The number of requests that the fault has matched."),
+            .init("applied", .integer, optional: true, "The number of requests to which the fault was applied."),
+            .init(
+                "verdict",
+                .text(),
+                optional: true,
+                "Inconclusive if the fault has affected no client, or else passed."
+            ),
+            .init("reason", .text(), optional: true, "The evidence, or why the verdict is inconclusive."),
             .init("waits_for", .text(), optional: true, "What a deployment or an upgrade is waiting for."),
             .init(
                 "advisories",
