@@ -58,7 +58,8 @@ def examine(programs):
             with open(report) as file:
                 found = json.load(file)
             findings = sorted(finding["rule"] for finding in found["findings"])
-            if findings != programs[kind] or process.returncode != (2 if findings else 0):
+            expected = ("failed", 2) if findings else ("passed", 0)
+            if findings != programs[kind] or (found["verdict"], process.returncode) != expected:
                 sys.exit(
                     "exam: the %s program has %s, status %d:\n%s"
                     % (kind, findings, process.returncode, output)

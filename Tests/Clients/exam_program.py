@@ -131,10 +131,15 @@ def retry(*request):
 
 def take_lock():
     """Returns a session that holds the lock."""
-    session = retry("PUT", "/v1/session/create", '{"TTL": "%ds"}' % TTL).split('"')[3]
-    while retry("PUT", "/v1/kv/jobs/lock?acquire=" + session, "x").strip() != "true":
-        time.sleep(3)
-    return session
+    while True:
+        session = retry("PUT", "/v1/session/create", '{"TTL": "%ds"}' % TTL).split('"')[3]
+        try:
+            while "true" not in request_consul("PUT", "/v1/kv/jobs/lock?acquire=" + session)[0]:
+                time.sleep(3)
+                request_consul("PUT", "/v1/session/renew/" + session)
+            return session
+        except OSError:
+            back_off(2)
 
 
 def work():

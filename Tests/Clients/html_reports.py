@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Tests the HTML report of a scenario in a real browser.
+"""Tests the HTML reports of scenarios and exams in a real browser.
 
 usage: html_reports.py BINARY
 
@@ -44,11 +44,11 @@ def check(description, condition, *details):
         sys.exit("HTML reports: check failed: %s %s" % (description, details))
 
 
-def open_report(browser, folder, scenario, status):
+def open_report(browser, folder, scenario, status, command=("scenario", "run")):
     """Returns the report's title, and its rendered texts by element ID."""
     report = os.path.join(folder, "report.html")
     run = subprocess.run(
-        [sys.argv[1], "scenario", "run", scenario, "-report", report],
+        [sys.argv[1], *command, scenario, "-report", report],
         capture_output=True,
         text=True,
     )
@@ -124,5 +124,14 @@ with tempfile.TemporaryDirectory() as directory:
         texts["diagram"],
     )
     check("hostile texts are only texts", texts["about"] == HOSTILE, texts["about"])
+
+    for test_case, status, start in (
+        ("baseline", 0, "PASS: 1 test case"),
+        ("frozen", 2, "FAIL: 1 test case"),
+        ("session-gone", 3, "INCONCLUSIVE: no test case applies"),
+    ):
+        exam = ("exam", "-like", "traefik", "-only")
+        _, texts = open_report(chromium, directory, test_case, status, exam)
+        check("the exam's verdict is first", texts["verdict"].startswith(start), texts["verdict"])
 
 print("HTML reports: passed")

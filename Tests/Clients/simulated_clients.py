@@ -44,14 +44,17 @@ def findings(report):
         test_cases = json.load(file)["test_cases"]
 
     return {
-        (one["name"], finding["rule"]): (finding["verdict"], finding["value"])
+        (one["name"], finding["rule"]): (
+            "warning" if finding["warning"] else finding["verdict"],
+            finding["value"],
+        )
         for one in test_cases
         for finding in one["rule_results"]
         # The real clients are not asked for theirs.
         if finding["rule"] != "forgets its state"
         # Only by chance is a poll waiting for a slow response when the fault ends.
         and (one["name"], finding["rule"], finding["verdict"])
-        != ("slow-responses", "no timeout", "good")
+        != ("slow-responses", "no timeout", "passed")
     }
 
 

@@ -31,11 +31,11 @@ struct LiveExamTests {
         exam.detectsOverload = false
 
         let rule = try require(exam.rules.firstIndex { $0.name == "sends too many requests" })
-        exam.rules[rule].weakThreshold = 40
-        exam.rules[rule].badThreshold = 50
+        exam.rules[rule].warningThreshold = 40
+        exam.rules[rule].failureThreshold = 50
         let report = try await exam.run()
         expectEqual(report.findings.map(\.rule.name), ["sends too many requests"], "\(report)")
-        expect(!report.passed)
+        expect(report.verdict.isFailure)
         expectEqual(report.testCases[0].skipReason, nil, "\(report)")
     }
 

@@ -25,7 +25,13 @@ def test_an_exam_finds_a_program_that_sends_too_many_requests(tmp_path):
     short.write_text('summary = "No faults."\nservers = 1\nduration = "1s"\n')
     report = fake_consul.exam([sys.executable, "-c", PROGRAM], only=[str(short)])
     assert report.findings == ["sends too many requests"], str(report)
-    assert report.verdicts == {"short": "bad"}
+    assert report.verdicts == {"short": "failed"}
+    assert not report.passed
+
+
+def test_an_exam_that_skips_every_test_case_does_not_pass():
+    report = fake_consul.exam([], only=["session-gone"], options=["-like", "traefik"])
+    assert report.verdict == "inconclusive"
     assert not report.passed
 
 

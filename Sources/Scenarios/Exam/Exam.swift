@@ -7,12 +7,12 @@ import FakeConsul
 /// ```swift
 /// let exam = Exam(of: "orders") { agent in try await OrderService(consul: agent.url).run() }
 /// let report = try await exam.run()
-/// #expect(report.passed, "\(report)")
+/// #expect(report.verdict.isPass, "\(report)")
 /// ```
 ///
 /// Each test case has its own simulation and starts its own instance of the program. The cases run concurrently, in
 /// real time: a default exam takes about two minutes. If the machine is overloaded, the exam repeats the affected test
-/// cases and runs fewer at a time. If that doesn't help, their verdict is ``ExamReport/Verdict/inconclusive``.
+/// cases and runs fewer at a time. If that doesn't help, they are inconclusive.
 public struct Exam: Sendable {
     /// The program's name in reports.
     public var name: String
@@ -99,12 +99,12 @@ public struct Exam: Sendable {
                 guard let (attempt, result) = try await group.next() else { return }
 
                 let jobs = schedule.jobs
-                schedule.end(attempt, wasOverloaded: result.verdict == .inconclusive)
+                schedule.end(attempt, wasOverloaded: result.wasOverloaded)
                 if schedule.jobs != jobs {
                     jobsChanged(schedule.jobs)
                 }
 
-                if result.verdict != .inconclusive {
+                if !result.wasOverloaded {
                     results[attempt.testCase] = result
                     progress(result)
                 }
@@ -311,23 +311,46 @@ public struct ExamRule: Sendable {
     public let impact: String
     /// How to fix the problem.
     public let advice: String
-    /// The value above which the verdict is `weak`.
-    public var weakThreshold: Double
-    /// The value above which the verdict is `bad`.
-    public var badThreshold: Double
-    /// True if the rule does not affect the verdict.
+    /// The value above which the rule passes with a warning.
+    public var warningThreshold: Double
+    /// The value above which the rule fails.
+    public var failureThreshold: Double
+    /// True if the rule is not evaluated.
     public var isDisabled = false
-    let measure: @Sendable (Observations) -> Measurement?
+    private let meter: Meter
+
+    /// A rule's metric, and the observations that it is computed from.
+    private typealias Meter = (measure: @Sendable (Observations) -> Measurement?, source: Observations.Source)
 
     struct Measurement {
         /// Infinite if the program never did what it should.
-        let value: Double
+        var value = 0.0
         /// A human-readable result: `retries after 1s, 2s, 4s`.
-        let message: String
+        var message = ""
+        /// The reason why the real value may be higher, and how to measure it; nil if the value is certain.
+        var gap: String?
     }
 
-    func verdict(on value: Double) -> ExamReport.Verdict {
-        isDisabled || value <= weakThreshold ? .good : value <= badThreshold ? .weak : .bad
+    /// Returns nil if the rule is disabled, or does not apply to the test case.
+    ///
+    /// - Parameter run: the verdict of the test case apart from its rules. If that is inconclusive, no rule passes.
+    func evaluate(_ observed: Observations, run: Verdict) -> ExamReport.RuleResult? {
+        guard !isDisabled, let found = meter.measure(observed) else { return nil }
+
+        let problem = found.message.isEmpty ? name : found.message
+        let verdict = Verdict(
+            violation: found.value > failureThreshold ? problem : nil,
+            gaps: [found.gap, run.isPass || run.isFailure ? nil : run.reason].compactMap { $0 },
+            evidence: observed.evidence(from: meter.source),
+            otherwise: Observations.noRequests
+        )
+        return ExamReport.RuleResult(
+            rule: self,
+            verdict: verdict,
+            warning: verdict.isPass && found.value > warningThreshold ? problem : nil,
+            value: found.value,
+            message: found.message
+        )
     }
 
     /// All rules, in report order. They are defined in `rules.hcl`.
@@ -338,9 +361,9 @@ public struct ExamRule: Sendable {
         )
 
         return (file?.value.list("rule") ?? []).compactMap { rule in
-            guard let measure = measurements[rule.text("name")],
-                let weakThreshold = Double(rule.text("weak")),
-                let badThreshold = Double(rule.text("bad"))
+            guard let meter = measurements[rule.text("name")],
+                let warningThreshold = Double(rule.text("warn")),
+                let failureThreshold = Double(rule.text("fail"))
             else {
                 return nil
             }
@@ -350,33 +373,35 @@ public struct ExamRule: Sendable {
                 metric: rule.text("metric"),
                 impact: rule.text("impact"),
                 advice: rule.text("advice"),
-                weakThreshold: weakThreshold,
-                badThreshold: badThreshold,
-                measure: measure
+                warningThreshold: warningThreshold,
+                failureThreshold: failureThreshold,
+                meter: meter
             )
         }
     }()
 
-    private static let measurements: [String: @Sendable (Observations) -> Measurement?] = [
-        "exits": \.exit,
-        "no back-off": \.retries,
-        "no timeout": \.longestRequestWait,
-        "ignores an index that goes back": \.lostIndex,
-        "keeps a lost lock": \.lostLock,
-        "registers once": \.reregistrationDelay,
-        "recovers slowly": \.recovery,
-        "forgets its state": \.stateLossTime,
-        "stops at one failure": \.updateDelay,
-        "trusts dead instances": \.lossDelay,
-        "sends failing requests": \.baselineErrorRate,
-        "sends too many requests": \.baselineRequestRate,
-        "calls dead instances": \.unhealthyCallTime,
-        "calls one instance only": \.busiestInstanceShare,
-        "forgets instances that return": \.instanceRecoveryDelay,
-        "waits for a silent instance": \.longestCallWait,
-        "tries no other instance": \.unretriedCallShare,
-        "stops calling healthy instances": \.needlessOutage,
-        "fails in deployments": \.deploymentOutage,
+    private static let measurements: [String: Meter] = [
+        "exits": ({ $0.exit }, .requests),
+        "no back-off": ({ $0.retries }, .requests),
+        "no timeout": ({ $0.longestRequestWait }, .requests),
+        "ignores an index that goes back": ({ $0.lostIndex }, .requests),
+        "keeps a lost lock": ({ $0.lostLock }, .requests),
+        "registers once": ({ $0.reregistrationDelay }, .requests),
+        "misses heartbeats": ({ $0.missedHeartbeats }, .requests),
+        "recovers slowly": ({ $0.recovery }, .requests),
+        "forgets its state": ({ $0.stateLossTime }, .state),
+        "stops at one failure": ({ $0.updateDelay }, .requests),
+        "trusts dead instances": ({ $0.lossDelay }, .state),
+        "ignores health checks": ({ $0.unhealthyInstanceDelay }, .requests),
+        "sends failing requests": ({ $0.baselineErrorRate }, .requests),
+        "sends too many requests": ({ $0.baselineRequestRate }, .requests),
+        "calls dead instances": ({ $0.unhealthyCallTime }, .calls),
+        "calls one instance only": ({ $0.busiestInstanceShare }, .calls),
+        "forgets instances that return": ({ $0.instanceRecoveryDelay }, .calls),
+        "waits for a silent instance": ({ $0.longestCallWait }, .calls),
+        "tries no other instance": ({ $0.unretriedCallShare }, .calls),
+        "stops calling healthy instances": ({ $0.needlessOutage }, .calls),
+        "fails in deployments": ({ $0.deploymentOutage }, .calls),
     ]
 }
 
@@ -385,8 +410,8 @@ public struct ExamRule: Sendable {
 extension ExamRule {
     private struct Override: CodecRepresentable {
         let name: String
-        let weakThreshold: Double?
-        let badThreshold: Double?
+        let warningThreshold: Double?
+        let failureThreshold: Double?
         let isDisabled: Bool
 
         private static func limit(_ name: String, _ summary: String) -> Field<Double?> {
@@ -398,10 +423,10 @@ extension ExamRule {
                 "rule",
                 "Overrides a rule",
                 .text("name", "The rule's name."),
-                limit("weak", "The value above which the verdict is weak."),
-                limit("bad", "The value above which the verdict is bad."),
+                limit("warn", "The value above which the rule passes with a warning."),
+                limit("fail", "The value above which the rule fails."),
                 .flag("off", "Disables the rule."),
-                make: { Override(name: $0, weakThreshold: $1, badThreshold: $2, isDisabled: $3) }
+                make: { Override(name: $0, warningThreshold: $1, failureThreshold: $2, isDisabled: $3) }
             )
         ]
     }
@@ -419,7 +444,7 @@ extension ExamRule {
         ]
     }
 
-    /// Returns all rules, with the overrides from a file applied: `rule "no timeout" { weak = 5 }`.
+    /// Returns all rules, with the overrides from a file applied: `rule "no timeout" { warn = 5 }`.
     ///
     /// - Throws: `FakeConsulError` with the line of the error.
     public static func rules(overriddenBy text: String) throws(FakeConsulError) -> [ExamRule] {
@@ -439,9 +464,13 @@ extension ExamRule {
                 }
 
                 // If only one threshold is overridden, adjust the other so that they stay in order.
-                let badThreshold = change.badThreshold ?? max(rules[index].badThreshold, change.weakThreshold ?? 0)
-                rules[index].weakThreshold = min(change.weakThreshold ?? rules[index].weakThreshold, badThreshold)
-                rules[index].badThreshold = badThreshold
+                let failureThreshold =
+                    change.failureThreshold ?? max(rules[index].failureThreshold, change.warningThreshold ?? 0)
+                rules[index].warningThreshold = min(
+                    change.warningThreshold ?? rules[index].warningThreshold,
+                    failureThreshold
+                )
+                rules[index].failureThreshold = failureThreshold
                 rules[index].isDisabled = change.isDisabled
             }
         } catch {

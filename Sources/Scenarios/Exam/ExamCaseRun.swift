@@ -45,6 +45,9 @@ final class ExamCaseRun {
     private var overload = OverloadDetector()
     private var running: RunningScenario?
     private var run: ScenarioRun?
+    private var rival: Rival?
+    /// The IDs of the agent's checks before the program started.
+    private var foreignChecks: Set<String>?
     private var isQueryingState = false
     private var hasStateCommandFailed = false
     /// The newest request before the program started.
@@ -54,6 +57,7 @@ final class ExamCaseRun {
     private static let startupTimeout = Duration.seconds(30)
     /// The limit for the time by which a busy machine prolongs the startup, and again the baseline period.
     private static let maxExtension = Duration.seconds(60)
+    private static let journalCapacity = 200_000
     private static let interval = Duration.milliseconds(250)
     /// How long a program has to recover.
     private static let recovery = Duration.seconds(40)
@@ -75,7 +79,7 @@ final class ExamCaseRun {
         agent = testbed.agents(for: nil)[0]
         lastRequest = testbed.journal.newestRequest
         observed = Observations(start: testbed.now, end: testbed.now)
-        testbed.journal.setCapacity(200_000)
+        testbed.journal.setCapacity(Self.journalCapacity)
     }
 
     func begin() {
@@ -102,6 +106,7 @@ final class ExamCaseRun {
         enter(.starting, at: testbed.now)
         lastRequest = testbed.journal.newestRequest
         recordResources()
+        recordChecks()
         testbed.holdRequests { [weak self] in self?.prepare(method: $0, path: $1, query: $2) ?? true }
 
         if let simulated = subject.simulated {
@@ -150,9 +155,14 @@ final class ExamCaseRun {
 
     /// Called before an agent handles a request. Returns false if the request has to wait.
     private func prepare(method: String, path: String, query: String) -> Bool {
-        // A program that has lost its lock often releases it immediately, and the order of the two matters.
-        if method == "DELETE" || query.contains("release=") || path.hasPrefix("/v1/session/destroy/") {
+        // A program that has lost its lock often releases or acquires it immediately, and the order matters.
+        if method == "DELETE" || query.contains("release=") || query.contains("acquire=")
+            || path.hasPrefix("/v1/session/destroy/")
+        {
             recordResources()
+        }
+        if rival?.delaysRequest(withQuery: query) == true {
+            return false
         }
 
         guard phase == .starting || phase == .baseline || testCase.programStartTime != nil,
@@ -168,12 +178,13 @@ final class ExamCaseRun {
         guard phase != .finished else { return }
 
         if subject.isCancelled() {
-            return end(with: .failed("the exam was interrupted"))
+            return end(with: .couldNotRun("the exam was interrupted"))
         }
 
         if phase != .setup {
             recordResources()
             recordHealth()
+            recordChecks()
             sampleState()
         }
 
@@ -212,7 +223,7 @@ final class ExamCaseRun {
         if overload.lostTime > Self.maxExtension {
             end(with: .overloaded)
         } else {
-            fail("the program sent no request within \(timeout.milliseconds / 1000)s")
+            endUnlessOverloaded(with: .idle)
         }
     }
 
@@ -247,8 +258,13 @@ final class ExamCaseRun {
     }
 
     private func recordResources() {
+        let locks = testbed.state.lockedKeys(in: datacenter)
+        if rival == nil, let lost = observed.resources.last?.found.locks.first(where: { !locks.contains($0) }) {
+            startRival(for: lost)
+        }
+
         let found = Observations.Resources(
-            locks: testbed.state.lockedKeys(in: datacenter),
+            locks: locks.filter { rival?.isActive != true || $0 != rival?.key },
             services: services.registered
         )
         if found != observed.resources.last?.found {
@@ -256,9 +272,41 @@ final class ExamCaseRun {
         }
     }
 
+    /// Starts a rival if a step has destroyed the sessions. Other faults would affect the rival too.
+    private func startRival(for key: String) {
+        guard let running,
+            running.timeline.steps.contains(where: { running.scenario.steps[$0.step].action.isFailure(.sessionGone) })
+        else { return }
+
+        let path = Client.path(of: key)
+        let request = testbed.journal.requests(after: lastRequest).last {
+            $0.path == path && $0.query.contains("acquire=")
+        }
+        rival = Rival(for: key, query: request?.query ?? "", on: testbed, agent: agent)
+    }
+
+    /// Records the program's TTL checks, unless there are faults, which may make them expire.
+    private func recordChecks() {
+        guard !testCase.steps.contains(where: \.action.isDisruptive) else { return }
+
+        let token = testbed.state.managementToken
+        testbed.send("GET", "/v1/agent/checks", token: token, to: agent, within: .seconds(1)) { [self] response in
+            let checks = response.json.members
+            let foreign = foreignChecks ?? Set(checks.map(\.name))
+            foreignChecks = foreign
+            for (id, check) in checks where check.text("Type") == "ttl" && !foreign.contains(id) {
+                guard services.serviceOfInstance[check.text("ServiceID")] == nil else { continue }
+                observed.ttlChecks[id] = observed.ttlChecks[id] == true || check.text("Output").hasPrefix("TTL expired")
+            }
+        }
+    }
+
     private func sampleState() {
         if subject.simulated != nil, let client = running?.clients.first {
-            recordState(client.stateDescription)
+            recordLockClaim(client.holdsLock)
+            if !client.stateDescription.isEmpty || !observed.states.isEmpty {
+                recordState(client.stateDescription)
+            }
         }
 
         guard !isQueryingState, let queryState = subject.queryState else { return }
@@ -266,12 +314,23 @@ final class ExamCaseRun {
         isQueryingState = true
         queryState { [self] status, output in
             hasStateCommandFailed = status != 0
+            if status == 0 {
+                recordLockClaim(StateText.claimsLock(output))
+            }
+
             recordState(status == 0 ? output : "the state command exited with status \(status)")
             testbed.after(.seconds(1) - Self.interval) { [self] in isQueryingState = false }
         }
     }
 
+    private func recordLockClaim(_ isClaimed: Bool) {
+        if isClaimed != observed.lockClaims.last?.isClaimed {
+            observed.lockClaims.append((testbed.now, isClaimed))
+        }
+    }
+
     private func recordState(_ state: String) {
+        observed.stateSampleCount += 1
         let state = state.split(whereSeparator: \.isNewline).joined(separator: " ")
         if state != observed.states.last?.text {
             observed.states.append((testbed.now, state))
@@ -279,8 +338,12 @@ final class ExamCaseRun {
     }
 
     private func recordHealth() {
+        let agentPhase = testbed.state.phase(of: agent).phase
+        observed.wasAgentFrozen = observed.wasAgentFrozen || agentPhase == .frozen
+        observed.wasAgentDown = observed.wasAgentDown || agentPhase == .down || agentPhase == .gone
+
         // While its agent is down, the program can't learn that the instances on the same node count as unhealthy.
-        guard ![.frozen, .down, .gone].contains(testbed.state.phase(of: agent).phase) else { return }
+        guard ![.frozen, .down, .gone].contains(agentPhase) else { return }
 
         let healthy = services.healthyInstances
         observed.serviceOfInstance = services.serviceOfInstance
@@ -307,7 +370,7 @@ final class ExamCaseRun {
                     healthyCount: healthy[$0]?.count ?? 0
                 )
             },
-            showsState: subject.queryState != nil || subject.simulated != nil
+            showsState: subject.queryState != nil || !observed.states.isEmpty
         )
     }
 
@@ -392,8 +455,11 @@ final class ExamCaseRun {
 
         phase = .recovery
         completeObservations()
-        let hasRecovered = [observed.recovery, observed.stateLossTime].allSatisfy { $0?.value != .infinity }
-        let waited = observed.faultWindow.map { testbed.now - $0.upperBound } ?? .zero
+        let hasRecovered =
+            [observed.recovery, observed.stateLossTime].allSatisfy { $0?.value != .infinity }
+            && observed.recovery?.gap == nil && rival?.isActive != true
+            && (observed.lostLock?.gap == nil || observed.resources.last?.found.locks.isEmpty == false)
+        let waited = testbed.now - (observed.faultWindow?.upperBound ?? observed.start)
         // Simulated clients have stopped by now.
         let mayAwaitLock = subject.simulated == nil && !observed.resourcesBeforeFaults.locks.isEmpty
 
@@ -413,6 +479,8 @@ final class ExamCaseRun {
         observed.end = testbed.now
         observed.requests = testbed.journal.requests(after: lastRequest)
         observed.calls = testbed.journal.calls(after: lastRequest)
+        observed.rivalPeriod = rival?.period
+        observed.addressOfInstance = services.addressOfInstance
         let began = run.startedAt
         let steps = run.timeline.steps.map { (at: began + $0.at, step: run.scenario.steps[$0.step]) }
         let faults = steps.filter { $0.step.action.isDisruptive }
@@ -424,7 +492,11 @@ final class ExamCaseRun {
             .map { began + $0 }
 
         let last = (faults.map { $0.at + ($0.step.duration ?? .zero) } + restartEnds).max() ?? first
-        observed.losesData = faults.contains { $0.step.action.erasesData }
+        observed.faults = faults.map { at, step in
+            let end = step.duration.map { at + $0 } ?? testbed.now
+            return Observations.InjectedFault(action: step.action, period: at...max(at, end))
+        }
+        observed.losesData = faults.contains { $0.step.action.isFailure(.startsEmpty) }
         observed.isDeployment = faults.contains {
             if case .fault(.deploy) = $0.step.action {
                 true
@@ -463,22 +535,34 @@ final class ExamCaseRun {
             return fail(explain(termination.status, termination.output))
         }
 
-        let ruleResults = rules.compactMap { rule in
-            rule.measure(observed).map {
-                ExamReport.RuleResult(
-                    rule: rule,
-                    verdict: rule.verdict(on: $0.value),
-                    value: $0.value,
-                    message: $0.message
-                )
-            }
+        let verdict = verdictOfRun
+        let results = rules.compactMap { $0.evaluate(observed, run: verdict) }
+        endUnlessOverloaded(with: .evaluated(results, run: verdict))
+    }
+
+    /// The verdict apart from the rules: whether the test case ran as written, and the program met its faults.
+    private var verdictOfRun: Verdict {
+        let findings = run?.findings ?? []
+        if let violation = run?.violations.first(where: { !findings.contains($0.text) }) {
+            return .failed(violation.text)
         }
 
-        endUnlessOverloaded(with: .evaluated(ruleResults.worstFirst(by: \.verdict)))
+        var gaps = findings
+        if let problem = run?.problem, !testCase.expectations.isEmpty {
+            gaps.append("the expectations were not evaluated: \(problem.reason)")
+        }
+        if !testCase.loads.isEmpty {
+            gaps.append("the requests of simulated clients count as the program's: remove the test case's loads")
+        }
+        if testbed.journal.newestRequest - lastRequest > UInt64(Self.journalCapacity) {
+            gaps.append("the journal kept only the last \(Self.journalCapacity) requests: give the program less work")
+        }
+
+        return gaps.isEmpty ? observed.exposure : .inconclusive(gaps.joined(separator: "; "))
     }
 
     private func fail(_ reason: String) {
-        endUnlessOverloaded(with: .failed(reason))
+        endUnlessOverloaded(with: .couldNotRun(reason))
     }
 
     private func endUnlessOverloaded(with outcome: ExamReport.ExamCase.Outcome) {
@@ -520,10 +604,9 @@ extension Scenario {
 }
 
 extension Action {
-    /// True if the action erases all of Consul's data.
-    fileprivate var erasesData: Bool {
-        if case .fault(.fail(.startsEmpty)) = self {
-            true
+    func isFailure(_ failure: FailureMode) -> Bool {
+        if case .fault(.fail(let own)) = self {
+            own == failure
         } else {
             false
         }

@@ -4,43 +4,31 @@ import FakeConsul
 
 /// The results of an exam, for each test case.
 public struct ExamReport: Sendable {
-    /// The rating of a program, ordered from best to worst.
-    public enum Verdict: String, Sendable, Comparable, CaseIterable {
-        /// The measured value is within the rule's thresholds.
-        case good
-        /// The value is above ``ExamRule/weakThreshold``. The exam still passes.
-        case weak
-        /// The machine was too busy to evaluate a test case, even when it was repeated alone. The exam fails.
-        case inconclusive
-        /// The value is above ``ExamRule/badThreshold``. The exam fails.
-        case bad
-
-        /// Returns true if the first verdict is better than the second.
-        public static func < (a: Verdict, b: Verdict) -> Bool {
-            a.rank < b.rank
-        }
-
-        private var rank: Int { Self.allCases.firstIndex(of: self) ?? 0 }
-    }
-
     /// The result of one rule in one test case.
     public struct RuleResult: Sendable {
         /// The rule that was evaluated.
         public let rule: ExamRule
-        /// The rating of the measured value.
+        /// Failed if the value is above ``ExamRule/failureThreshold``.
         public let verdict: Verdict
+        /// The program's behaviour if the rule passed with a value above ``ExamRule/warningThreshold``; otherwise nil.
+        public let warning: String?
         /// The measured value; infinite if the program never did what it should.
         public let value: Double
         /// The program's behaviour, such as `retries after 1s, 2s, 4s`.
         public let message: String
+
+        /// True if the rule failed, or passed with a warning.
+        var isFinding: Bool { verdict.isFailure || warning != nil }
     }
 
     /// The result of one test case.
     public struct ExamCase: Sendable {
         enum Outcome {
-            case evaluated([RuleResult])
+            /// `run` is the verdict apart from the rules. Its evidence becomes that of the test case.
+            case evaluated([RuleResult], run: Verdict)
             case skipped(String)
-            case failed(String)
+            case couldNotRun(String)
+            case idle
             case overloaded
         }
 
@@ -48,13 +36,17 @@ public struct ExamReport: Sendable {
         public let name: String
         /// A one-sentence description of the test case.
         public let summary: String
-        /// The results of the rules, worst first.
+        /// Passed if the program met the faults, and every rule that applies passed; nil if the test case was skipped.
+        public private(set) var verdict: Verdict?
+        /// True if the test case ran to its end.
+        public private(set) var wasEvaluated = false
+        /// The results of the rules that apply.
         public private(set) var ruleResults: [RuleResult] = []
         /// The reason why the test case does not apply to the program; nil if it does.
         public private(set) var skipReason: String?
         /// The reason why the test case could not run, for example because the program did not start; nil if it ran.
         public private(set) var failure: String?
-        private var wasOverloaded = false
+        private(set) var wasOverloaded = false
         var diagram = JSONValue.null
         /// The cluster's `raft_multiplier`; nil for a single agent, or if the test case did not run.
         var raftMultiplier: Int?
@@ -63,34 +55,47 @@ public struct ExamReport: Sendable {
             name = testCase.title
             summary = testCase.summary
             switch outcome {
-            case .evaluated(let results): ruleResults = results
-            case .skipped(let reason): skipReason = reason
-            case .failed(let reason): failure = reason
-            case .overloaded: wasOverloaded = true
+            case .evaluated(let results, let run):
+                ruleResults = results
+                wasEvaluated = true
+                verdict = Self.verdict(of: results, run: run)
+            case .skipped(let reason):
+                skipReason = reason
+            case .couldNotRun(let reason):
+                failure = reason
+                verdict = .inconclusive("could not run: \(reason)")
+            case .idle:
+                verdict = .inconclusive(Observations.noRequests)
+            case .overloaded:
+                wasOverloaded = true
+                verdict = .inconclusive("the machine was overloaded: repeat the exam when it is less busy")
             }
         }
 
-        /// True if the test case ran, and was neither skipped nor inconclusive.
-        public var wasEvaluated: Bool { skipReason == nil && failure == nil && !wasOverloaded }
+        private static func verdict(of results: [RuleResult], run: Verdict) -> Verdict {
+            let verdicts = results.map(\.verdict)
+            let violations = (verdicts + [run]).filter(\.isFailure).map(\.reason)
+            guard violations.isEmpty else { return .failed(violations.joined(separator: "; ")) }
+            guard case .passed(let evidence) = run else { return run }
 
-        /// The worst verdict of any rule, or `inconclusive` if the machine was overloaded.
-        public var verdict: Verdict { wasOverloaded ? .inconclusive : ruleResults.map(\.verdict).max() ?? .good }
+            return Verdict(
+                violation: nil,
+                gaps: verdicts.filter { !$0.isPass }.map(\.reason).unique,
+                evidence: results.isEmpty ? nil : evidence,
+                otherwise: "no rule was evaluated: enable one that applies"
+            )
+        }
 
-        /// False if the test case could not run, or its verdict is `inconclusive` or `bad`.
-        fileprivate var passed: Bool { verdict <= .weak && failure == nil }
+        /// The warnings of the rules that passed.
+        public var warnings: [String] { ruleResults.compactMap(\.warning) }
 
-        /// The program's behaviour in one line.
+        /// The reason for the verdict in one line. For a pass, it includes the program's behaviour.
         public var message: String {
-            if let reason = failure ?? skipReason {
-                return reason
-            }
-            if wasOverloaded {
-                return "the machine was overloaded, even with one test case at a time"
-            }
+            guard let verdict else { return skipReason ?? "" }
+            guard verdict.isPass else { return verdict.reason }
 
-            // Listing good results next to a bad one would be confusing.
-            let message = ruleResults.filter { $0.verdict == verdict }.map(\.message).filter { !$0.isEmpty }
-            return message.isEmpty ? "no visible effect" : message.joined(separator: "; ")
+            let behavior = warnings.isEmpty ? ruleResults.map(\.message) : warnings.map { "warning: " + $0 }
+            return ([verdict.reason] + behavior).filter { !$0.isEmpty }.joined(separator: "; ")
         }
     }
 
@@ -98,7 +103,7 @@ public struct ExamReport: Sendable {
     public struct Finding: Sendable {
         /// The violated rule.
         public let rule: ExamRule
-        /// The rule's worst verdict in any test case.
+        /// The rule's worst verdict in any test case. It is a pass if there were only warnings.
         public let verdict: Verdict
         /// The names of the test cases in which the program violates the rule.
         public let testCases: [String]
@@ -112,27 +117,47 @@ public struct ExamReport: Sendable {
     public let duration: Duration
     /// The number of concurrent test cases to which an overload reduced the exam; nil if there was no overload.
     public internal(set) var reducedJobs: Int?
+    /// True if the JUnit report lists inconclusive test cases as skipped, and not as errors.
+    public var allowsInconclusive = false
     /// True if the test cases ran on a copy of a real datacenter.
     var isOfCopy = false
 
     /// The rules that the program violates, worst first.
     public var findings: [Finding] {
-        ExamRule.all
-            .compactMap { rule in
-                let found = testCases.compactMap { testCase in
-                    testCase.ruleResults
-                        .first { $0.rule.name == rule.name && $0.verdict > .good }
-                        .map { (testCase.name, $0) }
-                }
-
-                guard let worst = found.map(\.1.verdict).max() else { return nil }
-                return Finding(rule: found[0].1.rule, verdict: worst, testCases: found.map(\.0))
+        let findings = ExamRule.all.compactMap { rule -> Finding? in
+            let found = testCases.compactMap { testCase in
+                testCase.ruleResults.first { $0.rule.name == rule.name && $0.isFinding }.map { (testCase.name, $0) }
             }
-            .worstFirst(by: \.verdict)
+
+            guard let (_, worst) = found.first(where: { $0.1.verdict.isFailure }) ?? found.first else { return nil }
+            return Finding(rule: worst.rule, verdict: worst.verdict, testCases: found.map(\.0))
+        }
+
+        return findings.filter(\.verdict.isFailure) + findings.filter(\.verdict.isPass)
     }
 
-    /// True if no test case failed to run, and none has the verdict `inconclusive` or `bad`.
-    public var passed: Bool { testCases.allSatisfy(\.passed) }
+    /// Passed if at least one test case applies to the program, and all that apply have passed.
+    public var verdict: Verdict {
+        let verdicts = testCases.compactMap(\.verdict)
+        let passed = verdicts.count { $0.isPass }
+        let failed = verdicts.count { $0.isFailure }
+        let counts: [(count: Int, name: String)] = [
+            (failed, "failed"),
+            (verdicts.count - passed - failed, "inconclusive"),
+            (passed, "passed"),
+            (testCases.count { $0.verdict?.isPass == true && !$0.warnings.isEmpty }, "of them with warnings"),
+            (testCases.count - verdicts.count, "skipped"),
+        ]
+
+        let detail = counts.filter { $0.count > 0 }.map { "\($0.count) \($0.name)" }.joined(separator: ", ")
+        let summary = "\(counted(testCases.count, "test case")), \(detail)"
+        return Verdict(
+            violation: failed > 0 ? summary : nil,
+            gaps: passed < verdicts.count ? [summary] : [],
+            evidence: passed > 0 ? Verdict.Evidence(testCases.count, "test case", detail: detail) : nil,
+            otherwise: "no test case applies to the program: select others, or increase -baseline-duration"
+        )
+    }
 
     private var raftMultipliers: [Int] { testCases.compactMap(\.raftMultiplier) }
 
@@ -151,26 +176,41 @@ public struct ExamReport: Sendable {
         _ = try testCases(of: baseline)
     }
 
-    /// Returns the test cases whose verdict is worse than in an earlier report, or that no longer apply to the program.
+    /// Returns the verdict if the findings of an earlier report, given as JSON, are accepted.
+    package func verdict(since baseline: String) throws(FakeConsulError) -> Verdict {
+        let undecided = testCases.filter { $0.verdict?.isPass == false && $0.verdict?.isFailure == false }.map(\.name)
+        let worse = try regressions(since: baseline).map(\.name).filter { !undecided.contains($0) }
+        return Verdict(
+            violation: worse.isEmpty ? nil : "regressions in \(worse.joined(separator: ", "))",
+            gaps: undecided.isEmpty ? [] : ["\(undecided.joined(separator: ", ")) may hide a regression"],
+            evidence: Verdict.Evidence(testCases.count { $0.wasEvaluated }, "test case", detail: "no regressions"),
+            otherwise: verdict.reason
+        )
+    }
+
+    /// Returns the test cases in which a rule does worse than in an earlier report, or that no longer apply.
     /// Test cases that were inconclusive or could not run are always included, because they may hide a regression.
     ///
     /// - Parameter baseline: an earlier report as JSON.
     public func regressions(since baseline: String) throws(FakeConsulError) -> [ExamCase] {
         let before = try Self.testCases(of: baseline)
         return testCases.filter { testCase in
-            let known = before.first { $0["name"]?.text == testCase.name }?["verdict"]
-            let old = known.flatMap { Verdict(rawValue: $0.text) }.flatMap { $0 == .inconclusive ? nil : $0 }
-            return testCase.wasEvaluated ? testCase.verdict > old ?? .weak : old != nil || !testCase.passed
-        }
-    }
-}
+            let old = before.first { $0.text("name") == testCase.name }
+            let oldVerdict = old?.text("verdict") ?? ""
+            let wasDecided = ["passed", "failed"].contains(oldVerdict)
+            guard let verdict = testCase.verdict else { return wasDecided }
+            guard verdict.isPass || verdict.isFailure && oldVerdict == "failed" else { return true }
 
-extension Sequence {
-    /// Returns the elements with the worst verdict first. The sort is stable.
-    func worstFirst(by verdict: KeyPath<Element, ExamReport.Verdict>) -> [Element] {
-        enumerated()
-            .sorted { ($1.element[keyPath: verdict], $0.offset) < ($0.element[keyPath: verdict], $1.offset) }
-            .map(\.element)
+            return wasDecided
+                && testCase.ruleResults.filter(\.isFinding).contains { result in
+                    guard
+                        let known = old?["rule_results"]?.elements.first(where: { $0.text("rule") == result.rule.name })
+                    else { return true }
+
+                    return known.text("verdict") != "failed"
+                        && (result.verdict.isFailure || known["warning"] == JSONValue.null)
+                }
+        }
     }
 }
 
@@ -178,21 +218,17 @@ extension ExamReport: CustomStringConvertible {
     /// The report for a terminal: a line for each test case, followed by advice.
     public var description: String {
         let evaluated = testCases.filter(\.wasEvaluated)
-        let width = testCases.map(\.name.count).max() ?? 0
-        var lines = evaluated.map { testCase in
-            "\(pad(testCase.name, to: width))  \(pad(testCase.verdict.rawValue, to: 4))  \(testCase.message)"
+        let width = evaluated.map(\.name.count).max() ?? 0
+        let labels = evaluated.map { $0.verdict?.label ?? "" }
+        let labelWidth = labels.map(\.count).max() ?? 0
+        var lines = zip(evaluated, labels).map { testCase, label in
+            "\(pad(testCase.name, to: width))  \(pad(label, to: labelWidth))  \(testCase.message)"
         }
 
-        let others = [
-            (title: "Skipped", testCases: testCases.filter { $0.skipReason != nil }),
-            (title: "Inconclusive", testCases: testCases.filter { $0.verdict == .inconclusive }),
-            (title: "Could not run", testCases: testCases.filter { $0.failure != nil }),
-        ].filter { !$0.testCases.isEmpty }
-
-        for (title, testCases) in others {
-            for (reason, group) in Dictionary(grouping: testCases, by: \.message).sorted(by: { $0.key < $1.key }) {
-                lines.append("\(title) \(group.map(\.name).joined(separator: ", ")): \(reason)")
-            }
+        let others = Dictionary(grouping: testCases.filter { !$0.wasEvaluated }, by: \.message)
+        for (reason, group) in others.sorted(by: { $0.key < $1.key }) {
+            let label = group[0].verdict?.label ?? "Skipped"
+            lines.append("\(label) \(group.map(\.name).joined(separator: ", ")): \(reason)")
         }
 
         if let reducedJobs {
@@ -204,19 +240,16 @@ extension ExamReport: CustomStringConvertible {
         }
 
         for finding in findings {
+            let label = finding.verdict.isPass ? "Warning" : finding.verdict.label
             lines += [
                 "",
-                "\(finding.verdict.rawValue): \(finding.rule.name) (\(finding.testCases.joined(separator: ", ")))",
+                "\(label): \(finding.rule.name) (\(finding.testCases.joined(separator: ", ")))",
                 "  \(finding.rule.impact)",
                 "  \(finding.rule.advice)",
             ]
         }
 
-        var counts = [Verdict.good, .weak, .bad].map { verdict in
-            "\(evaluated.count { $0.verdict == verdict }) \(verdict.rawValue)"
-        }
-        counts += others.map { "\($0.testCases.count) \($0.title.lowercased())" }
-        return (lines + ["", counts.joined(separator: ", ")]).joined(separator: "\n")
+        return (lines + ["", verdict.description]).joined(separator: "\n")
     }
 
     /// The report as JSON. A later exam can use it as its baseline; see ``regressions(since:)``.
@@ -227,18 +260,24 @@ extension ExamReport: CustomStringConvertible {
 
     /// The report in the JUnit XML format, for CI systems.
     public var junit: String {
-        JUnit.xml(
+        let checks = testCases.map { testCase in
+            let details = testCase.ruleResults
+                .filter(\.isFinding)
+                .map { "\($0.rule.name): \($0.message)\n\($0.rule.impact)\n\($0.rule.advice)" }
+            return JUnit.Check(
+                testCase.name,
+                testCase.verdict,
+                details: testCase.skipReason ?? details.joined(separator: "\n\n")
+            )
+        }
+
+        return JUnit.xml(
             "exam of \(program)",
             raftMultipliers: raftMultipliers,
             isOfCopy: isOfCopy,
-            testCases.map { testCase in
-                let details = testCase.ruleResults
-                    .filter { $0.verdict == .bad }
-                    .map { "\($0.rule.name): \($0.message)\n\($0.rule.impact)\n\($0.rule.advice)" }
-                let message = (testCase.verdict == .inconclusive ? "inconclusive: " : "") + testCase.message
-                let failure = testCase.passed ? nil : (message, details.joined(separator: "\n\n"))
-                return (testCase.name, failure, testCase.skipReason)
-            }
+            allowsInconclusive: allowsInconclusive && testCases.allSatisfy { $0.failure == nil },
+            // CI systems take a suite with only skipped tests for a success.
+            testCases.allSatisfy { $0.verdict == nil } ? checks + [JUnit.Check("exam", verdict)] : checks
         )
     }
 
@@ -247,7 +286,9 @@ extension ExamReport: CustomStringConvertible {
             let ruleResults = testCase.ruleResults.map { ruleResult -> JSONValue in
                 [
                     "rule": .string(ruleResult.rule.name),
-                    "verdict": .string(ruleResult.verdict.rawValue),
+                    "verdict": .string(ruleResult.verdict.name),
+                    "reason": .string(ruleResult.verdict.reason),
+                    "warning": ruleResult.warning.map(JSONValue.string) ?? .null,
                     "value": ruleResult.value < .infinity
                         ? .number("\((ruleResult.value * 100).rounded() / 100)") : .null,
                     "message": .string(ruleResult.message),
@@ -257,7 +298,8 @@ extension ExamReport: CustomStringConvertible {
             return [
                 "name": .string(testCase.name),
                 "summary": .string(testCase.summary),
-                "verdict": testCase.skipReason ?? testCase.failure == nil ? .string(testCase.verdict.rawValue) : .null,
+                "verdict": testCase.verdict.map { JSONValue.string($0.name) } ?? .null,
+                "reason": .string(testCase.verdict?.reason ?? testCase.message),
                 "skipped": .bool(testCase.skipReason != nil),
                 "message": .string(testCase.message),
                 "rule_results": .array(ruleResults),
@@ -268,7 +310,7 @@ extension ExamReport: CustomStringConvertible {
         let findings = findings.map { finding -> JSONValue in
             [
                 "rule": .string(finding.rule.name),
-                "verdict": .string(finding.verdict.rawValue),
+                "verdict": .string(finding.verdict.name),
                 "impact": .string(finding.rule.impact),
                 "advice": .string(finding.rule.advice),
                 "test_cases": .array(finding.testCases.map { .string($0) }),
@@ -277,7 +319,8 @@ extension ExamReport: CustomStringConvertible {
 
         return [
             "program": .string(program),
-            "passed": .bool(passed),
+            "verdict": .string(verdict.name),
+            "reason": .string(verdict.reason),
             "seconds": .seconds(duration),
             "reduced_jobs": reducedJobs.map { .number($0) } ?? .null,
             "timing": timing.map(JSONValue.string) ?? .null,

@@ -129,7 +129,10 @@ extension Observations {
     }
 
     /// The longest time for which the program waited for an instance to respond.
-    var longestCallWait: Measurement? { longestRequestWait(in: calls, "call") }
+    var longestCallWait: Measurement? {
+        // A call that times out within two seconds needs no message.
+        longestRequestWait(in: calls, "call") ?? (calls.contains(where: \.hasFailed) ? Measurement() : nil)
+    }
 
     /// The percentage of failed calls that the program does not immediately retry on another instance.
     ///
@@ -141,13 +144,15 @@ extension Observations {
         let failed = calls.indices.filter { calls[$0].hasFailed && faultWindow.contains(calls[$0].at) }
         let before = calls.indices.filter { !calls[$0].hasFailed && calls[$0].at < faultWindow.lowerBound }
         let usual = before.compactMap { next(after: $0)?.pause }.sorted()
-        guard failed.count >= 5, usual.count >= 10 else { return nil }
+        let unknown = Measurement(gap: "retries look like regular calls: make a call every 10ms to 1s")
+        guard usual.count >= 10 else { return failed.isEmpty ? nil : unknown }
+        guard failed.count >= 5 else { return nil }
 
         let pause = usual[usual.count / 2]
         let first = calls[before[0]].at
 
         // Without a delay between calls, retries are indistinguishable from regular calls.
-        guard pause > .milliseconds(2) else { return nil }
+        guard pause > .milliseconds(2) else { return unknown }
 
         let succeeded = calls.count { !$0.hasFailed && faultWindow.contains($0.at) }
         let rate = Double(before.count) / elapsed(from: first, to: faultWindow.lowerBound)

@@ -2,101 +2,15 @@
 
 import FakeConsul
 
-/// Measurements of a program's locks, services and state.
+/// Measurements of a program's services and state.
 extension Observations {
     var exit: Measurement? {
-        guard let termination else { return nil }
+        guard let termination else { return Measurement() }
         let seconds = elapsed(from: faultWindow?.lowerBound ?? start, to: termination.at)
         let how =
             termination.status == 0
             ? "exited" : termination.status < 0 ? "killed by a signal" : "exited with status \(termination.status)"
         return Measurement(value: 1, message: "\(how) after \(time(seconds))")
-    }
-
-    /// Consul's default lock-delay.
-    static let lockDelay = Duration.seconds(15)
-
-    /// The time at which the program lost or released a lock that it held before the faults.
-    var lockEnd: Instant? {
-        guard let faultWindow else { return nil }
-        let held = Set(resourcesBeforeFaults.locks)
-        return resources.first { $0.at > faultWindow.lowerBound && !held.isSubset(of: $0.found.locks) }?.at
-    }
-
-    /// Returns true if the program can't rely on its lock at this time, and is therefore right to stop working: it has
-    /// lost the lock, or Consul can't confirm it for as long as the shortest session TTL.
-    func mustGiveUpLock(at time: Instant) -> Bool {
-        // Locks are sampled four times a second, so the program may notice the loss first.
-        if let lost = lockLoss?.at, lost <= time + .seconds(1) {
-            return true
-        }
-
-        let paths = Set(resourcesBeforeFaults.locks.map(Client.path))
-        guard let faultWindow, !paths.isEmpty, faultWindow.upperBound - faultWindow.lowerBound >= .seconds(10) else {
-            return false
-        }
-
-        // Requests that a frozen agent has held complete just as the fault ends.
-        let during = faultWindow.lowerBound...(faultWindow.upperBound - .seconds(1))
-        let ended = requests.filter { $0.method != "DNS" && $0.endedAt.map(during.contains) ?? false }
-        return ended.allSatisfy(\.hasFailed)
-            || ended.contains { $0.hasFailed && ($0.path.hasPrefix("/v1/session/") || paths.contains($0.path)) }
-    }
-
-    /// The first lock that the program lost without releasing it, and the time of the loss.
-    private var lockLoss: (key: String, at: Instant)? {
-        for (before, after) in zip(resources, resources.dropFirst()) {
-            guard let key = before.found.locks.first(where: { !after.found.locks.contains($0) }) else {
-                continue
-            }
-
-            let path = Client.path(of: key)
-            let isReleased = requests.contains { request in
-                let releases =
-                    request.path == path && (request.query.contains("release=") || request.method == "DELETE")
-                    || request.path.hasPrefix("/v1/session/destroy/") || request.path == "/v1/txn"
-                return releases && request.at < after.at && request.at > after.at - .seconds(1)
-            }
-
-            if !isReleased {
-                return (key, after.at)
-            }
-        }
-
-        return nil
-    }
-
-    /// The time for which the program keeps working after it has lost its lock.
-    var lostLock: Measurement? {
-        guard let (key, lost) = lockLoss else { return nil }
-
-        let path = Client.path(of: key)
-        let back = resources.first { $0.at > lost && $0.found.locks.contains(key) }?.at
-
-        // Locks are sampled four times a second, so the program may have regained the lock shortly before the sample.
-        let end = back.map { $0 - .seconds(1) } ?? self.end
-        let own = requests.filter { $0.at > lost && $0.at < end }
-        let hasNoticed =
-            back != nil || own.contains { $0.path == "/v1/session/create" || $0.query.contains("acquire=") }
-        let before = requests.prefix { $0.at < lost }
-        let work = Set(before.filter { $0.isWork && $0.path != path }.map { PathShape.of($0.path) })
-        let last = own.last { $0.isWork && work.contains(PathShape.of($0.path)) }?.at
-        let seconds = last.map { elapsed(from: lost, to: $0) } ?? 0
-        let regained = back.map { "reacquires its lock after \(time(elapsed(from: lost, to: $0)))" }
-
-        if !hasNoticed {
-            let watched = elapsed(from: lost, to: end)
-            // Too short to decide: the next session renewal may still come.
-            guard watched > 20 else { return nil }
-            let message = seconds > 15 ? "keeps working without its lock" : "does not notice the loss of its lock"
-            return Measurement(value: .infinity, message: "\(message) for \(time(watched))")
-        }
-
-        if seconds > 15 {
-            return Measurement(value: seconds, message: "keeps working without its lock for \(time(seconds))")
-        }
-
-        return Measurement(value: seconds, message: regained ?? "tries to reacquire its lock")
     }
 
     /// The time until the program re-registers a service that its agent has lost.
@@ -130,7 +44,7 @@ extension Observations {
             $0.at > lost && $0.status == 404 && $0.path.hasPrefix("/v1/agent/")
         }
 
-        // Without heartbeats the program cannot notice the loss. That is common, so the verdict is `weak` at worst.
+        // Without heartbeats the program cannot notice the loss. That is common, so it is only a warning.
         let value = gotNotFound ? .infinity : elapsed(from: lost, to: end)
         let message =
             gotNotFound ? "ignores the 404 for its lost service" : "never re-registers its service"
@@ -138,7 +52,7 @@ extension Observations {
     }
 
     /// The state that the program reported before the faults; nil if it was not stable.
-    private var steadyState: String? {
+    var steadyState: String? {
         guard let faultWindow, !baselineRequests.isEmpty else { return nil }
 
         let before = states.filter { $0.at <= faultWindow.lowerBound }
@@ -147,11 +61,19 @@ extension Observations {
         return last.text
     }
 
-    /// The time for which the program reports a different state than before the faults.
-    var stateLossTime: Measurement? {
-        guard let faultWindow, !losesData, instanceAddedAt == nil, serviceLostAt == nil, let known = steadyState else {
+    /// The result of a rule that has no steady state to compare with; nil if the program had none before the faults.
+    private var unstableState: Measurement? {
+        guard let first = states.first, first.at < faultWindow?.lowerBound ?? end, !baselineRequests.isEmpty else {
             return nil
         }
+        return Measurement(gap: "the state changed just before the fault: leave timestamps and counters out of -state")
+    }
+
+    /// The time for which the program reports a different state than before the faults.
+    var stateLossTime: Measurement? {
+        guard let faultWindow, !losesData, instanceAddedAt == nil, serviceLostAt == nil else { return nil }
+        guard let known = steadyState else { return unstableState }
+        guard !known.isEmpty else { return Measurement(gap: "the state command prints nothing before the fault") }
 
         // Even a momentary fault has aftereffects.
         let limit = max(faultWindow.upperBound, faultWindow.lowerBound + .seconds(30))
@@ -160,11 +82,11 @@ extension Observations {
         let later = states.filter { $0.at > faultWindow.lowerBound }
         guard let change = later.first(where: { $0.text != known && $0.at <= limit }) else {
             let sawErrors = requests.contains { $0.hasFailed && $0.at >= faultWindow.lowerBound }
-            return Measurement(value: 0, message: sawErrors ? "keeps its state" : "")
+            return Measurement(value: 0, message: sawErrors && lockEnd == nil ? "keeps its state" : "")
         }
 
         let after = time(elapsed(from: faultWindow.lowerBound, to: change.at))
-        let message = "state changed after \(after) (\(change.text.prefix(40)))"
+        let message = "state changed after \(after) (\(StateText.difference(from: known, to: change.text)))"
         if mustGiveUpLock(at: change.at) {
             return Measurement(value: 0, message: "\(message), as it could not keep its lock")
         }
@@ -184,14 +106,19 @@ extension Observations {
 
     /// The time until the program reports a change in one service while queries for another one fail.
     var updateDelay: Measurement? {
-        guard let instanceAddedAt,
-            let known = steadyState,
-            let change = states.first(where: { $0.at > instanceAddedAt && $0.text != known })
-        else {
-            return nil
+        guard let instanceAddedAt else { return nil }
+
+        // Without the program's state, the first response that can contain the change has to do.
+        let seenAt =
+            steadyState == nil
+            ? requests.filter { $0.lookup?.service != nil && !$0.hasFailed }
+                .compactMap(\.endedAt).filter { $0 >= instanceAddedAt }.min()
+            : states.first { $0.at > instanceAddedAt && $0.text != steadyState }?.at
+        guard let seenAt else {
+            return Measurement(gap: "the new instance never showed up: print the instances of all services with -state")
         }
 
-        let seconds = elapsed(from: instanceAddedAt, to: change.at)
+        let seconds = elapsed(from: instanceAddedAt, to: seenAt)
         return Measurement(
             value: seconds,
             message: "sees a change to another service after \(time(seconds))"
@@ -200,7 +127,8 @@ extension Observations {
 
     /// The time until the program reports that all instances of a service are gone.
     var lossDelay: Measurement? {
-        guard let serviceLostAt, let known = steadyState else { return nil }
+        guard let serviceLostAt else { return nil }
+        guard let known = steadyState else { return unstableState }
         guard let change = states.first(where: { $0.at > serviceLostAt && $0.text != known }) else {
             let seconds = time(elapsed(from: serviceLostAt, to: end))
             return Measurement(
@@ -209,15 +137,96 @@ extension Observations {
             )
         }
 
+        let last = states.last?.text ?? ""
+        if let kept = unhealthyPeriods.first(where: { $0.to == nil && mentions($0.instance, in: last) }) {
+            return stillListed(kept.instance)
+        }
+
         let seconds = elapsed(from: serviceLostAt, to: change.at)
         return Measurement(value: seconds, message: "notices after \(time(seconds)) that the service is gone")
     }
 
+    /// Returns true if a state has the instance's name or address. `web-10` is not `web-1`.
+    private func mentions(_ instance: String, in state: String) -> Bool {
+        [instance, addressOfInstance[instance] ?? instance].contains { (name: String) in
+            state.split(separator: name, omittingEmptySubsequences: false).dropFirst().contains {
+                $0.first?.isNumber != true
+            }
+        }
+    }
+
+    /// The change may mark the instance as down, or be unrelated.
+    private func stillListed(_ instance: String) -> Measurement {
+        Measurement(gap: "the state changed, but still has \(instance): print only the instances in use with -state")
+    }
+
+    /// The time until a program that does not call a service drops an unhealthy instance of it.
+    var unhealthyInstanceDelay: Measurement? {
+        guard affectsInstances, !isDeployment, serviceLostAt == nil, !wasAgentDown, !wasAgentFrozen,
+            let faultWindow, let (instance, from, to) = unhealthyPeriods.first,
+            !calls.contains(where: { service(of: $0.agent) == service(of: instance) })
+        else {
+            return nil
+        }
+
+        func dropped(at moment: Instant) -> Measurement {
+            let seconds = max(0, elapsed(from: from, to: moment))
+            return Measurement(value: seconds, message: "drops \(instance) after \(time(seconds))")
+        }
+
+        let period = faultWindow.lowerBound...max(faultWindow.lowerBound, to ?? end)
+        let watched = elapsed(from: from, to: period.upperBound)
+        let message = "keeps \(instance) for \(time(watched)) after Consul marked it unhealthy"
+        let kept = Measurement(
+            value: max(watched, elapsed(from: period.lowerBound, to: period.upperBound)),
+            message: message
+        )
+        if let known = steadyState {
+            let changes = states.filter { period.contains($0.at) && $0.text != known }
+            if let change = changes.first(where: { !mentions(instance, in: $0.text) }) {
+                return dropped(at: change.at)
+            }
+            if mentions(instance, in: known) {
+                return changes.isEmpty ? kept : stillListed(instance)
+            }
+        }
+
+        let name = service(of: instance).lowercased()
+        let filtered = requests.filter { $0.lookup?.service?.lowercased() == name && $0.omitsUnhealthyInstances }
+        guard !filtered.isEmpty else {
+            return Measurement(
+                gap: "the program looks up \(name) without ?passing: print the instances that it uses with -state"
+            )
+        }
+
+        // Health is sampled four times a second, so the program may get the change first.
+        let updates = filtered.filter { !$0.hasFailed }.compactMap(\.endedAt).filter { $0 > from - .seconds(1) }
+        return updates.min().map(dropped) ?? kept
+    }
+
     // MARK: Baseline
+
+    /// The number of the program's TTL checks that expired.
+    var missedHeartbeats: Measurement? {
+        guard !ttlChecks.isEmpty else { return nil }
+
+        let expired = ttlChecks.filter(\.value).keys.sorted()
+        if !expired.isEmpty {
+            let message = "lets the TTL of \(expired.joined(separator: ", ")) expire"
+            return Measurement(value: Double(expired.count), message: message)
+        }
+
+        // Only a heartbeat after the startup shows that the interval is shorter than the TTL.
+        let renewed = requests.filter { $0.isHeartbeat && $0.status == 200 && $0.at >= start + Self.startupTime }
+        let isComplete = Set(renewed.map(\.path)).count >= ttlChecks.count
+        return Measurement(
+            gap: isComplete ? nil : "a TTL check got no heartbeat yet: set -baseline-duration to its TTL"
+        )
+    }
 
     /// The requests of a test case without faults, excluding startup, and the length of that period in minutes.
     private var baselineTraffic: (requests: [JournalEntry], minutes: Double)? {
-        let start = self.start + .seconds(5)
+        let start = self.start + Self.startupTime
         let minutes = elapsed(from: start, to: end) / 60
         guard faultWindow == nil, minutes > 0.05 else { return nil }
         return (requests.filter { $0.at >= start }, minutes)
@@ -227,7 +236,7 @@ extension Observations {
         guard let (requests, minutes) = baselineTraffic else { return nil }
         // A 404 for a missing key is not an error.
         let rejected = requests.filter { $0.isError || $0.status == 404 && !$0.isRead }
-        guard let first = rejected.first else { return nil }
+        guard let first = rejected.first else { return Measurement() }
 
         return Measurement(
             value: Double(rejected.count) / minutes,
@@ -264,8 +273,10 @@ extension Observations {
 }
 
 extension JournalEntry {
-    /// True for KV writes other than acquiring or releasing a lock.
-    fileprivate var isWork: Bool {
-        !isRead && path.hasPrefix("/v1/kv/") && !query.contains("acquire=") && !query.contains("release=")
+    /// True if Consul leaves critical instances out of the response to this lookup.
+    fileprivate var omitsUnhealthyInstances: Bool {
+        let forms = ["passing", "passing=", "passing=1", "passing=t", "passing=true"]
+        return method == "DNS"
+            || path.hasPrefix("/v1/health/") && query.split(separator: "&").contains { forms.contains($0.lowercased()) }
     }
 }

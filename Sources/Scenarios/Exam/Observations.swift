@@ -12,6 +12,8 @@ struct Observations: Sendable {
     var health: [(at: Instant, instances: Set<String>)] = []
     /// The service to which each instance belongs.
     var serviceOfInstance: [String: String] = [:]
+    /// The IP address of each instance.
+    var addressOfInstance: [String: String] = [:]
     /// True if a fault affects service instances, and not only Consul.
     var affectsInstances = false
     /// True if all instances of a service are replaced.
@@ -23,6 +25,16 @@ struct Observations: Sendable {
     var end: Instant
     /// The period from the start of the first fault to the end of the last one; nil if there was none.
     var faultWindow: ClosedRange<Instant>?
+    /// The faults that were injected, in order.
+    var faults: [InjectedFault] = []
+    /// True if the program's agent refused connections at some time. Those don't appear in the journal.
+    var wasAgentDown = false
+    /// True if the program's agent was frozen at some time.
+    var wasAgentFrozen = false
+    /// The period in which a rival held the program's lock; nil if none did.
+    var rivalPeriod: ClosedRange<Instant>?
+    /// The IDs of the program's TTL checks, and whether each has expired. Only recorded in test cases without faults.
+    var ttlChecks: [String: Bool] = [:]
     /// The time at which a service gained an instance during the faults; nil if none did.
     var instanceAddedAt: Instant?
     /// The time at which a service permanently lost all its instances; nil if none did.
@@ -31,6 +43,10 @@ struct Observations: Sendable {
     var resources: [(at: Instant, found: Resources)] = []
     /// Each change of the state that the program itself reports.
     var states: [(at: Instant, text: String)] = []
+    /// How often the program's state was read.
+    var stateSampleCount = 0
+    /// Each change in whether the program reports that it holds a lock.
+    var lockClaims: [(at: Instant, isClaimed: Bool)] = []
     /// The program's exit, if it exited by itself.
     var termination: (at: Instant, status: Int32, output: String)?
 
@@ -69,12 +85,16 @@ struct Observations: Sendable {
 public enum ConsulFeature: String, Sendable, CaseIterable {
     /// The program sends HTTP requests.
     case http = "HTTP"
+    /// The program sends HTTP requests for data that the servers store: keys, sessions, the catalog or queries.
+    case serverRequests = "requests to servers"
     /// The program sends blocking queries.
     case blockingQueries = "blocking queries"
     /// The program looks up services over HTTP.
     case services
     /// The program looks up more than one service over HTTP.
     case severalServices = "several services"
+    /// The program looks up a service that has several healthy instances, over HTTP or DNS.
+    case instances = "service instances"
     /// The program uses sessions.
     case locks
     /// The program registers services, or updates their checks.
@@ -104,6 +124,18 @@ public enum ConsulFeature: String, Sendable, CaseIterable {
         switch self {
         case .http:
             return require(requests.contains { $0.method != "DNS" }, else: "the program sends no HTTP requests")
+        case .serverRequests:
+            let prefixes = ["kv", "catalog", "health", "session", "txn", "query"].map { "/v1/" + $0 }
+            let isUsed = requests.contains { request in prefixes.contains { request.path.hasPrefix($0) } }
+            return Self.http.skipReason(for: usage)
+                ?? require(isUsed, else: "the program sends no requests that need a server")
+        case .instances:
+            if dependencies.contains(where: \.isCalled) {
+                return Self.calls.skipReason(for: usage)
+            }
+
+            let isUsed = dependencies.contains { $0.healthyCount > 1 }
+            return require(isUsed, else: "the program looks up no service that has several healthy instances")
         case .blockingQueries:
             let isUsed = requests.contains { $0.options.index != nil && $0.method == "GET" }
             return require(isUsed, else: "the program sends no blocking queries")
@@ -154,8 +186,8 @@ struct FeatureUsage {
 
         /// The lower the rank, the more a fault of the service reveals about the program.
         fileprivate var rank: Int {
-            guard isDependency else { return 4 }
-            return isCalled ? (healthyCount > 1 ? 0 : 1) : (healthyCount > 0 ? 2 : 3)
+            guard isDependency else { return 5 }
+            return isCalled ? (healthyCount > 1 ? 0 : 1) : 4 - min(healthyCount, 2)
         }
     }
 
@@ -166,7 +198,7 @@ struct FeatureUsage {
 
     /// The names of the services: first those that the program calls, then others with instances.
     var servicesByUse: [String] {
-        (0...4).flatMap { rank in services.filter { $0.rank == rank }.map(\.name) }
+        (0...5).flatMap { rank in services.filter { $0.rank == rank }.map(\.name) }
     }
 }
 
@@ -175,6 +207,7 @@ extension JournalEntry {
     var endedAt: Instant? { duration.map { at + $0 } }
     var lookup: Lookup? { Lookup(method: method, path: path, query: query) }
     var isRead: Bool { method == "GET" || method == "DNS" }
+    var isHeartbeat: Bool { ["pass", "warn", "fail", "update"].contains { path.hasPrefix("/v1/agent/check/" + $0) } }
 
     /// The method, and the path without its numbers and IDs: `GET /v1/kv/orders/*`.
     var shape: String { "\(method) \(PathShape.of(path))" }
@@ -278,7 +311,29 @@ extension Observations {
     }
 
     /// The longest time for which the program waited for a response that Consul never sent.
-    var longestRequestWait: Measurement? { longestRequestWait(in: requests, "request") }
+    var longestRequestWait: Measurement? {
+        let measured = longestRequestWait(in: requests, "request")
+        guard let request = requestThatOutlastedFreeze else { return measured }
+
+        let gap =
+            "the freeze ended before \(request.shape) had to time out: "
+            + "use a wait of 10s, or a copy of this test case with a longer fault"
+        return Measurement(value: measured?.value ?? 0, message: measured?.message ?? "", gap: gap)
+    }
+
+    /// A request that was waiting when the agent's freeze ended, while none of its kind timed out. If others did, it
+    /// must have waited for most of the freeze.
+    private var requestThatOutlastedFreeze: JournalEntry? {
+        guard wasAgentFrozen, let faultWindow else { return nil }
+
+        let middle = faultWindow.lowerBound + (faultWindow.upperBound - faultWindow.lowerBound) / 2
+        let timedOut = Set(requests.filter { $0.status == nil && faultWindow.contains($0.endedAt ?? end) }.map(\.shape))
+        return requests.first {
+            $0.canTimeOut && $0.at < (timedOut.isEmpty ? faultWindow.upperBound : middle)
+                && ($0.endedAt ?? end) >= faultWindow.upperBound
+                && !timedOut.contains($0.shape)
+        }
+    }
 
     func longestRequestWait(in requests: [JournalEntry], _ name: String) -> Measurement? {
         guard let faultWindow else { return nil }
@@ -308,7 +363,7 @@ extension Observations {
         }
     }
 
-    /// Returns the queries that the program is expected to repeat: its blocking queries, and those that it polls.
+    /// Returns the requests that the program is expected to repeat: blocking queries, polls and periodic writes.
     private func recurringQueries(before faultStart: Instant) -> Set<String> {
         // A program that starts during the faults has no baseline requests.
         if baselineRequests.isEmpty {
@@ -319,7 +374,11 @@ extension Observations {
         let own = Set(resourcesBeforeFaults.services).subtracting(calls.map { service(of: $0.agent) })
         var sendTimes: [String: [Instant]] = [:]
         var recurring: Set<String> = []
-        for request in baselineRequests where request.isRead && !PathShape.hasID(request.path) {
+        let usesLocks = requests.contains { $0.path.hasPrefix("/v1/session/") }
+        for request in baselineRequests where request.isHeartbeat || !PathShape.hasID(request.path) {
+            // Other writes may depend on a lock.
+            guard request.isRead || request.isHeartbeat || !usesLocks else { continue }
+
             if request.longestWait > .zero {
                 recurring.insert(request.queryKey)
             }
@@ -365,13 +424,17 @@ extension Observations {
         }
 
         // Queries for keys may depend on a lock, which no client can reacquire during the lock-delay.
-        let lockIsFreeAt = max(faultWindow.upperBound, lockEnd.map { $0 + Self.lockDelay } ?? faultWindow.upperBound)
+        let lockedUntil = rivalPeriod?.upperBound ?? lockEnd.map { $0 + Self.lockDelay }
+        let lockIsFreeAt = max(faultWindow.upperBound, lockedUntil ?? faultWindow.upperBound)
         let delays = recurring.sorted().map { queryKey in
             let start = queryKey.hasPrefix("GET /v1/kv/") ? lockIsFreeAt : faultWindow.upperBound
             return (queryKey, succeededAt[queryKey].map { max(0, elapsed(from: start, to: $0)) } ?? .infinity)
         }
 
-        guard let (slowest, late) = delays.max(by: { $0.1 < $1.1 }) else { return nil }
+        guard let (slowest, late) = delays.max(by: { $0.1 < $1.1 }) else {
+            let gap = "no request succeeded after the fault, so recovery is not visible: keep the program using Consul"
+            return succeededAt.isEmpty && !affectsInstances ? Measurement(gap: gap) : nil
+        }
 
         if late == .infinity {
             let seconds = elapsed(from: faultWindow.upperBound, to: end)
@@ -384,11 +447,14 @@ extension Observations {
     }
 
     /// The time for which blocking queries waited with a stale index after Consul's index went backwards.
+    ///
+    /// The responses to plain reads count too. For a service without instances, Consul returns a higher index to them
+    /// than to blocking queries, so a program that resets its index can get the old one again.
     var lostIndex: Measurement? {
-        let blocking = requests.filter { $0.options.index != nil }
+        let watched = Set(requests.filter { $0.options.index != nil }.map(\.queryKey))
         var longest = 0.0
         var hasGoneBack = false
-        for (_, requests) in Dictionary(grouping: blocking, by: \.queryKey) {
+        for (queryKey, requests) in Dictionary(grouping: requests, by: \.queryKey) where watched.contains(queryKey) {
             let responses =
                 requests
                 .filter { $0.responseIndex != nil && $0.endedAt != nil }

@@ -102,6 +102,12 @@ final class ServiceTracker {
         return Set(own.map(\.name)).sorted()
     }
 
+    /// The IP address of each simulated instance.
+    var addressOfInstance: [String: String] {
+        let pairs = instances.values.joined().map { ($0.name, String($0.address.prefix { $0 != ":" })) }
+        return Dictionary(pairs) { first, _ in first }
+    }
+
     /// Returns the names of a service's simulated instances, in order.
     func instanceNames(of service: String) -> [String] {
         instances[service.lowercased()]?.map(\.name) ?? []

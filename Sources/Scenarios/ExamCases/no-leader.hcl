@@ -1,6 +1,6 @@
 summary          = "Consul has no leader for 30 seconds, and requests fail immediately."
 servers          = 1
-required_feature = "HTTP"
+required_feature = "requests to servers"
 
 # Responses take a few milliseconds, as on a real network.
 step {

@@ -8,6 +8,7 @@ step "fault" {
   wire = {
     match   = { path = ["/v1/health/service/{service}", "/v1/catalog/service/{service}"] }
     actions = [{ delay = { fixed = "5ms" } }, { respond = { status = 500  body = "rpc error making call: EOF" } }]
+    includes_in_flight = true
   }
 }
 step { at = "7s"  register = "{other}" }

@@ -56,7 +56,8 @@ private enum ExamRunner {
             }
         }
 
-        let report = try knownClient.map { try simulate($0, in: exam) } ?? run(exam)
+        var report = try knownClient.map { try simulate($0, in: exam) } ?? run(exam)
+        report.allowsInconclusive = call.allowsInconclusive
         Terminal.print(call.isJSON ? report.json : "\(report)")
         try reports.write(report)
         let note = { (text: String) in call.isJSON ? Terminal.printError(text) : Terminal.print(text) }
@@ -68,13 +69,14 @@ private enum ExamRunner {
             throw CommandError("Some test cases could not run. \(hint)")
         }
 
-        let weak = report.testCases.filter { $0.verdict > .good }.map(\.name).joined(separator: ",")
-        if !weak.isEmpty, knownClient == nil {
+        let suspects = report.testCases.filter { $0.verdict?.isPass == false || !$0.warnings.isEmpty }
+        if !suspects.isEmpty, knownClient == nil {
             var flags = cluster.arguments.map { ScenarioRun.quoted($0) + " " }
             flags += programFlags.compactMap { flag in
                 call.values[flag].map { "-\(flag) \(ScenarioRun.quoted($0)) " }
             }
-            note("To rerun these: fake-consul exam -only \(weak) \(flags.joined())-- \(report.program)")
+            let names = suspects.map(\.name).joined(separator: ",")
+            note("To rerun these: fake-consul exam -only \(names) \(flags.joined())-- \(report.program)")
         }
 
         if knownClient == nil, exam.stateCommand.isEmpty {
@@ -85,21 +87,15 @@ private enum ExamRunner {
             note("For an HTML report with a diagram of each test case, add: -report exam.html")
         }
 
+        var verdict = report.verdict
         if let baseline {
-            let worse = try report.regressions(since: baseline).filter { $0.verdict != .inconclusive }.map(\.name)
-            if !worse.isEmpty {
-                throw CommandError("Regressions since the baseline report: \(worse.joined(separator: ", "))", status: 2)
-            }
-        } else if report.testCases.contains(where: { $0.verdict == .bad }) {
-            throw CommandError("", status: 2)
+            verdict = try report.verdict(since: baseline)
+            note("Compared with the baseline report: \(verdict)")
         }
 
-        if report.testCases.contains(where: { $0.verdict == .inconclusive }) {
-            throw CommandError("The exam is inconclusive. Repeat it when the machine is less busy.", status: 3)
-        }
-
-        if baseline != nil {
-            note("No regressions since the baseline report.")
+        let status = verdict.exitStatus(allowingInconclusive: call.allowsInconclusive)
+        if status != 0 {
+            throw CommandError("", status: status)
         }
     }
 

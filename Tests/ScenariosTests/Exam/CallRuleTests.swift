@@ -15,7 +15,11 @@ struct CallRuleTests {
 
     /// - Parameter existing: the number of instances that a cluster of several agents already has; nil for the test
     ///   cases' own clusters.
-    private func findings(of misbehavior: Caller.Misbehavior?, existing: Int? = nil, seed: UInt64) throws -> [String] {
+    private func findings(
+        of misbehavior: ServiceCaller.Misbehavior?,
+        existing: Int? = nil,
+        seed: UInt64
+    ) throws -> [String] {
         let rules = ExamRule.all.filter { $0.name != "recovers slowly" }
         let results = try (Self.testCases + (existing == nil ? [] : ["frozen"])).map { name in
             var testCase = try Scenario(examCase: name)
@@ -35,7 +39,7 @@ struct CallRuleTests {
             }
 
             testbed.advance(by: .seconds(existing == nil ? 0 : 20))
-            let caller = Caller(misbehavior, testbed)
+            let caller = ServiceCaller(misbehavior, testbed)
             var subject = ExamCaseRun.Subject()
             var result: ExamReport.ExamCase?
             subject.start = { _ in caller.begin() }
@@ -72,9 +76,9 @@ struct CallRuleTests {
             (.givesUp, "tries no other instance (refusing-instance)"),
             (.keepsAddresses, "fails in deployments (deployment)"),
             (.trustsEmptyList, "stops calling healthy instances (empty-list)"),
-        ] as [(Caller.Misbehavior, String)]
+        ] as [(ServiceCaller.Misbehavior, String)]
     )
-    fileprivate func misbehavior_isFound_andNothingElse(misbehavior: Caller.Misbehavior, finding: String) throws {
+    func misbehavior_isFound_andNothingElse(misbehavior: ServiceCaller.Misbehavior, finding: String) throws {
         for seed in Effort.seeds(1) {
             try expectEqual(findings(of: misbehavior, seed: seed), [finding])
         }
@@ -82,7 +86,7 @@ struct CallRuleTests {
 }
 
 /// A program that watches the service `web`, and calls one of its instances every 200 ms.
-private final class Caller {
+final class ServiceCaller {
     enum Misbehavior {
         case keepsDead, callsOne, neverReturns, waitsForever, givesUp, keepsAddresses, trustsEmptyList
     }
@@ -124,7 +128,9 @@ private final class Caller {
                 addresses = found
             }
 
-            testbed.after(.milliseconds(100)) { [self] in follow(from: response.indexOrZero) }
+            testbed.after(.milliseconds(response.status == 200 ? 100 : 1_000)) { [self] in
+                follow(from: response.indexOrZero)
+            }
         }
     }
 

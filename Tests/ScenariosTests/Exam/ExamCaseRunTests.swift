@@ -64,13 +64,14 @@ struct ExamCaseRunTests {
         let program = try ScriptedProgram("no-leader")
         let result = try program.examine {
             program.send("PUT", "/v1/agent/service/register", #"{"Name": "vault"}"#)
+            program.poll("GET", "/v1/kv/color")
             for seconds in [1, 10] {
                 program.testbed.after(.seconds(seconds)) { program.send("GET", "/v1/catalog/service/vault") }
             }
         }
 
         expect(result.wasEvaluated)
-        expectEqual(result.verdict, .good, result.message)
+        expectEqual(result.verdict?.name, "passed", result.message)
     }
 
     @Test func emptyList_hidesNoKeys() throws {
@@ -133,7 +134,7 @@ struct ExamCaseRunTests {
         program.state = "standby"
         let result = try program.examine(program.holdLock)
         expect(result.wasEvaluated, result.message)
-        expectEqual(result.ruleResults.filter { $0.verdict > .good }.map(\.rule.name), findings, result.message)
+        expectEqual(result.ruleResults.filter(\.isFinding).map(\.rule.name), findings, result.message)
     }
 
     @Test func queriesOfASlowStartup_needNotRecur() throws {
@@ -146,7 +147,7 @@ struct ExamCaseRunTests {
         }
 
         expect(result.wasEvaluated)
-        expectEqual(result.verdict, .good, result.message)
+        expectEqual(result.verdict?.name, "passed", result.message)
     }
 
     @Test func queryThatIsNeverRepeated_isNamed() throws {
@@ -157,12 +158,12 @@ struct ExamCaseRunTests {
 
     // MARK: Overload
 
-    @Test(arguments: [(4, ExamReport.Verdict.good), (5, .inconclusive)])
-    func stallDuringTheFault_isInconclusive_ifItIsLong(seconds: Int, verdict: ExamReport.Verdict) throws {
+    @Test(arguments: [(4, "passed"), (5, "inconclusive")])
+    func stallDuringTheFault_isInconclusive_ifItIsLong(seconds: Int, verdict: String) throws {
         let program = try ScriptedProgram("no-leader")
         program.stall(for: .seconds(seconds), after: .seconds(30))
         let result = try program.examine { program.poll("GET", "/v1/kv/color") }
-        expectEqual(result.verdict, verdict, result.message)
+        expectEqual(result.verdict?.name, verdict, result.message)
     }
 
     @Test func stallDuringTheBaseline_prolongsIt() throws {
@@ -177,12 +178,12 @@ struct ExamCaseRunTests {
     }
 
     @Test(arguments: [true, false])
-    func silentProgram_isInconclusive_onlyIfItIsStarved(isStarved: Bool) throws {
+    func silentProgram_isInconclusive_andRepeatedOnlyIfItIsStarved(isStarved: Bool) throws {
         let program = try ScriptedProgram("baseline")
         program.subject.measureDelay = { SchedulingDelay(total: .milliseconds(isStarved ? 900 : 100)) }
         let result = try program.examine {}
-        expectEqual(result.verdict == .inconclusive, isStarved)
-        expectEqual(result.failure, isStarved ? nil : "the program sent no request within 30s")
+        expectEqual(result.wasOverloaded, isStarved)
+        expectEqual(result.verdict?.name, "inconclusive")
     }
 }
 
@@ -234,12 +235,16 @@ struct ExamScheduleTests {
 }
 
 /// A program that a test writes as closures, and the test case that examines it.
-private final class ScriptedProgram {
+final class ScriptedProgram {
     let testbed: EmbeddedTestbed
     let agent: Int
     var subject = ExamCaseRun.Subject()
     /// The output of the state command; nil for an exam without one.
     var state: String?
+    var rules = ExamRule.all
+    var timeout = Duration.seconds(25)
+    /// Reports the program's exit, with its status and output.
+    private(set) var exit: (Int32, String) -> Void = { _, _ in }
     private let testCase: Scenario
 
     init(_ testCase: Scenario, configuration: String = "") throws {
@@ -255,15 +260,22 @@ private final class ScriptedProgram {
     }
 
     func examine(_ main: @escaping () -> Void) throws -> ExamReport.ExamCase {
-        defer { testbed.cancelTimers() }
+        defer {
+            testbed.cancelTimers()
+            exit = { _, _ in }
+        }
+
         var subject = subject
-        subject.start = { _ in main() }
+        subject.start = { [self] in
+            exit = $0
+            main()
+        }
         if state != nil {
             subject.queryState = { [self] in $0(0, state ?? "") }
         }
 
         var result: ExamReport.ExamCase?
-        ExamCaseRun(testCase, on: testbed, ExamRule.all, subject) { result = $0 }.begin()
+        ExamCaseRun(testCase, on: testbed, rules, subject) { result = $0 }.begin()
         _ = testbed.advance(within: .seconds(600)) { result != nil }
         return try require(result)
     }
@@ -281,7 +293,7 @@ private final class ScriptedProgram {
         _ body: String = "",
         then: @escaping (ConsulResponse) -> Void = { _ in }
     ) {
-        testbed.send(method, target, Array(body.utf8), by: "program", to: agent, within: .seconds(25), completion: then)
+        testbed.send(method, target, Array(body.utf8), by: "program", to: agent, within: timeout, completion: then)
     }
 
     func poll(_ method: String, _ target: String, then: @escaping (ConsulResponse) -> Void = { _ in }) {

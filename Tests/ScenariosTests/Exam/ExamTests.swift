@@ -93,18 +93,17 @@ struct ExamTests {
 struct ExamRuleTests {
     @Test func file_changesLimits() throws {
         let rules = try ExamRule.rules(
-            overriddenBy: #"rule "no timeout" { weak = 5  bad = 10 } rule "sends too many requests" { off = true }"#
+            overriddenBy: #"rule "no timeout" { warn = 5  fail = 10 } rule "sends too many requests" { off = true }"#
         )
         let timeout = try require(rules.first { $0.name == "no timeout" })
-        expectEqual(timeout.weakThreshold, 5)
-        expectEqual(timeout.badThreshold, 10)
-        expectEqual([4, 7, 11].map(timeout.verdict), [.good, .weak, .bad])
-        expectEqual(rules.first { $0.name == "sends too many requests" }?.verdict(on: 1e9), .good)
+        expectEqual(timeout.warningThreshold, 5)
+        expectEqual(timeout.failureThreshold, 10)
+        expectEqual(rules.filter(\.isDisabled).map(\.name), ["sends too many requests"])
     }
 
     @Test(arguments: [
         (#"rule "no timeouts" {}"#, "1:6: name: unknown rule; did you mean no timeout?"),
-        (#"rule "no timeout" { weak = "5s" }"#, "1:21: weak: must be a number, not \"5s\""),
+        (#"rule "no timeout" { warn = "5s" }"#, "1:21: warn: must be a number, not \"5s\""),
     ])
     func error_isReported_withItsLocation(text: String, reason: String) {
         do throws(FakeConsulError) {
@@ -141,7 +140,7 @@ struct ExamDocTests {
                 ### \(rule.name)
 
                 Metric: \(rule.metric). \
-                Weak above \(GoFloat.json(rule.weakThreshold)), bad above \(GoFloat.json(rule.badThreshold)).
+                Warns above \(GoFloat.json(rule.warningThreshold)), fails above \(GoFloat.json(rule.failureThreshold)).
 
                 \(rule.impact)
 
@@ -167,20 +166,34 @@ struct ExamReportTests {
 
     @Test func baseline_showsOnlyWhatGotWorse() throws {
         let (good, bad) = try (report("consul-template"), report("go-watch"))
-        expectEqual(bad.testCases.map(\.verdict), [.good, .bad, .good], "\(bad)")
+        expectEqual(bad.testCases.map { $0.verdict?.name }, ["passed", "failed", nil], "\(bad)")
         try expectEqual(bad.regressions(since: bad.json).map(\.name), [])
         try expectEqual(bad.regressions(since: good.json).map(\.name), ["no-leader"])
+        try expectEqual(bad.verdict(since: bad.json).description, "PASS: 2 test cases, no regressions")
+
+        let otherFailure = bad.json.replacing(bad.findings[0].rule.name, with: "another rule")
+        try expectEqual(bad.verdict(since: otherFailure), .failed("regressions in no-leader"))
         #expect(throws: FakeConsulError.self) { try bad.regressions(since: "[]") }
     }
 
     @Test func inconclusiveTestCase_passesInNoFormat() throws {
         let testCase = try ExamReport.ExamCase(Scenario(examCase: "frozen"), .overloaded)
         let report = ExamReport(program: "program", testCases: [testCase], duration: .zero)
-        expect(!report.passed)
-        expect(report.description, contains: "0 good, 0 weak, 0 bad, 1 inconclusive")
+        expect(report.description, contains: "INCONCLUSIVE: 1 test case, 1 inconclusive")
         expect(report.json, contains: #""verdict":"inconclusive""#)
-        expect(report.junit, contains: #"<failure message="inconclusive: the machine was overloaded"#)
+        expect(report.junit, contains: #"errors="1""#)
         try expectEqual(report.regressions(since: report.json).map(\.name), ["frozen"])
+    }
+
+    @Test func exam_isInconclusive_whenEveryTestCaseIsSkipped() throws {
+        let load = Load("client", .watchers(1, service: "web"))
+        var report = try ExamReport(examining: load, in: [Scenario(examCase: "session-gone")])
+        expectEqual(report.verdict.name, "inconclusive")
+        try expectEqual(report.verdict(since: report.json).name, "inconclusive")
+        expect(report.junit, contains: #"errors="1""#)
+
+        report.allowsInconclusive = true
+        expect(report.junit, contains: #"errors="0""#)
     }
 
     @Test func junit_hasFailures_andSkippedTestCases() throws {

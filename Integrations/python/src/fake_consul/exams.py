@@ -18,8 +18,11 @@ from .errors import FakeConsulError
 class ExamReport:
     """The results of an exam. As a string, it has a line for each test case, followed by advice."""
 
-    #: The verdict of each test case: `good`, `weak`, `bad`, or `inconclusive` if the machine was
-    #: overloaded. Skipped test cases are omitted.
+    #: The verdict of the whole exam: `passed`, `failed` or `inconclusive`.
+    verdict: str
+    #: The evidence, or the reason why the exam did not pass.
+    reason: str
+    #: The verdict of each test case. Skipped test cases are omitted.
     verdicts: dict[str, str]
     #: The rules that the program violates, such as `no back-off`, worst first.
     findings: list[str]
@@ -27,8 +30,8 @@ class ExamReport:
 
     @property
     def passed(self) -> bool:
-        """True if no verdict is `bad` or `inconclusive`."""
-        return all(verdict in ("good", "weak") for verdict in self.verdicts.values())
+        """True if at least one test case applies, and all that apply have passed."""
+        return self.verdict == "passed"
 
     def __str__(self) -> str:
         return self.text
@@ -63,10 +66,10 @@ def exam(
         )
         if not os.path.exists(report):
             raise FakeConsulError(run.stderr.strip())
-        if run.returncode not in (0, 2, 3):  # With 2 a verdict is `bad`, with 3 `inconclusive`.
+        if run.returncode not in (0, 2, 3):  # 2 means failed, and 3 inconclusive.
             raise FakeConsulError(f"{run.stdout.strip()}\n{run.stderr.strip()}")
         with open(report, encoding="utf-8") as file:
             found = json.load(file)
     verdicts = {case["name"]: case["verdict"] for case in found["test_cases"] if case["verdict"]}
     findings = [finding["rule"] for finding in found["findings"]]
-    return ExamReport(verdicts, findings, run.stdout.strip())
+    return ExamReport(found["verdict"], found["reason"], verdicts, findings, run.stdout.strip())

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// Another replica of the program, which takes over a lock that the program has lost.
+///
+/// Without it, the program gets its lock back after the lock-delay, and never has to stop working.
+final class Rival {
+    let key: String
+    /// True from the loss of the lock until the rival has released it, or has given up.
+    private(set) var isActive = true
+    /// The period for which the rival holds the lock; nil until it has acquired it.
+    private(set) var period: ClosedRange<Instant>?
+
+    private let testbed: Testbed
+    private let agent: Int
+    private let lostAt: Instant
+    /// The program's `flags` parameter. Consul's Go client rejects a lock that has other flags.
+    private let flags: String
+    private var session: String?
+
+    private static let minHoldTime = Duration.seconds(15)
+    /// Slightly more than the longest lock-delay that Consul allows.
+    private static let timeout = Duration.seconds(65)
+
+    /// Starts to contend for a lock.
+    ///
+    /// - Parameter query: the query with which the program acquired the lock.
+    init(for key: String, query: String, on testbed: Testbed, agent: Int) {
+        self.key = key
+        self.testbed = testbed
+        self.agent = agent
+        lostAt = testbed.now
+        flags = query.split(separator: "&").first { $0.hasPrefix("flags=") }.map(String.init) ?? "flags=0"
+
+        // The cluster may be in the middle of handling a request.
+        testbed.after(.zero) { [self] in
+            send("PUT", "/v1/session/create") { [self] response in
+                session = response.json["ID"]?.text
+                acquire()
+            }
+        }
+    }
+
+    /// Returns true if a request has to wait so that the rival is first. A lock-delay ends a whole number of seconds
+    /// after the loss, which the exam detects up to 250 ms late.
+    func delaysRequest(withQuery query: String) -> Bool {
+        guard isActive, period == nil, query.contains("acquire="), session.map({ query.contains($0) }) != true else {
+            return false
+        }
+
+        return !(200..<700).contains((testbed.now - lostAt).milliseconds % 1_000)
+    }
+
+    private func acquire() {
+        let isTaken = testbed.state.lockedKeys(in: testbed.agents[agent].datacenter).contains(key)
+        guard let session, !isTaken, testbed.now < lostAt + Self.timeout else { return leave() }
+
+        send("PUT", "\(Client.path(of: key))?acquire=\(session)&\(flags)", "rival") { [self] response in
+            guard response.text.hasPrefix("true") else { return testbed.after(.milliseconds(100), acquire) }
+
+            let end = max(testbed.now, lostAt + Observations.lockDelay) + Self.minHoldTime
+            period = testbed.now...end
+            testbed.after(end - testbed.now) { [self] in
+                send("DELETE", Client.path(of: key)) { [self] _ in leave() }
+            }
+        }
+    }
+
+    private func leave() {
+        isActive = false
+        if let session {
+            send("PUT", "/v1/session/destroy/" + session) { _ in }
+        }
+    }
+
+    private func send(_ method: String, _ target: String, _ body: String = "", then: @escaping (ConsulResponse) -> Void)
+    {
+        let token = testbed.state.managementToken
+        testbed.send(method, target, Array(body.utf8), token: token, to: agent, within: .seconds(10), completion: then)
+    }
+}
