@@ -137,8 +137,10 @@ extension Observations {
             )
         }
 
-        let last = states.last?.text ?? ""
-        if let kept = unhealthyPeriods.first(where: { $0.to == nil && mentions($0.instance, in: last) }) {
+        // The instances return when the faults are healed, so the last state proves nothing.
+        let later = states.filter { $0.at > serviceLostAt }
+        let kept = unhealthyPeriods.first { period in later.allSatisfy { mentions(period.instance, in: $0.text) } }
+        if let kept {
             return stillListed(kept.instance)
         }
 
