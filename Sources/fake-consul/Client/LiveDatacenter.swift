@@ -43,11 +43,20 @@ struct LiveDatacenter {
         var responses = DatacenterCopy.Responses()
         responses.nodes = try catalog("/v1/catalog/nodes").elements
         responses.checks = try catalog("/v1/health/state/any").elements
+        responses.peers = try raftPeers()
 
+        var unreadable: [String] = []
         let services = try catalog("/v1/catalog/services").members
         try ProgressReporter.show(Progress(total: services.count, unit: "service")) { progress in
             for (number, service) in services.enumerated() {
-                responses.instances += try catalog("/v1/health/service/" + service.name.escaped).elements
+                // Consul redirects the path of a name such as `a//b` to that of another service.
+                let path = "/v1/health/service/" + service.name.escaped
+                let instances = try catalog(path, accepting: [200, 301, 307, 400, 404]).elements
+                if !instances.contains(where: { $0["Service"]?.text("Service") == service.name }) {
+                    unreadable.append(service.name)
+                }
+
+                responses.instances += instances
                 progress.record(completed: number + 1)
             }
         }
@@ -76,19 +85,33 @@ struct LiveDatacenter {
         if !incomplete.isEmpty {
             copy.notes.append("The token may not read all \(incomplete.joined(separator: ", ")), so some are missing.")
         }
+        if !unreadable.isEmpty {
+            let names = abbreviated(unreadable, to: 5) { GoQuote.quote($0) }
+            copy.addNote("Services that can't be read by name are only copied from a snapshot: \(names).", isGap: true)
+        }
+
         return copy
     }
 
+    /// Reads the Raft configuration, or only its addresses if the token may not see more.
+    private func raftPeers() throws -> [JSONValue] {
+        let response = try get("/v1/operator/raft/configuration", accepting: [200, 403])
+        if response.status == 200 {
+            return try JSONValue(parsing: response.body).list("Servers")
+        }
+        return try JSONValue(parsing: get("/v1/status/peers", accepting: [200]).body).elements
+    }
+
     /// Reads a part of the catalog. Throws if the token can't see all of it.
-    private func catalog(_ path: String) throws -> JSONValue {
-        let response = try get(path, accepting: [200])
+    private func catalog(_ path: String, accepting: [Int] = [200]) throws -> JSONValue {
+        let response = try get(path, accepting: accepting)
         guard !response.isFiltered else {
             throw CommandError(
                 "the token sees only part of the catalog (\(path)); it needs read access to "
                     + #"node_prefix "" and service_prefix """#
             )
         }
-        return try JSONValue(parsing: response.body)
+        return response.status == 200 ? try JSONValue(parsing: response.body) : .null
     }
 
     private func get(_ path: String, _ query: ConsulClient.Query = [], accepting: [Int]) throws -> ConsulResponse {

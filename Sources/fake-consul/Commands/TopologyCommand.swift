@@ -8,7 +8,10 @@ extension Subcommand {
         guard let source = try ClusterOptions(call).source else {
             throw CommandError("Expected a datacenter: pass a snapshot or the URL of an agent with -from")
         }
-        Terminal.print(try copy(of: source).topology.prettyJSON)
+
+        let datacenter = try copy(of: source)
+        datacenter.summary.forEach(Terminal.printError)
+        Terminal.print(datacenter.topology.prettyJSON)
     }
 
     /// Reads the source of a copy.

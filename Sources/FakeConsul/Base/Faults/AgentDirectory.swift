@@ -34,6 +34,8 @@ struct AgentDirectory: Sendable {
     var instances: [ServiceInstance] = []
     /// The datacenters of each service that has had instances, even if it was scaled to zero.
     var serviceDatacenters: [String: [String]] = [:]
+    /// Returns the reason why a node or service of a copy can't be selected; nil for other names.
+    var reasonForNoFaults: @Sendable (_ name: String) -> String? = { _ in nil }
 
     var datacenters: [String] { members.map(\.datacenter).unique }
 
@@ -157,6 +159,15 @@ struct SelectorResolver {
                     "\(directory.names(of: instances)): this fault does not apply to service instances"
                 )
             }
+        }
+
+        switch selector.role {
+        case .named(let name), .machine(let name):
+            if let reason = directory.reasonForNoFaults(name) {
+                throw FakeConsulError("\(selector.description): \(reason)")
+            }
+        default:
+            break
         }
 
         let names = includesInstances ? directory.instances.flatMap { [$0.service, $0.name] } : []

@@ -10,6 +10,10 @@ extension AgentDirectory {
     /// Returns the service and the datacenter that a `scale` fault names as `web` or `web@dc2`.
     func scaledGroup(_ text: String) throws(FakeConsulError) -> (service: String, datacenter: String) {
         let parts = text.split(separator: "@", maxSplits: 1, omittingEmptySubsequences: false).map { String($0) }
+        if serviceDatacenters[parts[0]] == nil, let reason = reasonForNoFaults(parts[0]) {
+            throw FakeConsulError("\(text): \(reason)")
+        }
+
         if parts.count == 2 {
             guard datacenters.contains(parts[1]) else {
                 let names = datacenters.joined(separator: ", ")

@@ -19,6 +19,10 @@ extension Cluster {
             }
         )
 
+        if let copy = agents.first?.configuration.simulation.copy {
+            directory.reasonForNoFaults = { copy.reasonForNoFaults(of: $0) }
+        }
+
         for instance in instances.all {
             let entry = AgentDirectory.ServiceInstance(
                 number: instance.number,

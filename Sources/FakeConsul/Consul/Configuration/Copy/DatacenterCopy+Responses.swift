@@ -4,6 +4,8 @@ extension DatacenterCopy {
     /// The API responses from which a datacenter is copied if the token may not save a snapshot. Each list has the
     /// elements of one or more responses.
     package struct Responses {
+        /// The `Servers` of `/v1/operator/raft/configuration`, or else the addresses from `/v1/status/peers`.
+        package var peers: [JSONValue] = []
         /// From `/v1/catalog/nodes`.
         package var nodes: [JSONValue] = []
         /// From `/v1/health/state/any`.
@@ -62,7 +64,7 @@ extension DatacenterCopy {
         }
 
         for document in responses.configEntries {
-            var entry = try ConfigEntry.decode(document, .newest)
+            guard var entry = try? ConfigEntry.decode(document, .newest) else { continue }
             entry.indexes = RaftIndexes(create: 1, modify: 1)
             state.configEntries.insert(entry, index: 1)
         }
@@ -74,9 +76,27 @@ extension DatacenterCopy {
             // Consul hides the token, and the copy has no ACLs.
             query.token = ""
             query.indexes = RaftIndexes(create: 1, modify: 1)
-            state.preparedQueries.insert(try StoredQuery(query), index: 1)
+            if let stored = try? StoredQuery(query) {
+                state.preparedQueries.insert(stored, index: 1)
+            }
         }
 
-        try self.init(state)
+        let peers = responses.peers.map { peer in
+            SnapshotMetadata.Server(
+                suffrage: peer["Voter"] == .bool(false) ? 1 : 0,
+                id: peer.text("ID"),
+                address: (peer["Address"] ?? peer).text
+            )
+        }
+        try self.init(state, peers: peers)
+
+        if peers.count > 1, peers.contains(where: \.id.isEmpty) {
+            addNote("All Raft peers count as voters, because the token lacks operator = \"read\".", isGap: true)
+        }
+
+        noteOmissions(
+            queries: responses.preparedQueries.count - state.preparedQueries.all.count,
+            configEntries: responses.configEntries.count - state.configEntries.all.count
+        )
     }
 }

@@ -99,7 +99,7 @@ extension SourceNode {
     private func checks(_ documents: [JSONValue], of service: NodeService) throws(FormatError) -> [HealthCheck] {
         try documents.map { (document) throws(FormatError) in
             var check = try JSONObjectReader.readStrictly(document, "Check") { HealthCheck(&$0) }
-            for text in [check.interval, check.timeout] where !text.isEmpty {
+            for text in [check.interval, check.timeout] where !text.isEmpty && role != .external {
                 _ = try attempt(GoDuration.parse(text), failure: "check \(GoQuote.quote(check.id))")
             }
 

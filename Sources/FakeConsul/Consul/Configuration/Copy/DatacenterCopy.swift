@@ -16,10 +16,19 @@ package struct DatacenterCopy: BinaryRecord, Sendable {
     var state = StateSnapshot()
     /// Sentences that tell the user how the copy differs from its source.
     package var notes: [String] = []
+    /// The notes about missing data that could hide an outage. An analysis of such a copy is inconclusive.
+    package private(set) var gaps: [String] = []
 
     mutating func fields(_ io: inout some BinaryFields) {
         io(&datacenter, &agents, &externalNodes)
-        io(&state, &notes)
+        io(&state, &notes, &gaps)
+    }
+
+    package mutating func addNote(_ note: String, isGap: Bool) {
+        notes.append(note)
+        if isGap {
+            gaps.append(note)
+        }
     }
 
     package static let reportWarning = "This report shows the nodes and services of a real datacenter."
@@ -27,6 +36,10 @@ package struct DatacenterCopy: BinaryRecord, Sendable {
         "The recording contains a real datacenter, with its keys and config entries. Keep it as safe as a snapshot."
 
     var servers: [SourceNode] { agents.filter { $0.role == .server } }
+    /// The number of servers that the source needs for a quorum.
+    package var quorum: Int { servers.count / 2 + 1 }
+    /// The names of the nodes that hold Kubernetes pods, and are not machines.
+    package var syntheticNodes: [String] { externalNodes.filter(\.isSynthetic).map(\.node.name) }
     package var agentCount: Int { agents.count }
     /// The number of service instances on the nodes that have an agent.
     package var instanceCount: Int { agents.reduce(0) { $0 + $1.services.count } }
@@ -68,14 +81,38 @@ extension DatacenterCopy {
     private init(snapshot file: [UInt8]) throws(FormatError) {
         let archive = try attempt(SnapshotArchive.read(file), failure: "the snapshot is incomplete or corrupt")
         let time = Instant(nanoseconds: 0)
-        try self.init(StateSnapshot(records: archive.state, index: archive.metadata.index, at: time))
+        var omitted: [StateRecord.Kind] = []
+        let state = try StateSnapshot(records: archive.state, index: archive.metadata.index, at: time) { record in
+            omitted.append(record.kind)
+            return record.kind == .preparedQuery || record.kind == .configurationEntry
+        }
+
+        try self.init(state, peers: archive.metadata.servers)
+        noteOmissions(
+            queries: omitted.count { $0 == .preparedQuery },
+            configEntries: omitted.count { $0 == .configurationEntry }
+        )
+    }
+
+    /// Notes the records that use a feature that fake-consul lacks, such as a Unicode script in a regular expression.
+    mutating func noteOmissions(queries: Int, configEntries: Int) {
+        for (count, kind) in [(queries, "Prepared queries"), (configEntries, "Config entries")] where count > 0 {
+            notes.append("\(kind) that fake-consul can't read are not copied. The source has \(count).")
+        }
     }
 
     /// Copies the state of a real server.
-    init(_ source: StateSnapshot) throws(FormatError) {
-        let nodes = source.catalog.nodes.map { SourceNode($0.value.value, in: source.catalog) }
-        let datacenter = nodes.first { $0.role == .server && !$0.node.datacenter.isEmpty }?.node.datacenter
+    ///
+    /// - Parameter peers: its Raft configuration.
+    init(_ source: StateSnapshot, peers: [SnapshotMetadata.Server]) throws(FormatError) {
+        let catalog = SourceCatalog(source.catalog, peers: peers)
+        let nodes = catalog.nodes
+        let datacenter = nodes.first { $0.role != .external && !$0.node.datacenter.isEmpty }?.node.datacenter
         try self.init(datacenter: datacenter ?? "dc1", nodes: nodes, data: source)
+
+        for (note, isGap) in catalog.changes {
+            addNote(note, isGap: isGap)
+        }
     }
 
     /// - Parameter source: the keys, ACLs and other data. Its nodes, services and checks are ignored.
@@ -153,15 +190,17 @@ extension DatacenterCopy {
     private func differences(from source: StateSnapshot) -> [String] {
         let sessionCount = source.sessions.all.count
         let failed = agents.filter(\.hasFailed).map(\.node.name)
-        let unsupported = agents.first { !$0.version.isEmpty && $0.release?.description != $0.versionNumber }
-        var notes: [String] = []
+        let unsupported = agents.filter { !$0.version.isEmpty && $0.release?.description != $0.versionNumber }
+        let synthetic = syntheticNodes
+        var notes = unsupported.map { "Consul \($0.version) is not supported, so \($0.release ?? release) runs." }
+            .unique
 
-        if let unsupported {
-            notes.append("Consul \(unsupported.version) is not supported, so \(unsupported.release ?? release) runs.")
-        }
         if !failed.isEmpty {
             let names = abbreviated(failed, to: 5) { $0 }
             notes.append("\(counted(failed.count, "agent")) down, as in the source: \(names).")
+        }
+        if servers.contains(where: \.hasFailed), source.autopilot?.cleanupDeadServers == true {
+            notes.append("Autopilot may remove the failed servers at the start, which can lower the quorum.")
         }
         if sessionCount > 0 {
             notes.append("Sessions and locks are not copied. The source has \(counted(sessionCount, "session")).")
@@ -169,10 +208,29 @@ extension DatacenterCopy {
         if !source.peerings.all.isEmpty {
             notes.append("Peerings and imported services are not copied.")
         }
-        if !externalNodes.isEmpty {
+        if source.federationStates.all.count > 1 {
+            notes.append("The other datacenters of the source's federation are not copied.")
+        }
+        if externalNodes.count > synthetic.count {
             notes.append("External nodes keep their real addresses, so a client can reach the real service.")
+        }
+        if !synthetic.isEmpty {
+            let names = abbreviated(synthetic, to: 5) { GoQuote.quote($0) }
+            notes.append("Kubernetes pods can't be failed, and keep their real addresses. Their nodes: \(names).")
         }
 
         return notes
+    }
+
+    /// Returns the reason why faults can't select an external node, or a service on one; nil for other names.
+    func reasonForNoFaults(of name: String) -> String? {
+        let service = String(name.prefix { $0 != "/" })
+        let source = externalNodes.first { source in
+            source.node.name == name || source.services.contains { $0.service.name == service || $0.service.id == name }
+        }
+        guard let source else { return nil }
+
+        return (source.isSynthetic ? "Kubernetes pods" : "external nodes")
+            + " can't be failed, because a copy has only their catalog entries; change those with /v1/catalog/register"
     }
 }

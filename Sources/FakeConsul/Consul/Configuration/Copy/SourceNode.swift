@@ -31,6 +31,16 @@ struct SourceNode: BinaryRecord, Sendable {
 
     /// The supported release that is closest to `version`; nil if that is unknown.
     var release: ConsulRelease? { ConsulRelease(closestTo: versionNumber) }
+
+    /// True for a node that is not a machine. consul-k8s registers the pods of its service mesh on such nodes, and its
+    /// catalog sync puts the pods of all machines on one.
+    var isSynthetic: Bool {
+        guard role == .external else { return false }
+
+        let metadata: [StringMap?] = [node.meta] + services.map(\.service.meta)
+        return node.name == "k8s-sync" || node.meta?["synthetic-node"] == "true"
+            || metadata.contains { $0?["external-source"] == "kubernetes" }
+    }
 }
 
 /// A service instance of the datacenter that a simulation copies.
@@ -44,7 +54,7 @@ struct SourceService: BinaryRecord, Sendable {
 }
 
 extension SourceNode {
-    /// Reads a node from a catalog. Agents have the check `serfHealth`, and servers also have the service `consul`.
+    /// Reads a node from a catalog. Agents have the check `serfHealth`. The catalog doesn't say which are servers.
     init(_ node: Node, in catalog: Catalog) {
         self.node = node
         checks = catalog.checks(ofService: "", onNode: node.name).map(\.value)
@@ -57,11 +67,9 @@ extension SourceNode {
 
         guard let serfHealth = checks.firstIndex(where: { $0.id == HealthCheck.serfHealthID }) else { return }
 
-        let server = services.firstIndex { $0.service.id == "consul" }.map { services.remove(at: $0).service }
-        role = server == nil ? .client : .server
+        role = .client
         hasFailed = checks.remove(at: serfHealth).status == .critical
-        serverPort = server.flatMap { (1...65_535).contains($0.port) ? $0.port : nil }
-        version = server?.meta?["version"] ?? node.meta?["consul-version"] ?? ""
+        version = node.meta?["consul-version"] ?? ""
 
         // The simulated agent adds its own.
         self.node.meta?["consul-version"] = nil
@@ -78,27 +86,40 @@ extension SourceNode {
 
         try reject(version.contains("+ent") ? "it runs Consul Enterprise, which can't be simulated" : nil)
         try reject(CatalogRules.validationError(ofNode: node.name, id: node.id))
-        try reject(Metadata.validationError(ofNode: node.meta, allowsReserved: true))
+        try reject(role == .external && hasFailed ? "an external node has no agent that could have failed" : nil)
 
-        var serviceIDs: Set<String> = role == .external ? [] : ["consul"]
-        for var service in services.map(\.service) {
+        var serviceIDs: Set<String> = role == .server ? ["consul"] : []
+        for service in services.map(\.service) {
             let message =
-                CatalogRules.normalizeAndValidate(&service, .newest)
-                ?? Metadata.validationError(ofService: service.meta, kind: service.kind)
-                ?? service.weights?.validationError
-                ?? (service.name.isEmpty ? "it has no name" : nil)
-                ?? (role == .external || (0...65_535).contains(service.defaultPort) ? nil : "invalid port")
+                validationError(of: service)
                 ?? (serviceIDs.insert(service.id.lowercased()).inserted ? nil : "duplicate or reserved ID")
             try reject(message.map { "service \(GoQuote.quote(service.id)): \($0)" })
         }
 
-        var checkIDs: Set<String> = ["", HealthCheck.serfHealthID.lowercased()]
+        var checkIDs: Set<String> = role == .external ? [""] : ["", HealthCheck.serfHealthID.lowercased()]
         for check in checks + services.flatMap(\.checks) {
             let message =
                 (checkIDs.insert(check.id.lowercased()).inserted ? nil : "missing, duplicate or reserved ID")
                 ?? (role == .external || check.status.isValid ? nil : "status must be passing, warning or critical")
             try reject(message.map { "check \(GoQuote.quote(check.id)): \($0)" })
         }
+    }
+
+    /// Returns the reason why a copy can't have a service on this node, or nil if it can.
+    func validationError(of service: NodeService) -> String? {
+        if service.name.isEmpty {
+            return "it has no name"
+        }
+        if let message = Metadata.validationError(ofService: service.meta, kind: service.kind) {
+            return message
+        }
+
+        // The records of external nodes go directly into the state store.
+        guard role != .external else { return nil }
+        guard (0...65_535).contains(service.defaultPort) else { return "invalid port" }
+
+        var service = service
+        return CatalogRules.normalizeAndValidate(&service, release ?? .newest) ?? service.weights?.validationError
     }
 
     /// Returns the commands that put an external node into a catalog.

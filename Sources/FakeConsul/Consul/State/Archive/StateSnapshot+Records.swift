@@ -16,8 +16,14 @@ extension StateSnapshot {
     ///   - records: the content of `state.bin`.
     ///   - index: the index of the last entry in the snapshot. The restored state never claims a higher one.
     ///   - time: the time of the restore.
+    ///   - maySkip: called for a record that can't be read. Returns true to continue without it.
     /// - Throws: Consul's error for invalid records.
-    init(records: [UInt8], index: UInt64, at time: Instant) throws(FormatError) {
+    init(
+        records: [UInt8],
+        index: UInt64,
+        at time: Instant,
+        maySkip: (StateRecord) -> Bool = { _ in false }
+    ) throws(FormatError) {
         var reader = try StateRecordReader(records)
         self.init(appliedIndex: min(reader.lastIndex, index), entryTime: time)
         var indexes: [(name: String, index: UInt64)] = []
@@ -26,7 +32,11 @@ extension StateSnapshot {
                 let fields = try RecordFields(record.value)
                 indexes.append((try fields.text("Key"), try fields.uint("Value")))
             } else {
-                try StateSection.byKind[record.kind]?.read(&self, record.value)
+                do throws(FormatError) {
+                    try StateSection.byKind[record.kind]?.read(&self, record.value)
+                } catch {
+                    guard maySkip(record) else { throw error }
+                }
             }
         }
 
