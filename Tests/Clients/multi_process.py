@@ -525,7 +525,8 @@ def replays(server):
     server.kill()
     server.process.wait()
     result = subprocess.run([BINARY, "replay", server.recording], capture_output=True, text=True)
-    if result.returncode != 0 or "Replay matches the recording" not in result.stdout:
+    # Status 3 means that the replay matches, but that the killed process wrote no end.
+    if result.returncode != 3 or "the recording has no end" not in result.stdout:
         raise Failure("the replay failed: %s" % (result.stdout + result.stderr)[-2000:])
 
 

@@ -78,7 +78,8 @@ with tempfile.TemporaryDirectory() as folder:
         for binary in sys.argv[1:]:
             begin = time.monotonic()
             done = subprocess.run([binary, "replay", file], capture_output=True, text=True)
-            if done.returncode != 0 or "Replay matches the recording" not in done.stdout:
+            # Status 3 means that the replay matches, but that the killed process wrote no end.
+            if done.returncode != 3 or "the recording has no end" not in done.stdout:
                 sys.exit(
                     "recorded run: %s recorded, %s replays:\n%s%s"
                     % (recorder, binary, done.stdout, done.stderr)

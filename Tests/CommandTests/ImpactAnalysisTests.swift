@@ -59,7 +59,7 @@ struct ImpactAnalysisTests {
             ]
         )
         expectEqual(analysis.unhealthyServices, ["broken"])
-        expect(!analysis.passed)
+        expect(analysis.verdict.isFailure)
     }
 
     @Test func measuredTime_isWhenAHealthQueryStopsReturningTheInstances() throws {
@@ -105,8 +105,8 @@ struct ImpactAnalysisTests {
         let racks = ["r1", "r3", "r3", "r1", "r1", "r3"]
         let analysis = try Self.analysis(by: ["rack"], racks: racks)
         expectEqual(analysis.table[1], ["rack=r3", "lost", "1", "until quorum returns", "-"])
-        try expect(!Self.analysis(allowing: ["api", "db"], racks: racks).passed)
-        try expect(Self.analysis(allowing: ["API", "db", "consul"], racks: racks).passed)
+        try expect(Self.analysis(allowing: ["api", "db"], racks: racks).verdict.isFailure)
+        try expect(Self.analysis(allowing: ["API", "db", "consul", "broken"], racks: racks).verdict.isPass)
     }
 
     @Test func externalNode_failsWithItsRack_andStaysListed() throws {
@@ -130,7 +130,7 @@ struct ImpactAnalysisTests {
         analysis.measure()
 
         let report = try require(JSONValue.reading(Array(analysis.json.utf8)))
-        let failed = report.list("failures").filter { $0["passed"] == .bool(false) }
+        let failed = report.list("failures").filter { $0.text("verdict") == "failed" }
         expectEqual(failed.map { $0.text("value") }, ["s1", "s2", "c1"])
         expectEqual(failed.map { $0["keeps_quorum"] }, [.bool(false), .bool(false), .bool(true)])
         expectEqual(failed.last?.list("services_down").map(\.text), ["api", "db"])
@@ -143,7 +143,7 @@ struct ImpactAnalysisTests {
     }
 
     @Test func notes_nameWhatWasLeftOut() throws {
-        let analysis = try Self.analysis(allowing: ["db", "wbe"], racks: ["r1", "r2", "r3", "r1"])
+        let analysis = try Self.analysis(allowing: ["db", "wbe", "broken"], racks: ["r1", "r2", "r3", "r1"])
         expectEqual(
             analysis.notes,
             [
@@ -152,9 +152,45 @@ struct ImpactAnalysisTests {
                 "Allowed to go down, and not shown: db.",
                 "Allowed to go down, but no failure takes them down: wbe.",
                 "Times were measured with raft_multiplier 5.",
-                "Passed: 9 failures tested.",
+                "INCONCLUSIVE: after rack=r1, api, web depend on nodes without the key rack: add the key, or use -allow",
             ]
         )
+    }
+
+    /// Each node is `ROLE RACK SERVICE`, with `-` for none. A service that ends with `!` has a warning.
+    @Test(arguments: [
+        ("server a web, server b web, server c -", "PASS: 6 failures, 1 service stays up"),
+        ("server a web, server b web, server c -, client - web, pod - web", "PASS: 7 failures"),
+        ("server a web, server b -, server c -", "FAIL: 2 of 6"),
+        ("server a -, client b web, client c web", "FAIL: 2 of 6"),
+        ("server a -", "FAIL: 2 of 2"),
+        ("server a -, server b -, server c -", "INCONCLUSIVE: no service has a healthy instance"),
+        ("server a web, server b web, server c db!", "INCONCLUSIVE: no failure tests db"),
+        ("server - -, server - -, server - -, client a web, client b web", "INCONCLUSIVE: the quorum depends on nodes"),
+        ("server a web, server b web, server - -", "INCONCLUSIVE: after rack=a, the quorum depends on nodes"),
+        ("server a -, server b -, server c -, client - web, client - web", "INCONCLUSIVE: web depends on nodes"),
+        ("server a web, server b -, server c -, client - web", "INCONCLUSIVE: after rack=a, web depends on nodes"),
+        ("server a web, server b web, server c -, pod a cart", "INCONCLUSIVE: cart depends on Kubernetes pods"),
+        ("server a web, server b -, server c -, pod b web", "INCONCLUSIVE: after node=n0, web depends on Kubernetes"),
+    ])
+    func verdict_passesOnlyIfTheFailuresCoverEverything(nodes: String, verdict: String) throws {
+        let documents = nodes.split(separator: ",").enumerated().map { number, node -> String in
+            let words = node.split(separator: " ").map { $0 == "-" ? "" : String($0) }
+            let isPod = words[0] == "pod"
+            let check = #"{"CheckID": "c", "Status": "\#(words[2].hasSuffix("!") ? "warning" : "passing")"}"#
+            let service = #"{"Service": "\#(words[2].prefix { $0 != "!" })", "Checks": [\#(check)]}"#
+            return """
+                {"Node": "n\(number)", "Role": "\(isPod ? "external" : words[0])",
+                 "Meta": {"rack": "\(words[1])", "synthetic-node": "\(isPod)"},
+                 "Services": [\(words[2].isEmpty ? "" : service)]}
+                """
+        }
+
+        let copy = try DatacenterCopy(file: Array(#"{"Nodes": [\#(documents.joined(separator: ","))]}"#.utf8))
+        let loaded = try EmbeddedTestbed.configuration("", simulation: ["from": .string("source")]) { _ in copy }
+        let analysis = try ImpactAnalysis(by: nil) { EmbeddedTestbed(loaded, seed: 1, isObserved: false) }
+        expect(analysis.verdict.description, hasPrefix: verdict)
+        expectEqual(analysis.junit.contains(#"failures="0" errors="0""#), analysis.verdict.isPass)
     }
 
     @Test func analysis_isAnError_whenItWouldTestNothing() {
@@ -163,7 +199,6 @@ struct ImpactAnalysisTests {
             hasPrefix: #"no node has the metadata key "zone""#
         )
         expect(Self.errorMessage { try Self.analysis(by: []) }, hasPrefix: "no node has the metadata key")
-        expect(Self.errorMessage { try Self.analysis(configuration: "") }, hasPrefix: "no service has a healthy")
         expect(
             Self.errorMessage { try Self.analysis { _ = try? $0.perform(.destroyMachines([0, 1])) } },
             hasPrefix: "dc1 has no leader"

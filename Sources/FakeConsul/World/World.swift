@@ -23,6 +23,8 @@ package final class World {
     package var readyAt: Instant
     /// The reason why a copy's catalog was not that of its source at that time; nil if it was, or if there is no copy.
     package private(set) var copyError: String?
+    /// The number of requests and DNS queries that clients have sent to agents.
+    private(set) var clientRequestCount = 0
     /// Receives every input before it takes effect.
     private(set) var recorder: Recorder?
     /// Replicates an input to all processes that share this world. Nil if there is only one process.
@@ -206,6 +208,7 @@ package final class World {
             return
         }
 
+        clientRequestCount += 1
         dns.received(packet, id: id, at: cluster.agents[agent], isTCP: isTCP, client: client)
     }
 
@@ -264,6 +267,13 @@ package final class World {
         }
 
         cluster.journal.recordStart(request, id: id, at: agent, now: cluster.now)
+        // An agent's own watches have neither a socket nor a user agent.
+        if agent < Instance.first,
+            request.remoteAddress != Request.inProcessAddress || request.headers[.userAgent] != nil
+        {
+            clientRequestCount += 1
+        }
+
         if isWireIdle {
             dispatch(request, id: id, at: agent)
         } else {

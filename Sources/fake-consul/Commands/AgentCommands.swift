@@ -16,7 +16,7 @@ extension Subcommand {
     static let run: Subcommand = Subcommand(
         "run",
         CommandHelp(of: "run").summary,
-        flags: AgentCommand.flags.flags,
+        flags: AgentCommand.flags.flags + [RunCommand.allowInconclusive],
         usage: RunCommand.usage,
         run: RunCommand.run
     )
@@ -39,7 +39,7 @@ extension Subcommand {
         do {
             let files = call.arguments.map { "-config-file=\($0)" }
             let flags = try AgentFlags(parsing: format.isEmpty ? files : files + ["-config-format=\(format)"])
-            (_, warnings) = try Machine.load(flags, willStart: false)
+            warnings = try Machine.validate(flags)
         } catch {
             throw CommandError("Config validation failed: \(AgentCommand.describe(error))")
         }
@@ -52,8 +52,7 @@ extension Subcommand {
             Terminal.printError(warning)
         }
 
-        let isRejected = warnings.contains(where: Machine.isRejectedByConsul)
-        Terminal.print(isRejected ? "fake-consul accepts this configuration." : "Configuration is valid!")
+        Terminal.print("Configuration is valid!")
     }
 
     /// `version`: prints the Consul version, which some clients parse (`consul command/version`).
@@ -141,12 +140,24 @@ enum RunCommand {
     fileprivate static let usage = CommandHelp(of: "run").usage(of: "fake-consul run")
 
     static let defaultFlags = ["-dev", "-http-port=0"]
+    /// The only flag that `agent` doesn't have.
+    fileprivate static let allowInconclusive = FlagSet.Flag("sim-allow-inconclusive", isSwitch: true, "")
 
     fileprivate static func run(_ arguments: [String]) -> Int32 {
-        var command: [String] = []
+        let command: [String]
         let flags: AgentFlags
+        var options = defaultFlags
+        var values: [String: String] = [:]
         do throws(FlagSet.ParseError) {
-            flags = try AgentFlags(parsing: defaultFlags + arguments, rest: &command)
+            command = try FlagSet(AgentFlags.table.map(\.flag) + [allowInconclusive]).parse(arguments) { name, value in
+                values[name] = value
+                if name == allowInconclusive.name {
+                    _ = try GoNumber.bool(value)
+                } else {
+                    options.append("-\(name)=\(value)")
+                }
+            }
+            flags = try AgentFlags(parsing: options)
         } catch {
             Terminal.printError(error == .help ? usage : explain(error))
             return 1
@@ -157,7 +168,21 @@ enum RunCommand {
             return 1
         }
 
-        return runEach(command, arguments.dropLast(command.count)) ?? run(command, flags)
+        guard let list = values["sim-consul-version"], list.contains(",") else { return run(command, flags) }
+
+        do {
+            let names = list.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
+            let releases = try names.map { try Subcommand.release($0, of: "sim-consul-version") }.sorted()
+            guard let verdict = try run(command, options, releases, recordingTo: values["sim-record"] ?? "") else {
+                return 128 + SIGINT
+            }
+
+            Terminal.printError("\n\(verdict)")
+            return verdict.exitStatus(allowingInconclusive: FlagSet.bool(values[allowInconclusive.name] ?? "") == true)
+        } catch {
+            Terminal.printError("fake-consul run: \(AgentCommand.describe(error))")
+            return 1
+        }
     }
 
     /// Runs the command against a new simulation. Returns its exit status.
@@ -178,90 +203,83 @@ enum RunCommand {
 
     // MARK: Several releases
 
-    /// Runs the command against each release in `-sim-consul-version` and returns the exit status; nil if the flag is
-    /// not a list.
-    private static func runEach(_ command: [String], _ options: [String]) -> Int32? {
-        var list = ""
-        var recording = ""
-        _ = try? AgentCommand.flags.parse(options) { name, value in
-            if name == "sim-consul-version" {
-                list = value
-            }
-            if name == "sim-record" {
-                recording = value
-            }
-        }
-
-        guard list.contains(",") else { return nil }
-
-        do {
-            let names = list.split(separator: ",").map(String.init)
-            let releases = try names.map { try Subcommand.release($0, of: "sim-consul-version") }.sorted()
-            return try run(
-                command,
-                options.last == "--" ? options.dropLast() : options,
-                releases,
-                recording
-            )
-        } catch {
-            Terminal.printError("fake-consul run: \(error)")
-            return 1
-        }
-    }
-
     /// Runs the command against each release and prints a table of the results.
     ///
     /// - Parameter path: the file for the recording of the first run; empty for a temporary one.
-    /// - Returns: the exit status of the first run that failed, or 0.
+    /// - Returns: the verdict for all runs; nil after Ctrl-C.
     private static func run(
         _ command: [String],
         _ options: [String],
         _ releases: [ConsulRelease],
-        _ path: String
-    ) throws -> Int32 {
+        recordingTo path: String
+    ) throws -> Verdict? {
         let recording = path.isEmpty ? "\(Environment["TMPDIR"] ?? "/tmp")/fake-consul-\(getpid()).simrec" : path
-        var failures: [(release: ConsulRelease, status: Int32)] = []
-        var rows = [["Consul", "Result", "Time"]]
-        for release in releases {
-            Terminal.printError("fake-consul run: with Consul \(release)")
-            let own = [
-                "-sim-consul-version=\(release)",
-                "-sim-record=" + (rows.count == 1 ? recording : ""),
-            ]
-
-            let start = ContinuousClock.now
-            let status = run(command, try AgentFlags(parsing: defaultFlags + options + own))
-            let time = GoDuration.format(.milliseconds((ContinuousClock.now - start).milliseconds / 100 * 100))
-            rows.append(["\(release)", status == 0 ? "passed" : "failed with status \(status)", time])
-
-            if status != 0 {
-                failures.append((release, status))
-            }
-
-            // Ctrl-C is meant for all runs.
-            if status == 128 + SIGINT {
-                break
-            }
-        }
-
-        Terminal.printError("\n" + Terminal.table(rows).joined(separator: "\n"))
-        // If even the oldest release fails, the upgrade is not the cause. Keep the recording for a replay.
-        if failures.first?.release == releases.first {
-            return failures[0].status
-        }
+        var verdicts: [Verdict] = []
         defer {
-            if path.isEmpty {
+            // If even the oldest release fails, the upgrade is not the cause. Keep the recording for a replay.
+            if path.isEmpty, verdicts.first?.isFailure != true {
                 unlink(recording)
             }
         }
 
-        for (release, _) in failures {
-            let report = try? UpgradeReport(Recording(path: recording), to: release)
-            if let report {
-                Terminal.printError("\n\(report)")
+        var rows = [["Consul", "Time", "Verdict"]]
+        for release in releases {
+            Terminal.printError("fake-consul run: with Consul \(release)")
+            let own = ["-sim-consul-version=\(release)", "-sim-record=" + (verdicts.isEmpty ? recording : "")]
+            let start = ContinuousClock.now
+            guard let verdict = try check(command, AgentFlags(parsing: options + own), with: release) else { break }
+
+            let time = GoDuration.format(.milliseconds((ContinuousClock.now - start).milliseconds / 100 * 100))
+            rows.append(["\(release)", time, verdict.description])
+            verdicts.append(verdict)
+        }
+
+        Terminal.printError("\n" + Terminal.table(rows).joined(separator: "\n"))
+        guard verdicts.count == releases.count else { return nil }
+
+        for (release, verdict) in zip(releases, verdicts) where verdict.isFailure && !verdicts[0].isFailure {
+            if let report = try? UpgradeReport(Recording(path: recording), to: release), !report.findings.isEmpty {
+                Terminal.printError("\n" + report.paragraphs.joined(separator: "\n\n"))
             }
         }
 
-        return failures.first?.status ?? 0
+        return Verdict(
+            combining: verdicts,
+            evidence: Verdict.Evidence(Set(releases.map(\.description)).count, "release")
+        )
+    }
+
+    /// Runs the command against one of several releases. Returns nil after Ctrl-C, which is meant for all runs.
+    private static func check(_ command: [String], _ flags: AgentFlags, with release: ConsulRelease) throws -> Verdict?
+    {
+        let process: AgentProcess
+        do {
+            process = try AgentCommand.start(flags)
+        } catch {
+            throw CommandError("cannot start Consul \(release): \(AgentCommand.describe(error))")
+        }
+
+        let simulation = process.configuration.simulation
+        simulation.copy?.summary.forEach(Terminal.printError)
+        let status = process.run(command)
+        guard status != 128 + SIGINT else { return nil }
+
+        var gaps: [String] = []
+        if simulation.release != release {
+            gaps.append("Consul \(simulation.release) ran instead of \(release): remove consul_version from -hcl")
+        }
+        if try Machine.settings(of: flags)["simulation"]?["agent_versions"] != nil {
+            gaps.append("the agents in agent_versions keep their releases: remove that setting")
+        }
+        if let time = process.firstRandomFaultTime, process.host.now < time {
+            gaps.append("the command exited before the first random fault: let it run longer")
+        }
+
+        return Verdict(
+            violation: status == 0 ? nil : "the command exited with status \(status)",
+            gaps: gaps,
+            evidence: Verdict.Evidence(process.host.clientRequestCount, "request"),
+            otherwise: "the command sent no request: check that it uses CONSUL_HTTP_ADDR"
+        )
     }
 }

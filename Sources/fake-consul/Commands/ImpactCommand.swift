@@ -13,7 +13,7 @@ extension Subcommand {
             throw CommandError("Expected a cluster to analyze: pass a snapshot with -from")
         }
 
-        let reports = try ReportFiles(call, json: \ImpactAnalysis.json)
+        let reports = try ReportFiles(call, json: \ImpactAnalysis.json, junit: \ImpactAnalysis.junit)
         try cluster.announceCopy(for: call)
 
         let seed = cluster.seed ?? 1
@@ -38,11 +38,10 @@ extension Subcommand {
             analysis.measure(progress: $0.record)
         }
 
+        analysis.allowsInconclusive = call.allowsInconclusive
         try reports.write(analysis)
         let lines = call.isJSON ? [analysis.json] : Terminal.table(analysis.table) + [""] + analysis.notes
         lines.forEach(Terminal.print)
-        if !analysis.passed {
-            throw CommandError("", status: 2)
-        }
+        try call.requirePass(analysis.verdict)
     }
 }

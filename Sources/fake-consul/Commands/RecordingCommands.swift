@@ -46,9 +46,9 @@ extension Subcommand {
         if let ending = replay.endReason {
             Terminal.print("End of recording: \(ending)")
         }
-        if replay.difference == nil {
-            Terminal.print("Replay matches the recording (trace hash \(replay.traceHash))")
-        }
+
+        let verdict = replay.verdict
+        Terminal.print(verdict.description)
 
         if call.isOn("serve") {
             let token = try recording.managementToken()
@@ -65,9 +65,7 @@ extension Subcommand {
             }
         }
 
-        if let difference = replay.difference {
-            throw CommandError("Replay diverged from the recording \(difference)")
-        }
+        try call.requirePass(verdict)
     }
 
     /// Steps through the replay until it reaches the time limit, or an event that contains `text`.
@@ -121,14 +119,12 @@ extension Subcommand {
             throw CommandError("Both releases are \(to). Use -consul-version to set the release before the upgrade")
         }
 
-        let reports = try ReportFiles(call, json: \UpgradeReport.json)
-        let report = try UpgradeReport(recording, from: from, to: to)
+        let reports = try ReportFiles(call, json: \UpgradeReport.json, junit: \UpgradeReport.junit)
+        var report = try UpgradeReport(recording, from: from, to: to)
+        report.allowsInconclusive = call.allowsInconclusive
         try reports.write(report)
         Terminal.print(call.isOn("json") ? report.json : "\(report)")
-
-        if report.isHarmful {
-            throw CommandError("", status: 2)
-        }
+        try call.requirePass(report.verdict)
     }
 
     /// Reads a flag that names a Consul release.

@@ -4,20 +4,14 @@ import FakeConsul
 
 extension AgentFlags {
     init(parsing arguments: [String]) throws(FlagSet.ParseError) {
-        var rest: [String] = []
-        try self.init(parsing: arguments, rest: &rest)
-        if !rest.isEmpty {
-            throw .extra(rest)
-        }
-    }
-
-    init(parsing arguments: [String], rest: inout [String]) throws(FlagSet.ParseError) {
         self.init()
         let table = Self.table
-        rest = try FlagSet(table.map(\.flag)).parse(arguments) { name, value in
+        let rest = try FlagSet(table.map(\.flag)).parse(arguments) { name, value in
             guard let entry = table.first(where: { $0.flag.name == name }) else { return }
             try set(entry, value)
         }
+
+        guard rest.isEmpty else { throw .extra(rest) }
 
         for (old, new) in [("-join", "retry_join"), ("-join-wan", "retry_join_wan")] {
             applyDeprecated(old, new)

@@ -76,6 +76,14 @@ extension CommandCall {
         return first...last
     }
 
+    /// Ends the command with the verdict's exit status, unless that is 0.
+    func requirePass(_ verdict: Verdict) throws {
+        let status = verdict.exitStatus(allowingInconclusive: allowsInconclusive)
+        if status != 0 {
+            throw CommandError("", status: status)
+        }
+    }
+
     /// Rejects the arguments of a command that reads a datacenter, which are probably meant as its source.
     func rejectSourceArgument() throws {
         if let first = arguments.first {

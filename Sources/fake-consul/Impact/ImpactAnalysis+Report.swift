@@ -7,24 +7,30 @@ extension ImpactAnalysis {
     private static let maxRows = 25
     private static let maxNames = 8
 
-    /// A header, a row for each of the worst failures, and a row for each key that summarizes its harmless failures.
+    /// A header, a row for each of the worst failures, and rows for each key that summarize its other failures.
     var table: [[String]] {
-        let hasDatacenters = nodes.contains { $0.datacenter != nodes[0].datacenter }
         var rows = [["Failure", "Quorum", "Dead instances", "Still listed", "Services down"]]
         for failure in harmfulFailures.prefix(Self.maxRows) {
-            let name = "\(failure.key)=\(failure.value)" + (hasDatacenters ? "@" + failure.datacenter : "")
-            rows.append(row(name, [failure]))
+            rows.append(row(name(of: failure), [failure]))
         }
 
         for key in keys {
             let all = failures.filter { $0.key == key }
-            let harmless = all.filter { violations(of: $0).isEmpty }
-            if !harmless.isEmpty {
-                rows.append(row("\(key) (\(harmless.count) of \(all.count) harmless)", harmless))
+            let survived = all.filter { violations(of: $0).isEmpty }
+            for (word, isPass) in [("inconclusive", false), ("harmless", true)] {
+                let group = survived.filter { verdict(of: $0).isPass == isPass }
+                if !group.isEmpty {
+                    rows.append(row("\(key) (\(group.count) of \(all.count) \(word))", group))
+                }
             }
         }
 
         return rows.map { $0.map(Self.printable) }
+    }
+
+    func name(of failure: Failure) -> String {
+        let hasDatacenters = nodes.first?.datacenter != nodes.last?.datacenter
+        return "\(failure.key)=\(failure.value)" + (hasDatacenters ? "@" + failure.datacenter : "")
     }
 
     private var harmfulFailures: [Failure] { failures.filter { !violations(of: $0).isEmpty } }
@@ -65,6 +71,11 @@ extension ImpactAnalysis {
         if !unhealthyServices.isEmpty {
             lines.append("No healthy instance to begin with: \(Self.list(unhealthyServices)).")
         }
+        if !syntheticNodes.isEmpty {
+            lines.append(
+                "Kubernetes nodes that are not machines, and never fail: \(Self.list(syntheticNodes.sorted()))."
+            )
+        }
 
         for key in keys {
             let names = nodes(without: key)
@@ -78,29 +89,37 @@ extension ImpactAnalysis {
             lines.append("Allowed to go down, and not shown: \(Self.list(accepted)).")
         }
 
-        let needless = allowed.subtracting(down.map { $0.lowercased() }).sorted()
+        let undecided = unhealthyServices + untestedServices.values.flatMap { $0 } + failures.flatMap(\.servicesAtRisk)
+        let needless = allowed.subtracting(down.union(undecided).map { $0.lowercased() }).sorted()
         if !needless.isEmpty {
             lines.append("Allowed to go down, but no failure takes them down: \(Self.list(needless)).")
         }
 
         lines.append("Times were measured with raft_multiplier \(raftMultiplier).")
-
-        let total = counted(failures.count, "failure")
-        lines.append(
-            harmful.isEmpty
-                ? "Passed: \(total) tested."
-                : "Failed: \(harmful.count) of \(total) would take a service down or lose the quorum."
-        )
+        lines.append(verdict.description)
         return lines.map(Self.printable)
+    }
+
+    /// A test case for each failure, and one for the services that no failure tests.
+    var junit: String {
+        JUnit.xml(
+            "impact",
+            raftMultipliers: [raftMultiplier],
+            isOfCopy: isOfCopy,
+            allowsInconclusive: allowsInconclusive,
+            [JUnit.Check("coverage", coverage)] + failures.map { JUnit.Check(name(of: $0), verdict(of: $0)) }
+        )
     }
 
     /// The whole report as JSON.
     var json: String {
         let report: JSONValue = [
-            "passed": .bool(passed),
+            "verdict": .string(verdict.name),
+            "reason": .string(verdict.reason),
             "warning": isOfCopy ? .string(DatacenterCopy.reportWarning) : .null,
             "raft_multiplier": .number(raftMultiplier),
             "unhealthy_services": Self.array(unhealthyServices),
+            "synthetic_nodes": Self.array(syntheticNodes.sorted()),
             "nodes_without_key": .object(keys.filter { $0 != "node" }.map { ($0, Self.array(nodes(without: $0))) }),
             "failures": .array(failures.map(value)),
         ]
@@ -112,7 +131,8 @@ extension ImpactAnalysis {
             "key": .string(failure.key),
             "value": .string(failure.value),
             "datacenter": .string(failure.datacenter),
-            "passed": .bool(violations(of: failure).isEmpty),
+            "verdict": .string(verdict(of: failure).name),
+            "reason": .string(verdict(of: failure).reason),
             "nodes": Self.array(failure.nodes.map(\.name)),
             "keeps_quorum": .bool(failure.keepsQuorum),
             "services_down": Self.array(failure.servicesDown),
@@ -123,14 +143,14 @@ extension ImpactAnalysis {
     }
 
     private func nodes(without key: String) -> [String] {
-        nodes.filter { $0.value(of: key) == nil }.map(\.name)
+        nodes.filter { domain(of: $0, by: key) == nil && !syntheticNodes.contains($0.name) }.map(\.name)
     }
 
     private static func array(_ texts: [String]) -> JSONValue {
         .array(texts.map(JSONValue.string))
     }
 
-    private static func list(_ names: [String]) -> String {
+    static func list(_ names: [String]) -> String {
         abbreviated(names, to: maxNames) { $0 }
     }
 

@@ -16,6 +16,8 @@ struct ImpactAnalysis: Sendable {
         let nodes: [ClusterInspector.CatalogNode]
         /// The services that lose their last healthy instance.
         let servicesDown: [String]
+        /// The services that survive only on nodes that could be part of the failure, and `consul` if the quorum does.
+        let servicesAtRisk: [String]
         /// The number of healthy instances that die.
         let deadInstances: Int
         var keepsQuorum: Bool
@@ -34,6 +36,13 @@ struct ImpactAnalysis: Sendable {
     let raftMultiplier: Int
     /// True if the cluster is a copy of a real datacenter.
     let isOfCopy: Bool
+    /// The nodes that hold Kubernetes pods. They are not machines, so they never fail.
+    let syntheticNodes: Set<String>
+    /// The differences between a copy and its source that could hide an outage.
+    let copyGaps: [String]
+    var allowsInconclusive = false
+    /// For each key: the services that run only on nodes without a value, and `consul` if the quorum needs such nodes.
+    private(set) var untestedServices: [String: [String]] = [:]
     /// The services that have no healthy instance before any failure.
     private(set) var unhealthyServices: [String] = []
     /// All failures, worst first.
@@ -53,7 +62,7 @@ struct ImpactAnalysis: Sendable {
     /// - Parameters:
     ///   - keys: `node`, or keys of the node metadata. Nil for `node`, and for `rack` and `zone` if they exist.
     ///   - start: starts the cluster, in the same state each time.
-    /// - Throws: `FakeConsulError` if no node has one of the keys, or if the cluster has no leader or healthy service.
+    /// - Throws: `FakeConsulError` if no node has one of the keys, or if the cluster has no leader.
     init(
         by keys: [String]?,
         allowing allowed: [String] = [],
@@ -73,6 +82,8 @@ struct ImpactAnalysis: Sendable {
         self.start = start
         raftMultiplier = testbed.state.raftMultiplier
         isOfCopy = testbed.state.copy != nil
+        syntheticNodes = Set(testbed.state.copy?.syntheticNodes ?? [])
+        copyGaps = testbed.state.copy?.gaps ?? []
 
         if let key = self.keys.isEmpty ? "" : self.keys.first(where: { !known.contains($0) }) {
             let names = abbreviated(known.sorted()) { $0 }
@@ -83,11 +94,8 @@ struct ImpactAnalysis: Sendable {
             guard let quorum = testbed.state.quorum(of: datacenter) else {
                 throw FakeConsulError("\(datacenter) has no leader, even without a failure")
             }
-            addFailures(of: nodes, quorum: quorum)
-        }
-
-        guard self.nodes.contains(where: { !$0.healthyInstances.isEmpty }) else {
-            throw FakeConsulError("no service has a healthy instance, even without a failure")
+            // Autopilot may have removed a failed server that still counts in the source.
+            addFailures(of: nodes, quorum: max(quorum, testbed.state.copy?.quorum ?? 0))
         }
 
         unhealthyServices = Set(unhealthyServices).sorted()
@@ -101,12 +109,29 @@ struct ImpactAnalysis: Sendable {
             $0 != Self.consul && healthy[$0.lowercased()] == nil
         }
 
+        /// Returns the services that go down with some nodes, and `consul` if the quorum does.
+        func losses(_ dead: [String: [ClusterInspector.CatalogInstance]], _ deadVoters: Int) -> [String] {
+            (voters - deadVoters < quorum ? [Self.consul] : [])
+                + dead.filter { $1.count == healthy[$0]?.count }.map { $1[0].service }.sorted()
+        }
+
         for key in keys {
-            let domains = Dictionary(grouping: nodes) { $0.value(of: key) }
+            let domains = Dictionary(grouping: nodes) { domain(of: $0, by: key) }
+            let unplaced = Self.instancesByService(on: domains[nil] ?? [])
+            let unplacedVoters = (domains[nil] ?? []).count(where: \.isVoter)
+            untestedServices[key, default: []] += losses(unplaced, unplacedVoters)
+
             for value in domains.keys.compactMap({ $0 }).sorted() {
                 let failed = domains[value] ?? []
                 let dead = Self.instancesByService(on: failed)
-                let keepsQuorum = voters - failed.count(where: \.isVoter) >= quorum
+                let deadVoters = failed.count(where: \.isVoter)
+                let keepsQuorum = voters - deadVoters >= quorum
+                let lost = losses(dead, deadVoters)
+                // In the worst case, all nodes without a value are part of this failure.
+                let worstCase = losses(
+                    dead.mapValues { $0 + unplaced[$0[0].service.lowercased(), default: []] },
+                    deadVoters > 0 ? deadVoters + unplacedVoters : 0
+                )
                 // Nothing notices that an external node is gone, and the catalog can't change without a quorum.
                 let unnoticed = failed.filter { $0.agent == nil || !keepsQuorum }
                 failures.append(
@@ -114,7 +139,8 @@ struct ImpactAnalysis: Sendable {
                         key: key,
                         value: value,
                         nodes: failed,
-                        servicesDown: dead.filter { $1.count == healthy[$0]?.count }.map { $1[0].service }.sorted(),
+                        servicesDown: lost.filter { $0 != Self.consul },
+                        servicesAtRisk: Set(worstCase).subtracting(lost).sorted(),
                         deadInstances: dead.values.reduce(0) { $0 + $1.count },
                         keepsQuorum: keepsQuorum,
                         stillListed: unnoticed.flatMap(\.healthyInstances).count
@@ -122,6 +148,12 @@ struct ImpactAnalysis: Sendable {
                 )
             }
         }
+    }
+
+    /// Returns the machine, rack or zone of a node; nil if it is unknown.
+    func domain(of node: ClusterInspector.CatalogNode, by key: String) -> String? {
+        let value = key == "node" ? node.name : node.meta[key]
+        return value == "" || syntheticNodes.contains(node.name) ? nil : value
     }
 
     /// Groups the healthy instances by service. As in Consul, the case of names doesn't matter.
@@ -133,13 +165,12 @@ struct ImpactAnalysis: Sendable {
 
     /// Returns the services that a failure takes down although they are not allowed to, `consul` for a lost quorum.
     func violations(of failure: Failure) -> [String] {
-        ((failure.keepsQuorum ? [] : [Self.consul]) + failure.servicesDown).filter {
-            !allowed.contains($0.lowercased())
-        }
+        withoutAllowed((failure.keepsQuorum ? [] : [Self.consul]) + failure.servicesDown)
     }
 
-    /// True if no failure takes a service down or loses the quorum, unless that is allowed.
-    var passed: Bool { failures.allSatisfy { violations(of: $0).isEmpty } }
+    func withoutAllowed(_ services: [String]) -> [String] {
+        services.filter { !allowed.contains($0.lowercased()) }
+    }
 
     private mutating func sortFailures() {
         let rated = failures.map { failure in
@@ -238,11 +269,7 @@ struct ImpactAnalysis: Sendable {
 }
 
 extension ClusterInspector.CatalogNode {
-    fileprivate var healthyInstances: [ClusterInspector.CatalogInstance] {
+    var healthyInstances: [ClusterInspector.CatalogInstance] {
         instances.filter { $0.isPassing && $0.service != ImpactAnalysis.consul }
-    }
-
-    func value(of key: String) -> String? {
-        key == "node" ? name : meta[key]
     }
 }

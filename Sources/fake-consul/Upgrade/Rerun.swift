@@ -20,7 +20,9 @@ final class Rerun {
     /// The run to compare with; nil if this is the recorded one.
     private let reference: Rerun?
     /// The requests to agents, as the clients of this run sent them; nil for DNS.
-    private var requests: [Request?] = []
+    private(set) var requests: [Request?] = []
+    /// The numbers of the requests that went to service instances, which are the same in every release.
+    private(set) var instanceCalls: Set<Int> = []
     /// The response to each request to an agent, in request order; nil if there was none.
     private(set) var responses: [RerunResponse?] = []
     /// The completed requests in response order, each with the number of requests sent before its response.
@@ -114,6 +116,10 @@ final class Rerun {
     }
 
     private func begin(_ id: RequestID, _ request: Request?, at agent: Int) {
+        if !replay.isAgent(agent) {
+            instanceCalls.insert(responses.count)
+        }
+
         open[id] = OpenRequest(number: responses.count, agent: agent)
         requests.append(request)
         responses.append(nil)

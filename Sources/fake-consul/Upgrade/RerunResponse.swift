@@ -25,7 +25,7 @@ extension RerunResponse {
             status: code.map { "\($0)" } ?? Self.noResponse,
             isError: code.map { $0 >= 400 && $0 != 404 } ?? true,
             headers: response?.headers ?? HTTPHeaders(),
-            body: response.map { Self.trimmed($0.body) } ?? []
+            body: response.map { Self.trimmed(Self.decodedBody(of: $0)) } ?? []
         )
     }
 
@@ -39,6 +39,12 @@ extension RerunResponse {
         // The order of the records is random.
         let records = answer.records.sorted().joined(separator: "\n")
         self.init(status: answer.status, isError: answer.isError, body: Array(records.utf8))
+    }
+
+    /// Agents compress large responses for most HTTP clients. A wire rule may have cut the body short.
+    private static func decodedBody(of response: Response) -> [UInt8] {
+        guard response.headers[.contentEncoding] == "gzip" else { return response.body }
+        return Gzip.decompressPart(of: response.body, limit: 1 << 30)
     }
 
     /// Some agents end JSON with a newline.

@@ -34,7 +34,15 @@ struct ResponseDifference: Hashable, Comparable {
 extension RerunResponse {
     /// True if the request failed because the cluster had no leader, or a new one. Such failures depend on timing.
     var isOutage: Bool { isError && Self.outages.contains { $0.end(in: body) != nil } }
-    private static let outages = [ByteSearch("leader"), ByteSearch("Raft error")]
+    private static let outages = [
+        ByteSearch("No cluster leader"), ByteSearch("Raft leader not found"), ByteSearch("node is not the leader"),
+        ByteSearch("leadership lost"), ByteSearch("leadership transfer"), ByteSearch("Raft error"),
+    ]
+
+    /// Returns false if a difference between the responses would say nothing about their releases.
+    func isComparable(with old: RerunResponse) -> Bool {
+        old.status != Self.noResponse && !old.isOutage && !isOutage
+    }
 
     /// The start of an error message, in one line. Lists of errors lose their first line, `1 error occurred:`.
     var message: String {
@@ -45,9 +53,7 @@ extension RerunResponse {
 
     /// Returns the differences from another release's response, each with a description. Ignores indexes and headers.
     func differences(from old: RerunResponse) -> [ResponseDifference: String] {
-        if old.status == Self.noResponse || old.isOutage || isOutage {
-            return [:]
-        }
+        guard isComparable(with: old) else { return [:] }
 
         let statuses = old.status == status ? status : "\(old.status), now \(status)"
         if old.isError || isError {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import Scenarios
 
 /// The requests in a recording that get a different response from another Consul release.
 struct UpgradeReport {
@@ -30,11 +31,27 @@ struct UpgradeReport {
     /// The same comparison for agents of each release, while the leader has the other one.
     private(set) var mixed: [UpgradeReport] = []
     let requestCount: Int
+    let coverage: ComparisonCoverage
+    /// The reasons why the comparison could have missed a breaking change.
+    private var gaps: [String] = []
+    var allowsInconclusive = false
     /// The findings, harmful ones first.
     private(set) var findings: [Finding] = []
 
-    /// True if the upgrade can break the recorded program.
-    var isHarmful: Bool { findings.contains(where: \.isHarmful) }
+    /// Fails if the upgrade can break the recorded program, even if only while its agent still has the old release.
+    var verdict: Verdict {
+        let breaking = ([self] + mixed.filter { $0.agents == from }).map { $0.findings.filter(\.isHarmful) }
+        let violation = breaking.first { !$0.isEmpty }.map { "\(counted($0.count, "breaking change")) in Consul \(to)" }
+        let detail = "compared between Consul \(from) and \(to)"
+        return Verdict(
+            violation: violation,
+            gaps: gaps,
+            evidence: coverage.acceptedCount > 0 ? .init(coverage.comparedCount, "response", detail: detail) : nil,
+            otherwise: coverage.comparedCount > 0
+                ? "both releases rejected every request: record a run in which the program works"
+                : "the recording has no requests to agents: check that the program uses CONSUL_HTTP_ADDR"
+        )
+    }
 
     /// Replays a recording against two releases and compares the responses.
     ///
@@ -69,6 +86,40 @@ struct UpgradeReport {
         for index in mixed.indices {
             mixed[index].findings.removeAll { $0.difference.kind == .added }
         }
+
+        gaps = try findGaps(in: recording)
+    }
+
+    private func findGaps(in recording: Recording) throws(FakeConsulError) -> [String] {
+        var gaps = [recording.truncation].compactMap { $0 }
+        if recording.requestsBeforeReset > 0 {
+            let requests = counted(recording.requestsBeforeReset, "request")
+            gaps.append("a reset removed \(requests) from the recording: record a run without `sim reset`")
+        }
+
+        if !coverage.uncompared.isEmpty {
+            let names = abbreviated(coverage.uncompared.unique, to: 3) { $0 }
+            gaps.append(
+                "\(counted(coverage.uncompared.count, "request")) got no response to compare, or only the error of an "
+                    + "outage (\(names)): record a run without faults"
+            )
+        }
+
+        if try recording.hasAgentReleases() {
+            gaps.append("some agents keep their releases: record with -sim-consul-version, and without agent_versions")
+        }
+        if max(from, to) > .newest {
+            gaps.append("fake-consul knows Consul's changes only up to \(ConsulRelease.newest)")
+        }
+
+        // After a divergence, the recorded requests name sessions and indexes that no rerun has.
+        let replay = try Replay(recording)
+        while replay.difference == nil, try replay.step() {}
+        if replay.verdict.isFailure {
+            gaps.append(replay.verdict.reason + ": record the run again")
+        }
+
+        return gaps
     }
 
     private init(
@@ -83,7 +134,9 @@ struct UpgradeReport {
         self.agents = agents
         requestCount = before.responses.count
         let after = try Rerun(recording, as: to, agents: agents, following: before)
-        findings = ResponseComparison(requests: recording.requestNames).findings(before, after)
+        let names = recording.requestNames
+        coverage = ComparisonCoverage(of: names, before, after)
+        findings = ResponseComparison(requests: names).findings(before, after)
         try explain(recording, before)
         findings.sort { a, b in
             (a.isHarmful ? 0 : 1, a.difference.kind, a.first) < (b.isHarmful ? 0 : 1, b.difference.kind, b.first)
@@ -224,13 +277,11 @@ private struct ResponseComparison {
 }
 
 extension UpgradeReport: CustomStringConvertible {
-    /// The findings, each above the sentence that explains it.
-    var description: String {
-        var parts = isHarmful ? [] : ["No breaking changes in Consul \(to)."]
-        if findings.isEmpty {
-            parts = ["No differences between Consul \(from) and \(to) in \(counted(requestCount, "request"))."]
-        }
+    var description: String { (paragraphs + [verdict.description]).joined(separator: "\n\n") }
 
+    /// The findings, each above the sentence that explains it.
+    var paragraphs: [String] {
+        var parts: [String] = []
         let sections =
             [
                 ("Breaking changes in Consul \(to)", findings.filter(\.isHarmful)),
@@ -255,7 +306,12 @@ extension UpgradeReport: CustomStringConvertible {
             }
         }
 
-        return parts.joined(separator: "\n\n")
+        return parts
+    }
+
+    var junit: String {
+        let check = JUnit.Check("Consul \(from) to \(to)", verdict, details: description)
+        return JUnit.xml("upgrade", raftMultipliers: [], allowsInconclusive: allowsInconclusive, [check])
     }
 
     var json: String {
@@ -268,10 +324,12 @@ extension UpgradeReport: CustomStringConvertible {
         }
 
         let document = JSONValue.object([
+            ("verdict", .string(verdict.name)),
+            ("reason", .string(verdict.reason)),
             ("from", .string(from.description)),
             ("to", .string(to.description)),
             ("requests", .number(String(requestCount))),
-            ("harmful", .bool(isHarmful)),
+            ("compared", .number(String(coverage.comparedCount))),
             ("findings", .array(findings.map(\.json))),
             ("mixed", .array(mixedReports)),
         ])

@@ -47,7 +47,8 @@ struct UpgradeReportTests {
     }
 
     private func report(_ recorded: RecordedWorld) throws -> UpgradeReport {
-        try UpgradeReport(Recording(recorded.bytes), from: .v1_16, to: .v1_22)
+        recorded.world.world.recorder?.end()
+        return try UpgradeReport(Recording(recorded.bytes), from: .v1_16, to: .v1_22)
     }
 
     @Test func closedIdleStreams_dependOnTheServersRelease() throws {
@@ -88,12 +89,73 @@ struct UpgradeReportTests {
     func ordinaryProgram_hasNoHarmfulFindings(settings: String) throws {
         let report = try report(recordOrdinaryProgram(settings))
         expect(report.findings.isEmpty, "\(report)")
-        expect(!report.isHarmful, "\(report)")
-        expect(
-            "\(report)",
-            hasPrefix: "No differences between Consul 1.16.4 and 1.22.0 in 66 requests",
-            "\(report)"
-        )
+        expectEqual("\(report)", "PASS: 66 responses, compared between Consul 1.16.4 and 1.22.0")
+    }
+
+    /// Each program first makes a request that works, unless its name says otherwise.
+    @Test(arguments: [
+        ("open watch", "PASS: 2 responses"),
+        ("only an open query", "INCONCLUSIVE: 1 request got no response to compare"),
+        ("breaks while its agent is down", "INCONCLUSIVE: 1 request got no response to compare"),
+        ("breaks behind a wire rule", "INCONCLUSIVE: 1 request got no response to compare"),
+        ("breaks with the word leader", "FAIL: 1 breaking change"),
+        ("exceeds the size limit", "INCONCLUSIVE: the recording ends early"),
+        ("never works", "INCONCLUSIVE: both releases rejected every request"),
+    ])
+    func verdict_needsComparedResponses(program: String, verdict: String) throws {
+        let recorded = try RecordedWorld(#"simulation { consul_version = "1.16" }"#, seed: 1, limit: 100_000)
+        recorded.send("PUT", program == "never works" ? "/v1/catalog/register" : "/v1/kv/a", "x")
+        switch program {
+        case "open watch":
+            recorded.send("GET", "/v1/kv/a")
+            recorded.send("GET", "/v1/kv/a?index=1000&wait=5m")
+        case "only an open query":
+            recorded.send("GET", "/v1/kv/a?index=1000&wait=5m")
+        case "breaks while its agent is down":
+            recorded.send("POST", "/sim/v1/faults", #"{"kind":"crash","selector":"all"}"#)
+            recorded.send("PUT", "/v1/kv/red%20", "x")
+        case "breaks behind a wire rule":
+            try recorded.world.inject(.wire(WireRule("", RequestMatch(path: "/v1/kv/*"), .respond(status: 503))))
+            recorded.send("PUT", "/v1/kv/red%20", "x")
+        case "breaks with the word leader":
+            recorded.send("PUT", "/v1/config", #"{"Kind":"service-defaults","Name":"a","Protocol":"leader"}"#)
+        case "exceeds the size limit":
+            recorded.send("PUT", "/v1/kv/a", String(repeating: "x", count: 100_000))
+            recorded.send("PUT", "/v1/kv/red%20", "x")
+        default:
+            break
+        }
+
+        expect(try report(recorded).verdict.description, hasPrefix: verdict)
+    }
+
+    @Test func copyWithMixedReleases_isInconclusive() throws {
+        let file = #"{"Nodes": [{"Node": "a", "Role": "server"}, {"Node": "b", "Version": "1.17.1"}]}"#
+        let recorded = RecordedWorld(try DatacenterCopyTests.plan(DatacenterCopy(file: Array(file.utf8))))
+        _ = recorded.world.send("PUT", "/v1/kv/red%20", "x", at: "b")
+        expect(try report(recorded).verdict.description, hasPrefix: "INCONCLUSIVE: some agents keep their releases")
+    }
+
+    @Test func compressedResponses_areCompared() {
+        let responses = [#"{"Port":1}"#, #"{"Port":2}"#].map { body in
+            var response = Response()
+            response.headers[.contentEncoding] = "gzip"
+            response.body = Gzip.store(Array(body.utf8))
+            return RerunResponse(response)
+        }
+        expectEqual(Array(responses[1].differences(from: responses[0]).values), ["Port"])
+    }
+
+    @Test func divergence_failsTheReplay_andMakesTheUpgradeInconclusive() throws {
+        let recorded = try recordOrdinaryProgram("servers = 3")
+        recorded.world.world.recorder?.end()
+        var recording = try Recording(recorded.bytes)
+        recording.seed += 1
+
+        let replay = try Replay(recording)
+        while try replay.step() {}
+        expect(replay.verdict.description, hasPrefix: "FAIL: the replay diverged")
+        expect(try UpgradeReport(recording, to: .v1_22).verdict.description, hasPrefix: "INCONCLUSIVE: the replay div")
     }
 
     /// It makes no difference with which release the program was recorded.
@@ -120,7 +182,7 @@ struct UpgradeReportTests {
         )
         expectEqual(report.findings.map(\.change), [.keyChecks, .eventLimit, .noUDP])
         expectEqual(report.findings.map(\.count), [2, 3, 1])
-        expect(report.isHarmful)
+        expectEqual(report.verdict, .failed("3 breaking changes in Consul 1.22.0"))
         expect(report.findings.allSatisfy(\.isHarmful))
         expect("\(report)", contains: "PUT /v1/event/fire/deploy (3 times): 200, now 413: ", "\(report)")
     }

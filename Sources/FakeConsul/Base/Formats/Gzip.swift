@@ -37,7 +37,7 @@ package enum Gzip {
     }
 
     /// Decompresses as much as possible of a file that may be truncated or corrupt, up to the limit.
-    static func decompressPart(of file: [UInt8], limit: Int) -> [UInt8] {
+    package static func decompressPart(of file: [UInt8], limit: Int) -> [UInt8] {
         var output: [UInt8] = []
         try? decompress(file, limit: limit, watch: { _ in .max }, into: &output)
         return output

@@ -25,7 +25,7 @@ public struct ConsulRelease: Sendable, Hashable, Comparable, LosslessStringConve
     package static let defaultRelease = v1_22
 
     /// The release whose fields are used for stored data, regardless of the agent's own release.
-    static let newest = v2_1
+    package static let newest = v2_1
 
     /// The supported minor releases, each with its default patch release.
     private static let minors = [

@@ -8,12 +8,14 @@ extension AgentConfiguration {
         var warnings: [String] = []
         /// The datacenter that `simulation.from` names; nil to read it from there.
         var copy: DatacenterCopy?
+        /// See `ConfigurationReport.isStrict`.
+        var isStrict = false
     }
 
     /// Loads a configuration, with Consul's warnings and errors. Later sources override earlier ones: Consul's
     /// defaults, those of `-dev`, lists from flags, files in order, other flags, `-hcl` fragments.
     static func load(_ inputs: Inputs) throws(FormatError) -> (configuration: AgentConfiguration, warnings: [String]) {
-        let report = ConfigurationReport(warnings: inputs.flags.warnings + inputs.warnings)
+        let report = ConfigurationReport(warnings: inputs.flags.warnings + inputs.warnings, isStrict: inputs.isStrict)
         let configuredRelease = try release(inputs.files, inputs.flags, inputs.flags.fragmentSources)
         let release = configuredRelease ?? inputs.copy?.release ?? .defaultRelease
         var tree = try inputs.flags.settings(with: inputs.files, release, report)
@@ -246,7 +248,7 @@ extension AgentConfiguration {
         let message =
             "the `ports.grpc` listener no longer supports TLS. Use `ports.grpc_tls` instead. This message is appearing "
             + "because GRPC is configured to use TLS, but `ports.grpc_tls` is not defined"
-        guard tree.has("cert_file") else { throw FormatError(message) }
+        guard tree.has("cert_file"), !report.isStrict else { throw FormatError(message) }
         report.warnThatConsulRejects(message)
     }
 

@@ -28,23 +28,15 @@ package enum Machine {
 
     /// Loads the configuration from flags and from the files that they name.
     ///
-    /// - Parameters:
-    ///   - willStart: true if an agent is going to start. Only then are certificates read.
-    ///   - copy: the datacenter that a running simulation has copied, so that a reload doesn't read it again.
+    /// - Parameter copy: the datacenter that a running simulation has copied, so that a reload doesn't read it again.
     /// - Returns: the configuration and its warnings, which include settings that a real Consul would reject.
     package static func load(
         _ flags: AgentFlags,
-        willStart: Bool = true,
         copy: DatacenterCopy? = nil
     ) throws(FormatError) -> (configuration: AgentConfiguration, warnings: [String]) {
         var inputs = try inputs(flags)
         inputs.copy = copy
         var loaded = try AgentConfiguration.load(inputs)
-        if !willStart {
-            loaded.warnings.removeAll { $0.hasPrefix(ConfigurationReport.noEffect) }
-            return loaded
-        }
-
         loaded.configuration.tls.certificateExpiry = TLSMaterial.certificateExpiry(loaded.configuration.tls.internalRPC)
         for errorMessage in TLSMaterial.validationErrors(of: loaded.configuration) {
             loaded.warnings.append(ConfigurationReport.rejectionWarning(errorMessage))
@@ -67,9 +59,13 @@ package enum Machine {
         return try flags.settings(with: files, .newest, ConfigurationReport()).json
     }
 
-    /// Returns true if the warning is about a setting that a real Consul rejects.
-    package static func isRejectedByConsul(_ warning: String) -> Bool {
-        warning.hasPrefix(ConfigurationReport.rejectionWarning(""))
+    /// Checks a configuration as `consul validate` does, and returns its warnings. It reads no certificates.
+    ///
+    /// - Throws: Consul's error, also for settings that a simulated agent accepts.
+    package static func validate(_ flags: AgentFlags) throws(FormatError) -> [String] {
+        var inputs = try inputs(flags)
+        inputs.isStrict = true
+        return try AgentConfiguration.load(inputs).warnings.filter { !$0.hasPrefix(ConfigurationReport.noEffect) }
     }
 
     static var environment: ConfigurationEnvironment {

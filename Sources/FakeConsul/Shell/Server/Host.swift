@@ -53,6 +53,7 @@ package final class Host {
     /// False if time must only pass from event to event, and not run ahead to complete a request.
     var completesRequestsEarly = true
     private(set) var resetCount = 0
+    private var requestsBeforeReset = 0
 
     /// Starts a world. Clients can reach it after `listen`, once the loop runs.
     ///
@@ -134,6 +135,9 @@ package final class Host {
 
     // MARK: Reset and shutdown
 
+    /// The number of requests that clients have sent to agents, also before a reset.
+    package var clientRequestCount: Int { requestsBeforeReset + world.clientRequestCount }
+
     /// Recreates the world from its plan and deletes all stored data. Only the time is kept, because it never goes
     /// back.
     func reset() {
@@ -141,6 +145,10 @@ package final class Host {
         cancelPendingWork()
         listeners.closeInstances()
         wipeStorage()
+
+        requestsBeforeReset = clientRequestCount
+        var plan = plan
+        plan.recording?.requestsBeforeReset = requestsBeforeReset
         replaceWorld(with: World(plan, now: now))
         readDataFiles()
         listeners.reopenAll()

@@ -3,7 +3,7 @@
 /// The recorded inputs of a world.
 package struct Recording {
     /// The first bytes of every recording, with the version of the format.
-    static let magic = Array("fake-consul recording 6\n".utf8)
+    static let magic = Array("fake-consul recording 7\n".utf8)
 
     var origin: WorldOrigin
     /// Each input with its virtual time and the trace's hash before it.
@@ -111,6 +111,18 @@ package struct Recording {
         try plans().first?.configuration.acl.tokens.initialManagement ?? ""
     }
 
+    /// The reason why the recording may lack the end of its run; nil if it is complete.
+    package var truncation: String? {
+        guard case .end(let reason)? = inputs.last?.input else {
+            return "the recording has no end: the file is truncated, or its process was killed or is still running"
+        }
+        guard reason.hasPrefix(Recorder.sizeLimitPrefix) else { return nil }
+        return "the recording ends early (\(reason)): raise -sim-record-limit"
+    }
+
+    /// The number of requests that are missing at the start, because a reset restarts the recording.
+    package var requestsBeforeReset: Int { origin.requestsBeforeReset }
+
     package var seed: UInt64 {
         get { origin.seed }
         set { origin.seed = newValue }
@@ -120,6 +132,15 @@ package struct Recording {
     package func release() throws(FakeConsulError) -> ConsulRelease {
         do {
             return try firstConfiguration.load().simulation.release
+        } catch {
+            throw Self.corruptionError(error)
+        }
+    }
+
+    /// Returns true if some agents have a release of their own, from `agent_versions` or from the source of a copy.
+    package func hasAgentReleases() throws(FakeConsulError) -> Bool {
+        do {
+            return try !firstConfiguration.load().simulation.agentReleases.isEmpty
         } catch {
             throw Self.corruptionError(error)
         }
@@ -169,6 +190,8 @@ package struct RecordingTarget {
     var limit = 256 << 20
     /// True to keep the secrets of ACL tokens as they are.
     var keepsTokens = false
+    /// The number of requests to the worlds that resets have replaced.
+    var requestsBeforeReset = 0
     /// Appends bytes to the recording, or overwrites it when a new one starts. Returns the error, or nil.
     let write: (_ bytes: [UInt8], _ isNew: Bool) -> String?
 }
@@ -187,13 +210,15 @@ final class Recorder {
     private var hasEnded = false
 
     private static let batchSize = 1 << 16
+    fileprivate static let sizeLimitPrefix = "size limit of "
 
     init(_ plan: WorldPlan, _ target: RecordingTarget, of cluster: Cluster) {
         self.target = target
         self.cluster = cluster
         lastTime = cluster.now
         mask = target.keepsTokens ? nil : TokenMask()
-        let origin = WorldOrigin(plan, now: cluster.now)
+        var origin = WorldOrigin(plan, now: cluster.now)
+        origin.requestsBeforeReset = target.requestsBeforeReset
         let masked = mask?.masked(origin) ?? origin
 
         // Set this after masking the origin, because the servers already know its tokens.
@@ -209,7 +234,7 @@ final class Recorder {
         }
 
         if size + batch.bytes.count >= target.limit {
-            let reason = "size limit of \(target.limit >> 20) MiB reached"
+            let reason = Self.sizeLimitPrefix + "\(target.limit >> 20) MiB reached"
             end(because: reason)
             return warn(reason)
         }

@@ -205,6 +205,26 @@ package final class Replay {
 }
 
 extension Replay {
+    /// Whether the replay matches the recording, as far as it has run.
+    package var verdict: Verdict {
+        Verdict(
+            violation: difference.map { "the replay diverged from the recording \($0)" },
+            gaps: endReason == nil ? [] : [recording.truncation].compactMap { $0 },
+            evidence: Verdict.Evidence(
+                requestCount,
+                "request",
+                detail: "the replay matches the recording\(endReason == nil ? " so far" : "") (trace hash \(traceHash))"
+            ),
+            otherwise: endReason == nil
+                ? "the replay stopped before the first request" : "the recording has no requests"
+        )
+    }
+
+    /// Returns true if the recipient of a request is an agent, and not a service instance.
+    package func isAgent(_ recipient: Int) -> Bool {
+        recipient < Instance.first
+    }
+
     /// Returns true if the agent's process is dead, so that nothing responds at its address.
     package func isDown(_ agent: String) -> Bool {
         world.cluster.agents.contains { $0.name == agent && world.cluster.links[$0.machine] == .dead }

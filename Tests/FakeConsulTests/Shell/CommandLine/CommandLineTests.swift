@@ -131,11 +131,11 @@ struct CommandLineTests {
 
     @Test func run_withSeveralReleases_saysWhatBreaks() async throws {
         let outcome = try await script(#""$0" kv put 'red ' x"#, "-sim-consul-version=1.22,1.16")
-        expectEqual(outcome.status, 1, "\(outcome)")
+        expectEqual(outcome.status, 2, "\(outcome)")
 
         for message in [
-            "1.16.4  passed ",
-            "1.22.0  failed with status 1 ",
+            "PASS: 1 request\n1.22.0 ",
+            "FAIL: the command exited with status 1",
             "PUT /v1/kv/red%20: 200, now 500: ",
         ] {
             expect(outcome.errors.contains(message), "\(outcome)")
@@ -238,8 +238,8 @@ struct CommandLineTests {
         let story = #""$0" sim crash leader && "$0" sim advance 30s && "$0" sim heal && kill -9 $PPID"#
         _ = try await script(story, "-sim-servers=3", "-sim-record=\(file)")
         let replay = try await run(["replay", file])
-        expectEqual(replay.status, 0, "\(replay)")
-        expect(replay.output, contains: "Replay matches the recording", "\(replay)")
+        expectEqual(replay.status, 3, "\(replay)")
+        expect(replay.output, contains: "INCONCLUSIVE: the recording has no end", "\(replay)")
 
         let part = try await run(["replay", "-until-trace", "process", "-until=1h", file])
         expectEqual(part.status, 0, "\(part)")
@@ -271,11 +271,11 @@ struct CommandLineTests {
         let impact = ["impact", "-hcl", #"simulation { clients = 2  instance_counts = "web=2,db=1" }"#]
         let failed = try await run(impact + ["-allow", "consul"])
         expectEqual(failed.status, 2, "\(failed)")
-        expect(failed.output, contains: "Failed: 1 of 3 failures", "\(failed)")
+        expect(failed.output, contains: "FAIL: 1 of 3 failures", "\(failed)")
 
         let passed = try await run(impact + ["-allow", "consul,db", "-json"])
         expectEqual(passed.status, 0, "\(passed)")
-        expect(passed.output, contains: #""passed": true"#, "\(passed)")
+        expect(passed.output, contains: #""verdict": "passed""#, "\(passed)")
 
         let invalid = try await run(impact + ["-allow", "consul,db", "-by", "rack"])
         expectEqual(invalid.status, 1, "\(invalid)")

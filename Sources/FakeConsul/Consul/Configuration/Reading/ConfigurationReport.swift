@@ -25,8 +25,11 @@ final class ConfigurationReport {
     private(set) var errors: [String] = []
     /// The paths of keys that have no effect on a simulated agent, but would have one on a real one.
     var withoutEffect: [String] = []
+    /// True to reject everything that a real Consul rejects, even if a simulated agent could start with it.
+    let isStrict: Bool
 
-    init(warnings: [String] = []) {
+    init(warnings: [String] = [], isStrict: Bool = false) {
+        self.isStrict = isStrict
         self.warnings = warnings
     }
 

@@ -51,6 +51,10 @@ struct ConfigurationSource: Sendable {
 
             let document = JSONValue.object(try members())
             var (tree, unused) = try LooseObjectReader.read(document, options: options) { $0.tree(of: .root) }
+            if report.isStrict, name != ConsulRelease.environmentVariable {
+                unused += Self.keysUnknownToConsul.filter { Self.has($0.split(separator: ".")[...], in: document) }
+            }
+
             try rejectUnknown(unused, report)
             tree.warnAboutIgnoredKeys(report)
             tree.applyDeprecatedKeys(report)
@@ -59,6 +63,16 @@ struct ConfigurationSource: Sendable {
         } catch {
             throw FormatError("failed to parse \(name): \(error.message)")
         }
+    }
+
+    /// The keys that only a simulated agent accepts.
+    private static let keysUnknownToConsul = ["audit.file_path", "limits.http_max_conns_per_client_tls", "simulation"]
+
+    /// Returns true if a document has a key, even with an empty value. In HCL, a stanza is a list of objects.
+    private static func has(_ path: ArraySlice<Substring>, in document: JSONValue) -> Bool {
+        guard let key = path.first else { return true }
+        let members = document.members + document.elements.flatMap(\.members)
+        return members.contains { $0.name.lowercased() == key && has(path.dropFirst(), in: $0.value) }
     }
 
     private func members() throws(FormatError) -> [(name: String, value: JSONValue)] {

@@ -10,7 +10,7 @@ extension AgentConfiguration {
         package var readyFile = ""
         /// The random seed; nil for a new one at every start.
         package var seed: UInt64?
-        var release = ConsulRelease.defaultRelease
+        package var release = ConsulRelease.defaultRelease
         /// Per-agent overrides of `release`, by agent name.
         var agentReleases: [String: ConsulRelease] = [:]
         /// The agents of the cluster; nil for a single agent.

@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulTestSupport
+import Foundation
+import Testing
+
+@testable import FakeConsul
+@testable import fake_consul
+
+/// Gives each command that has a single verdict a correct, a buggy and an idle subject.
+@Suite(.live)
+struct CommandVerdictTests {
+    /// Shell scripts in which `$0` is the command. `record SCRIPT` records a program to the file `r`.
+    struct Subjects: Sendable {
+        let command: String
+        let correct: String
+        let buggy: String
+        let idle: String
+    }
+
+    private static let table = [
+        Subjects(
+            command: "impact",
+            correct: #""$0" impact -servers 3 -clients 2 -instances web=2"#,
+            buggy: #""$0" impact -servers 1 -clients 2 -instances web=2"#,
+            idle: #""$0" impact -servers 3 $ALLOW"#
+        ),
+        Subjects(
+            command: "upgrade",
+            correct: #"record '"$0" kv put a x'; "$0" upgrade r -to 1.22"#,
+            buggy: #"record '"$0" kv put "a " x'; "$0" upgrade r -to 1.22"#,
+            idle: #"record '"$0" sim advance 1s'; "$0" upgrade r -to 1.22 $ALLOW"#
+        ),
+        Subjects(
+            command: "replay",
+            correct: #"record '"$0" kv put a x'; "$0" replay r"#,
+            buggy: #""$0" replay diverging"#,
+            idle: #"record true; "$0" replay r $ALLOW"#
+        ),
+        Subjects(
+            command: "run",
+            correct: #""$0" run -sim-consul-version 1.16,1.22 -- sh -c '"$0" kv put a x; "$0" sim reset' "$0""#,
+            buggy: #""$0" run -sim-consul-version 1.16,1.22 -- "$0" kv put "a " x"#,
+            idle: #""$0" run -sim-consul-version 1.16,1.22 -sim-instances web=1 ${ALLOW:+-sim$ALLOW} -- true"#
+        ),
+    ]
+
+    private static let pinned = #"-hcl 'simulation { servers = 2  agent_versions = "s1=1.16,s2=1.16" }'"#
+
+    private let folder = TemporaryDirectory()
+
+    private func run(_ script: String) async throws -> BuiltCommand.Outcome {
+        let record = #"record() { "$0" run -sim-consul-version 1.16 -sim-record r -- sh -c "$1" "$0"; }; "#
+        return try await BuiltCommand.run(
+            ["run", "--", "sh", "-c", record + script, BuiltCommand.path],
+            in: URL(fileURLWithPath: folder.path)
+        )
+    }
+
+    private func expectRun(_ script: String, status: Int32, prints text: String) async throws {
+        let outcome = try await run(script)
+        expectEqual(outcome.status, status, "\(outcome)")
+        expect(outcome.output + outcome.errors, contains: text)
+    }
+
+    /// Returns a recording that lacks a crash, which bypassed the recorder.
+    private func divergingRecording() throws -> [UInt8] {
+        let recorded = try RecordedWorld("", seed: 1)
+        recorded.world.cluster.crash(recorded.world.cluster.agents[0])
+        recorded.send("GET", "/v1/kv/a")
+        return recorded.bytes
+    }
+
+    @Test(arguments: table)
+    func command_passesOnlyTheCorrectSubject(subjects: Subjects) async throws {
+        folder.write(try divergingRecording(), to: "diverging")
+        try await expectRun(subjects.correct, status: 0, prints: "PASS: ")
+        try await expectRun(subjects.buggy, status: 2, prints: "FAIL: ")
+        try await expectRun("ALLOW=; " + subjects.idle, status: 3, prints: "INCONCLUSIVE: ")
+        try await expectRun("ALLOW=-allow-inconclusive; " + subjects.idle, status: 0, prints: "INCONCLUSIVE: ")
+    }
+
+    @Test func everyCommandWithAVerdict_hasSubjects() {
+        let withoutVerdict = ["agent", "topology"]
+        let withSubjectsPerRule = ["sim", "scenario", "exam", "alerts"]
+        let known = Self.table.map(\.command) + withoutVerdict + withSubjectsPerRule
+        expectEqual(Subcommand.own.map(\.name).sorted(), known.sorted())
+    }
+
+    @Test(arguments: [
+        (#"record '"$0" kv put a x'; head -c $(($(wc -c < r) - 1)) r > t; "$0" upgrade t -to 1.22"#, "has no end"),
+        (#"record '"$0" kv put "a " x; "$0" sim reset; "$0" kv put a x'; "$0" upgrade r -to 1.22"#, "a reset removed"),
+        (#"record '"$0" kv put a x'; "$0" upgrade r -to 2.1.99"#, "changes only up to"),
+        (#"record '"$0" kv get missing'; "$0" upgrade r -to 1.22"#, "rejected every request"),
+        (#""$0" run -sim-consul-version 1.16,1.22 -hcl 'watches=[{type="nodes" args=["true"]}]' true"#, "no request"),
+        (#""$0" run -sim-consul-version 1.16,1.22 \#(pinned) "$0" kv put "a " x"#, "keep their releases"),
+        (#""$0" run -sim-record r \#(pinned) "$0" kv put "a " x; "$0" upgrade r -to 2.0"#, "keep their releases"),
+        (#""$0" run -sim-consul-version 1.16,1.22 -hcl 'simulation{consul_version="1.16"}' "$0" members"#, "instead"),
+    ])
+    func missingData_isInconclusive(script: String, reason: String) async throws {
+        try await expectRun(script, status: 3, prints: reason)
+    }
+
+    /// `validate` is one of Consul's commands, so it has Consul's messages and statuses.
+    @Test(arguments: [
+        ("limits { http_max_conns_per_client_tls = 500 }", "* invalid config key limits.http_max_conns_per_client_tls"),
+        (#"audit { file_path = "a" }"#, "* invalid config key audit.file_path"),
+        ("simulation {}", "* invalid config key simulation"),
+        (#"cert_file = "a" ports { grpc = 8502 }"#, "the `ports.grpc` listener no longer supports TLS"),
+    ])
+    func validate_rejectsWhatConsulRejects(setting: String, error: String) async throws {
+        folder.write(Array(#"data_dir = "data" bind_addr = "127.0.0.1""#.utf8), to: "good.hcl")
+        folder.write(Array(setting.utf8), to: "bad.hcl")
+        try await expectRun(#""$0" validate good.hcl"#, status: 0, prints: "Configuration is valid!")
+        try await expectRun(#""$0" validate -quiet good.hcl bad.hcl"#, status: 1, prints: error)
+    }
+}

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulTestSupport
+import Testing
+
+@testable import FakeConsul
+@testable import fake_consul
+
+/// Copies a real datacenter whose catalog has unusual records (`fixtures/unusual-datacenter`).
+struct UnusualDatacenterTests {
+    private static let sources = ["snapshot", "responses", "topology"]
+
+    private func copy(from source: String) throws -> DatacenterCopy {
+        if source == "responses" {
+            let text = SourceFile.text(at: "fixtures/unusual-datacenter/responses.json")
+            let recorded = try JSONValue(parsing: Array(text.utf8))
+            var responses = DatacenterCopy.Responses()
+            responses.peers = recorded.list("status/peers")
+            responses.preparedQueries = recorded.list("query")
+            responses.nodes = recorded.list("catalog/nodes")
+            responses.checks = recorded.list("health/state/any")
+            responses.instances = recorded.members.filter { $0.name.hasPrefix("health/service/") }
+                .flatMap(\.value.elements)
+            return try DatacenterCopy(responses)
+        }
+
+        let copy = try DatacenterSource.read(SourceFile.path(of: "fixtures/unusual-datacenter/state.snap"))
+        return source == "snapshot" ? copy : try DatacenterCopy(file: Array(copy.topology.prettyJSON.utf8))
+    }
+
+    private func impact(of copy: DatacenterCopy) throws -> ImpactAnalysis {
+        let loaded = try EmbeddedTestbed.configuration("", simulation: ["from": .string("source")]) { _ in copy }
+        return try ImpactAnalysis(by: ["node"]) { EmbeddedTestbed(loaded, seed: 1, isObserved: false) }
+    }
+
+    @Test(arguments: sources)
+    func copy_hasEveryRecord_andOnlyTheRaftPeerAsAServer(source: String) throws {
+        let world = TestWorld(try DatacenterCopyTests.plan(copy(from: source)))
+        expectEqual(world.world.copyError, nil)
+        world.advance(by: .seconds(200))
+
+        func nodes(_ path: String) throws -> [String] {
+            try world.json("GET", "/v1/" + path, at: "server-1").elements.map { $0.text("Node") }
+        }
+        expectEqual(try nodes("status/peers").count, 1)
+        expectEqual(try nodes("catalog/nodes").count, 13)
+        expectEqual(try nodes("catalog/service/consul"), ["app-1", "app-2", "monitor", "server-1"])
+        expectEqual(try nodes("catalog/service/db"), ["label", "odd name/é", "weights"])
+        expectEqual(try nodes("catalog/service/big-port"), ["app-1"])
+        expectEqual(try nodes("catalog/nodes?node-meta=example.test/zone:a"), ["label"])
+        expectEqual(try nodes("catalog/nodes?node-meta=example.test/zone:b"), ["app-2"])
+    }
+
+    @Test(arguments: ["snapshot", "responses"])
+    func notes_listEveryChange(source: String) throws {
+        expectEqual(
+            try copy(from: source).notes,
+            [
+                "External nodes keep their real addresses, so a client can reach the real service.",
+                "Kubernetes pods can't be failed, and keep their real addresses. "
+                    + #"Their nodes: "k8s-sync", "pool-1-virtual"."#,
+                #"Instances with a port outside 0 to 65535 have no port: "app-1/big-port"."#,
+                #"Checks with an unknown status have the status warning: "app-1/odd"."#,
+                "Prepared queries that fake-consul can't read are not copied. The source has 1.",
+            ]
+        )
+    }
+
+    @Test(arguments: sources)
+    func impact_failsForTheOnlyServer_andNotForSyntheticNodes(source: String) throws {
+        let analysis = try impact(of: copy(from: source))
+        expectEqual(analysis.failures.filter { !analysis.verdict(of: $0).isPass }.map(\.value), ["server-1"])
+        expect(analysis.verdict.description, hasPrefix: "FAIL: 1 of 11 failures")
+        expect(analysis.coverage.reason, contains: "cart, shop depend on Kubernetes pods")
+    }
+
+    @Test(arguments: [
+        (#"{"kind":"crash","selector":"cart"}"#, "Kubernetes pods"),
+        (#"{"kind":"crash","selector":"machine:pool-1-virtual"}"#, "Kubernetes pods"),
+        (#"{"kind":"scale","service":"shop","count":0}"#, "Kubernetes pods"),
+        (#"{"kind":"crash","selector":"db"}"#, "external nodes"),
+    ])
+    func fault_saysWhatCannotBeFailed(fault: String, subject: String) throws {
+        let world = RecordedWorld(try DatacenterCopyTests.plan(copy(from: "snapshot")))
+        let response = try require(world.send("POST", "/sim/v1/faults", fault))
+        expect(String(decoding: response.body, as: UTF8.self), contains: subject + " can't be failed")
+    }
+
+    // MARK: A Raft configuration that differs from the catalog
+
+    /// Copies the snapshot of a datacenter with three servers, after changing its Raft configuration.
+    private func copy(changingPeers change: (inout [SnapshotMetadata.Server]) -> Void) throws -> DatacenterCopy {
+        var archive = try SnapshotArchive.read(require(Files.read(DatacenterCopyTests.snapshot())))
+        archive.metadata.servers.sort { $0.id < $1.id }
+        change(&archive.metadata.servers)
+        return try DatacenterCopy(file: archive.bytes(modified: 0))
+    }
+
+    @Test func serversWithoutAVote_doNotCountTowardsTheQuorum() throws {
+        let copy = try copy { peers in
+            peers[1].suffrage = 1
+            peers.removeLast()
+        }
+        expect(copy.notes.last ?? "", contains: #"run as client agents: "server-2", "server-3"."#)
+        expectEqual(try impact(of: copy).failures.filter { !$0.keepsQuorum }.map(\.value), ["server-1"])
+    }
+
+    @Test func voterThatIsNotInTheCatalog_countsTowardsTheQuorum() throws {
+        let copy = try copy { $0.append(.init(suffrage: 0, id: "gone", address: "127.0.1.9:8300")) }
+        expect(copy.notes.last ?? "", contains: #"copied as failed servers: "127.0.1.9:8300"."#)
+        expectEqual(try impact(of: copy).failures.count { !$0.keepsQuorum }, 3)
+    }
+
+    @Test func sourceWithoutAQuorum_isCopied_butItsImpactIsInconclusive() throws {
+        let copy = try copy { $0 = [$0[0], .init(suffrage: 0, id: "gone", address: "127.0.1.9:8300")] }
+        expect(try impact(of: copy).coverage.description, hasPrefix: "INCONCLUSIVE: Servers that have failed")
+    }
+}
