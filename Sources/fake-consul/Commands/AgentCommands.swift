@@ -141,7 +141,11 @@ enum RunCommand {
 
     static let defaultFlags = ["-dev", "-http-port=0"]
     /// The only flag that `agent` doesn't have.
-    fileprivate static let allowInconclusive = FlagSet.Flag("sim-allow-inconclusive", isSwitch: true, "")
+    fileprivate static let allowInconclusive = FlagSet.Flag(
+        "sim-allow-inconclusive",
+        isSwitch: true,
+        "With several releases: exit with status 0 instead of 3 if nothing failed, but a check lacks evidence."
+    )
 
     fileprivate static func run(_ arguments: [String]) -> Int32 {
         let command: [String]

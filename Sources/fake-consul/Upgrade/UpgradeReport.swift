@@ -90,6 +90,11 @@ struct UpgradeReport {
         gaps = try findGaps(in: recording)
     }
 
+    private static func mayHideRequests(_ operation: ControlOperation) -> Bool {
+        guard case .inject(let injection) = operation else { return false }
+        return !["scale", "deploy", "transfer_leadership"].contains(injection.fault.kind)
+    }
+
     private func findGaps(in recording: Recording) throws(FakeConsulError) -> [String] {
         var gaps = [recording.truncation].compactMap { $0 }
         if recording.requestsBeforeReset > 0 {
@@ -102,6 +107,11 @@ struct UpgradeReport {
             gaps.append(
                 "\(counted(coverage.uncompared.count, "request")) got no response to compare, or only the error of an "
                     + "outage (\(names)): record a run without faults"
+            )
+        } else if recording.operations.contains(where: Self.mayHideRequests) {
+            gaps.append(
+                "faults may have refused connections, which no recording shows, or replaced responses: "
+                    + "record a run without faults"
             )
         }
 

@@ -91,6 +91,10 @@ struct CommandVerdictTests {
         (#"record '"$0" kv put a x'; head -c $(($(wc -c < r) - 1)) r > t; "$0" upgrade t -to 1.22"#, "has no end"),
         (#"record '"$0" kv put "a " x; "$0" sim reset; "$0" kv put a x'; "$0" upgrade r -to 1.22"#, "a reset removed"),
         (#"record '"$0" kv put a x'; "$0" upgrade r -to 2.1.99"#, "changes only up to"),
+        (
+            #"record '"$0" members; "$0" sim crash all; "$0" kv put "a " x'; "$0" upgrade r -to 1.22"#,
+            "no recording shows"
+        ),
         (#"record '"$0" kv get missing'; "$0" upgrade r -to 1.22"#, "rejected every request"),
         (#""$0" run -sim-consul-version 1.16,1.22 -hcl 'watches=[{type="nodes" args=["true"]}]' true"#, "no request"),
         (#""$0" run -sim-consul-version 1.16,1.22 \#(pinned) "$0" kv put "a " x"#, "keep their releases"),
