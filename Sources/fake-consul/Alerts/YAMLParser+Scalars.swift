@@ -10,6 +10,7 @@ extension YAMLParser {
         let value: JSONValue
         switch cursor.byte {
         case UInt8(ascii: "["), UInt8(ascii: "{"): value = try flow(at: path)
+        case UInt8(ascii: "*"): value = try alias()
         case UInt8(ascii: "\""), UInt8(ascii: "'"): value = .string(try quoted())
         case UInt8(ascii: "|"), UInt8(ascii: ">"): return .string(try literal(in: parent))
         default: return Self.typed(try plain(in: parent))
@@ -23,7 +24,7 @@ extension YAMLParser {
     private func checkStart() throws(Failure) {
         switch cursor.byte {
         case UInt8(ascii: "&"), UInt8(ascii: "*"):
-            throw failure(Self.noAnchors)
+            throw failure(Self.noAnchoredKeys)
         case UInt8(ascii: "!"):
             throw failure("tags are not supported")
         case UInt8(ascii: "@"), UInt8(ascii: "`"), UInt8(ascii: "%"), UInt8(ascii: "|"), UInt8(ascii: ">"),
@@ -334,7 +335,7 @@ extension YAMLParser {
         }
 
         cursor.advance()
-        return isList ? .array(members.map(\.value)) : .object(members)
+        return isList ? .array(members.map(\.value)) : try merging(members, at: start)
     }
 
     private mutating func flowKey() throws(Failure) -> String {
@@ -356,8 +357,16 @@ extension YAMLParser {
     private mutating func flowValue(at path: String) throws(Failure) -> JSONValue {
         try skipSpace()
         recordPosition(path)
+        if let name = try anchor() {
+            try enter()
+            defer { leave() }
+            let value = try flowValue(at: path)
+            anchors[name] = value
+            return value
+        }
 
         switch cursor.byte {
+        case UInt8(ascii: "*"): return try alias()
         case UInt8(ascii: "["), UInt8(ascii: "{"): return try flow(at: path)
         case UInt8(ascii: "\""), UInt8(ascii: "'"): return .string(try quoted())
         default: return Self.typed(try flowText())

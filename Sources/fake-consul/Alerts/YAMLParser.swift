@@ -5,7 +5,7 @@ import Scenarios
 
 extension LocatedDocument {
     /// Parses the subset of YAML that Prometheus rule files and unit tests use: one document with mappings, lists and
-    /// strings in all styles. Anchors, tags and complex keys are rejected.
+    /// strings in all styles, and anchors. Tags and complex keys are rejected.
     init(parsingYAML text: [UInt8]) throws(Failure) {
         var parser = YAMLParser(text)
         let value = try parser.document()
@@ -72,9 +72,12 @@ struct YAMLParser {
 
     private(set) var positions: [String: TextPosition] = [:]
     var cursor: YAMLCursor
-    private var depth = 0
+    private(set) var depth = 0
+    var anchors: [String: JSONValue] = [:]
+    /// The total size of the values that aliases have repeated.
+    var aliasedSize = 0
 
-    private static let maxNesting = 32
+    static let maxNesting = 32
     /// The longest key on one line (YAML 1.2 §7.4.2).
     static let maxKeyLength = 1_024
     /// Positions aren't recorded for longer paths, so that a malicious file can't exhaust memory.
@@ -94,6 +97,7 @@ struct YAMLParser {
     /// Reads up to the next document marker or the end of the file. `positions` then describes this document.
     mutating func nextDocument() throws(Failure) -> JSONValue {
         positions = [:]
+        anchors = [:]
         try skipSpace()
 
         if cursor.isAtMarker {
@@ -166,6 +170,17 @@ struct YAMLParser {
         try enter()
         defer { leave() }
 
+        if let name = try anchor() {
+            let start = cursor.position
+            if !cursor.isAtLineEnd, try key() != nil {
+                throw failure(Self.noAnchoredKeys, at: start)
+            }
+            try skipSpace()
+            let value = try block(in: parent, at: path)
+            anchors[name] = value
+            return value
+        }
+
         if cursor.isAtDash {
             return try list(at: path)
         }
@@ -226,7 +241,7 @@ struct YAMLParser {
             key = next
         }
 
-        return .object(members)
+        return try merging(members, at: start)
     }
 
     /// Checks that the next line isn't indented further than the block that it continues.
@@ -238,6 +253,12 @@ struct YAMLParser {
     /// Reads the value after a key and its colon.
     private mutating func member(in column: Int, at path: String) throws(Failure) -> JSONValue {
         cursor.skipBlanks()
+        if let name = try anchor() {
+            let value = try member(in: column, at: path)
+            anchors[name] = value
+            return value
+        }
+
         if !cursor.isAtLineEnd {
             return try scalar(in: column, at: path)
         }
@@ -268,7 +289,7 @@ struct YAMLParser {
             return nil
         default:
             key = String(decoding: unquoted(upTo: Self.maxKeyLength), as: UTF8.self)
-            isAnchor = key.hasPrefix("&") || key.hasPrefix("*") || key == "<<"
+            isAnchor = key.hasPrefix("&") || key.hasPrefix("*")
         }
 
         guard cursor.byte == UInt8(ascii: ":"), cursor.isSeparator(1), cursor.line == start.line else {
@@ -277,14 +298,14 @@ struct YAMLParser {
         }
 
         if isAnchor {
-            throw failure(Self.noAnchors, at: start.position)
+            throw failure(Self.noAnchoredKeys, at: start.position)
         }
 
         cursor.advance()
         return key
     }
 
-    static let noAnchors = "anchors and aliases are not supported: write the value out"
+    static let noAnchoredKeys = "anchors and aliases are not supported on keys"
 }
 
 /// A read position in YAML input.

@@ -66,8 +66,8 @@ struct RuleSourceTests {
     }
 
     @Test func errorInAConfigMap_hasItsLocationInTheFile() {
-        let text = "kind: ConfigMap\ndata:\n  a.yml: |\n    groups:\n    - name: a\n      rules: &a []\n"
-        expect(failure(text), hasPrefix: "a.yml:6:14: anchors", failure(text))
+        let text = "kind: ConfigMap\ndata:\n  a.yml: |\n    groups:\n    - name: a\n      rules: *a\n"
+        expect(failure(text), hasPrefix: "a.yml:6:14: unknown anchor", failure(text))
     }
 
     @Test func manifestsWithoutRules_areAnError() {

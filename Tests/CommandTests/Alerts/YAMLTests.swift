@@ -34,6 +34,10 @@ struct YAMLTests {
         ("{a: [1, 'b', {c: d}], e: }", #"{"a":[1,"b",{"c":"d"}],"e":null}"#),
         ("a: [\n  1,\n  2,\n]", #"{"a":[1,2]}"#),
         ("a: {{x}}", nil),
+        ("a: &x {b: 1}\nc: *x", #"{"a":{"b":1},"c":{"b":1}}"#),
+        ("a: &x\n- 1\nb: [*x, &y z, *y]", #"{"a":[1],"b":[[1],"z","z"]}"#),
+        ("- &x\n  a: 1\n  b: 2\n- <<: *x\n  a: 3\n- *x", #"[{"a":1,"b":2},{"a":3,"b":2},{"a":1,"b":2}]"#),
+        ("{<<: [{a: 1}, {a: 2, b: 3}]}", #"{"a":1,"b":3}"#),
         ("a:\r\n  b\r\n", #"{"a":"b"}"#),
         ("\u{feff}a: 1", #"{"a":1}"#),
     ])
@@ -52,7 +56,8 @@ struct YAMLTests {
         ("a: \"x", "1:4: unterminated string"),
         ("a: [1, 2", "1:9: expected a comma or ], not the end of the file"),
         ("a: [1 2", "1:8: expected a comma or ]"),
-        ("a: &x 1", "1:4: anchors and aliases"),
+        ("a: &x [*x]", "1:8: unknown anchor x"),
+        ("<<: 1", "1:1: << needs a mapping"),
         ("a: !!str 1", "1:4: tags"),
         ("a: {{ $value }}", "1:5: a string that starts with {{ must be quoted"),
         ("a: %x", "1:4: a string that starts with %"),
@@ -60,7 +65,7 @@ struct YAMLTests {
         ("a: 1\n---\nb: 2", "2:1: a file can have only one document"),
         (#"a: "\d""#, "1:5: unknown escape"),
         ("- a\nb: 1", "2:1: unexpected b"),
-        ("é: [é, *b]", "1:8: anchors"),
+        ("é: [é, *b]", "1:8: unknown anchor b"),
         ("a: - b", "1:4: a list must start on a new line"),
         ("? a", "1:1: keys must be plain strings"),
         (String(repeating: "- ", count: 40) + "a", "1:65: nested too deeply"),
@@ -70,6 +75,14 @@ struct YAMLTests {
             try LocatedDocument(parsingYAML: Array(text.utf8))
         }
         expectEqual(error?.description.hasPrefix(explanation), true, "\(error?.description ?? "")")
+    }
+
+    @Test func aliases_cannotGrowWithoutLimit() {
+        let text = "- &a \(String(repeating: "x", count: 1_000))\n" + String(repeating: "- &a [*a, *a]\n", count: 25)
+        let error = #expect(throws: LocatedDocument.Failure.self) {
+            try LocatedDocument(parsingYAML: Array(text.utf8))
+        }
+        expectEqual(error?.reason, "aliases make the document too large")
     }
 
     @Test func errors_haveLineAndColumn() throws {
