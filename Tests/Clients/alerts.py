@@ -34,7 +34,7 @@ def run(*arguments, statuses=(0,)):
 
 def test_published_rules():
     rules = root / "fixtures/alerts"
-    assert len(run("lint", rules / "deployment-guide.yml", statuses=(2,)).splitlines()) == 3
+    assert len(run("lint", rules / "deployment-guide.yml", statuses=(2,)).splitlines()) == 4
     scraped = ["-exporter", "-disable-hostname"]
     for name in ["awesome-prometheus-alerts", "consul-mixin", "consul-documentation"]:
         run("lint", rules / f"{name}.yml", *scraped)
@@ -44,7 +44,7 @@ def test_published_rules():
     run("test", rules / "deployment-guide.yml", *scenarios, statuses=(2,))
     for file in sorted(rules.glob("*.yml")):
         # Not every published alert is about a lost leader or quorum.
-        run("test", file, *scenarios, *scraped, statuses=(0, 2))
+        run("test", file, *scenarios, *scraped, statuses=(0, 2, 3))
 
     documented = root / "docs/alerts/consul-alerts.yml"
     run("lint", documented, "-prometheus", root / "docs/alerts/prometheus.yml", "-disable-hostname")
@@ -55,6 +55,29 @@ def test_published_rules():
     with tempfile.NamedTemporaryFile("w", suffix=".yml") as file:
         print(broken, file=file, flush=True)
         run("test", file.name, "-scenario", "quorum-loss", statuses=(2,))
+
+
+def test_own_files(folder):
+    """Tests two rule files on a copy, with the real address of a node as the target."""
+    files = {
+        "site.json": '{"Nodes": [{"Node": "db", "Role": "server", "Address": "127.9.0.1"}, '
+        '{"Node": "app", "Role": "client", "Address": "127.9.0.2"}]}',
+        "site.yml": "scrape_configs: [{job_name: a, metrics_path: /v1/agent/metrics, "
+        "static_configs: [{targets: ['127.9.0.2:8500']}]}]",
+        "a.yml": "groups: [{name: a, rules: [{record: 'a:up', expr: min(up)}]}]",
+        "b.yml": "groups: [{name: a, rules: [{alert: Down, expr: 'a:up == 0'}]}]",
+        "crash.hcl": 'step { at = "1s"  crash = "app"  for = "1s" }',
+        "no-telemetry.hcl": "performance { raft_multiplier = 1 }",
+    }
+    for name, text in files.items():
+        (folder / name).write_text(text)
+
+    command = ["test", folder / "a.yml", folder / "b.yml", "-prometheus", folder / "site.yml"]
+    command += ["-from", folder / "site.json", "-scenario", folder / "crash.hcl", "-seeds", "1"]
+    assert "127.9.0.2:8500 = client agent app" in run(*command)
+    run(*command, "-target", "127.9.0.2:8500=db", statuses=(2,))
+    run(*command, "-config-file", folder / "no-telemetry.hcl", statuses=(3,))
+    run(*command, "-config-file", folder / "no-telemetry.hcl", "-allow-inconclusive")
 
 
 def monitor_cluster(cluster, folder):
@@ -120,6 +143,8 @@ def monitor_cluster(cluster, folder):
 
 
 test_published_rules()
+with tempfile.TemporaryDirectory() as name:
+    test_own_files(pathlib.Path(name))
 
 telemetry = 'telemetry { prometheus_retention_time = "1h" disable_hostname = true }'
 with Cluster(binary, "-hcl", telemetry) as cluster, tempfile.TemporaryDirectory() as name:

@@ -62,6 +62,12 @@ package final class RunningScenario {
         var warmUpTime = Duration.seconds(2)
         /// The time for which clients keep running after all faults are healed.
         var coolDownTime = Duration.seconds(10)
+        /// Prolongs the warm-up before the first step, for observers of the healthy cluster.
+        var baselineTime = Duration.zero
+
+        package static func withBaseline(of time: Duration) -> Timing {
+            Timing(baselineTime: time)
+        }
     }
 
     private let timing: Timing
@@ -98,6 +104,8 @@ package final class RunningScenario {
 
     /// The time since the run started.
     var now: Duration { testbed.now - startedAt }
+    /// True from the end of the setup until the run starts.
+    package var isWarmingUp: Bool { now < .zero }
 
     /// Returns a callback that does nothing once the run has been deallocated. The testbed can outlive the run, so
     /// clients and actions must pass it only such callbacks.
@@ -193,11 +201,11 @@ package final class RunningScenario {
 
     /// Gives the clients time for their first requests, which are not counted, and then starts the run.
     private func warmUp() {
-        startedAt = testbed.now + timing.warmUpTime
+        startedAt = testbed.now + timing.warmUpTime + timing.baselineTime
         for load in resolved.starts.indices where resolved.starts[load] == nil {
             startClients(of: load)
         }
-        testbed.after(timing.warmUpTime) { [self] in begin() }
+        testbed.after(timing.warmUpTime + timing.baselineTime) { [self] in begin() }
     }
 
     private func begin() {

@@ -26,142 +26,55 @@ struct AlertReport: Sendable {
 
     struct Alert: Sendable {
         let rule: RuleFile.Rule
-        let warning: RuleLint.Warning?
         let scenarios: [Summary]
-        /// The reason why the alert does not pass; nil if it does.
-        let problem: String?
-        /// For an alert that never fires, how close it came.
-        let closest: String?
+        let verdict: Verdict
+        /// What lint has found, unless the verdict already says it.
+        let finding: String?
     }
 
     let test: AlertTest
     let alerts: [Alert]
     let runs: [AlertRun]
+    var allowsInconclusive = false
 
-    /// True if each alert fires when it should, and does not fire before a fault.
-    var passed: Bool { alerts.allSatisfy { $0.problem == nil } }
+    var verdict: Verdict {
+        let skipped = test.others.isEmpty ? "" : ", \(test.others.count) skipped"
+        let detail = counted(runs.count, "run") + skipped
+        return Verdict(summarizing: alerts.map { ($0.rule.name, $0.verdict) }, "alert", detail: detail)
+    }
 
     private var timing: String { ScenarioRun.timing(runs.map(\.raftMultiplier)) }
+    private var mapping: [String] { runs.first?.coverage.mapping ?? [] }
 
-    init(_ test: AlertTest, _ runs: [AlertRun], _ warnings: [RuleLint.Warning]) {
+    /// - Parameter controls: runs of scenarios without their steps.
+    init(_ test: AlertTest, _ runs: [AlertRun], controls: [AlertRun]) {
         self.test = test
         self.runs = runs
-        var names: [String] = []
-        for run in runs where names.last != run.scenario {
-            names.append(run.scenario)
+        alerts = test.alerts.enumerated().map { number, alert in
+            let judge = AlertJudge(alert: number, of: test, runs: runs, controls: controls)
+            let verdict = judge.verdict
+            let finding = alert.warning.flatMap { $0.isCertain || verdict.reason.contains($0.reason) ? nil : $0.text }
+            return Alert(rule: alert.rule, scenarios: judge.summaries, verdict: verdict, finding: finding)
         }
-
-        alerts = test.alerts.map(\.rule).enumerated().map { number, rule in
-            let summaries = names.map { name in
-                Summary(of: number, in: runs.filter { $0.scenario == name })
-            }
-            let warning = warnings.first {
-                $0.line == rule.line && $0.rule == rule.name && $0.kind != .emptyLabel
-            }
-
-            // If the user accepts silent runs, only the runs count.
-            let finding = warning.flatMap {
-                $0.kind == .mayNotWork && test.options.requiredPercentage == 100 ? $0.text : nil
-            }
-            let isSilent = summaries.allSatisfy { $0.fired == 0 && !$0.firesEarly }
-            return Alert(
-                rule: rule,
-                warning: warning,
-                scenarios: summaries,
-                problem: isSilent ? "never fires" : test.options.problem(in: summaries) ?? finding,
-                closest: isSilent
-                    ? Self.closest(
-                        to: rule,
-                        runs.map {
-                            ($0.scenario, $0.alerts[number])
-                        }
-                    )
-                    : nil
-            )
-        }
-    }
-
-    /// The problem of an alert that fires although nothing is wrong.
-    static let earlyAlert = "fires before the fault, in a healthy cluster"
-
-    /// Describes the scenario in which an alert came closest to firing.
-    private static func closest(
-        to rule: RuleFile.Rule,
-        _ histories: [(scenario: String, alert: AlertHistory)]
-    ) -> String? {
-        let longest = histories.max { $0.alert.longestPending < $1.alert.longestPending }
-        if let longest, longest.alert.longestPending > .zero {
-            let time = "\(text(longest.alert.longestPending)) of \(text(rule.forDuration))"
-            return "closest in \(longest.scenario), where it was pending for \(time)"
-        }
-
-        if case .call(let name, _) = rule.query.kind, name.hasPrefix("absent") {
-            return "the series in \(name)(...) were present in all scenarios"
-        }
-
-        guard let comparison = rule.comparison else { return nil }
-
-        let known = histories.compactMap { history in
-            history.alert.values.map { (history.scenario, values: $0) }
-        }
-        guard let nearest = known.min(by: { comparison.distance(to: $0.values) < comparison.distance(to: $1.values) })
-        else {
-            return "\(comparison.value) never has a value"
-        }
-
-        let low = text(nearest.values.lowerBound)
-        let high = text(nearest.values.upperBound)
-        let values = low == high ? "always \(low)" : "from \(low) to \(high)"
-        return "closest in \(nearest.0), where \(comparison.value) was \(values), "
-            + "never \(comparison.sign) \(text(comparison.number))"
-    }
-
-    /// Formats a number with at most three decimals.
-    private static func text(_ number: Double) -> String {
-        guard number.magnitude < 1e15 else { return "\(number)" }
-        let text = "\((number * 1_000).rounded() / 1_000)"
-        return text.hasSuffix(".0") ? String(text.dropLast(2)) : text
-    }
-}
-
-extension AlertTest.Options {
-    /// Returns the reason why an alert that fires in some runs is unreliable; nil if it is reliable.
-    fileprivate func problem(in scenarios: [AlertReport.Summary]) -> String? {
-        let early = scenarios.count(where: \.firesEarly)
-        if early == scenarios.count || checksEachScenario && early > 0 {
-            return AlertReport.earlyAlert
-        }
-
-        let firing = scenarios.filter { $0.fired > 0 }
-        let weak = firing.filter { $0.fired * 100 < $0.runs * requiredPercentage }
-        guard let worst = weak.min(by: { $0.fired * $1.runs < $1.fired * $0.runs }),
-            checksEachScenario || weak.count == firing.count
-        else {
-            return nil
-        }
-
-        return "fires in only \(worst.fired) of \(worst.runs) runs of \(worst.scenario)"
     }
 }
 
 extension AlertReport.Summary {
-    /// - Parameter runs: the runs of one scenario.
-    fileprivate init(of alert: Int, in runs: [AlertRun]) {
+    /// - Parameters:
+    ///   - runs: the runs of one scenario.
+    ///   - countsAfterEnd: false to ignore that the alert starts firing after the scenario has ended.
+    init(of alert: Int, in runs: [AlertRun], countsAfterEnd: Bool) {
         scenario = runs.first?.scenario ?? ""
         self.runs = runs.count
         var starts: [Duration] = []
         var ends: [Duration] = []
         var silent: [UInt64] = []
         var flaps = 0
-        var early = 0
 
         for run in runs {
-            let spans = run.alerts[alert].firing
-            if let first = spans.first, first.from < run.start {
-                early += 1
+            let later = run.alerts[alert].firing.filter {
+                $0.from >= run.start && (countsAfterEnd || $0.from < run.end)
             }
-
-            let later = spans.filter { $0.from >= run.start }
             guard let first = later.first, let last = later.last else {
                 silent.append(run.seed)
                 continue
@@ -176,7 +89,7 @@ extension AlertReport.Summary {
         }
 
         silentSeeds = silent
-        firesEarly = early > 0
+        firesEarly = runs.contains { $0.firesEarly(alert) }
         self.flaps = flaps
         firesAfter = starts.min().flatMap { least in starts.max().map { least...$0 } }
         clearsAfter = ends.min().flatMap { least in ends.max().map { least...$0 } }
@@ -192,22 +105,34 @@ extension AlertTest {
         seeds: ClosedRange<UInt64>,
         progress: @escaping @Sendable (Int) -> Void = { _ in }
     ) throws -> AlertReport {
-        let jobs = scenarios.flatMap { scenario in
+        let jobs = (alerts.isEmpty ? [] : scenarios).flatMap { scenario in
             seeds.map { (scenario: scenario, seed: $0) }
         }
         let runs = try Parallel.map(jobs, progress: progress) { try run($0.scenario, seed: $0.seed) }
-        return AlertReport(self, runs, RuleLint.check(file, options.scraping))
+
+        // For each alert, repeat one run in which it fires without the faults, to see that they are the cause.
+        let firing = alerts.indices.compactMap { alert in
+            runs.firstIndex { !$0.alerts[alert].firing.isEmpty && !$0.firesEarly(alert) }
+        }
+        let controls = try Parallel.map(Set(firing).sorted(), progress: { _ in }) {
+            try run(jobs[$0].scenario, seed: jobs[$0].seed, withoutFaultsFor: runs[$0].duration)
+        }
+        return AlertReport(self, runs, controls: controls)
     }
 }
 
 extension AlertReport: CustomStringConvertible {
     var description: String {
-        let head = ["", "FIRES AFTER", "CLEARS AFTER", ""]
-        var rows: [[String]] = []
+        var rows = [[verdict.description]]
+        if alerts.contains(where: { $0.scenarios.contains { $0.fired > 0 } }) {
+            rows.append(["", "FIRES AFTER", "CLEARS AFTER", ""])
+        }
+
         for alert in alerts {
             rows.append([alert.rule.name])
-            // The problem already says what would be in a row for each scenario.
-            let isEarly = alert.problem == Self.earlyAlert
+            rows.append(["  \(alert.verdict)"])
+            // The verdict already says what would be in a row for each scenario.
+            let isEarly = alert.verdict.reason.hasPrefix(AlertJudge.earlyAlert)
             rows += alert.scenarios.compactMap { Self.row($0, mentionsEarly: !isEarly) }
             let early = alert.scenarios.filter { $0.firesAfter == nil && $0.firesEarly }
 
@@ -216,18 +141,17 @@ extension AlertReport: CustomStringConvertible {
                 rows.append(["  " + name, "-", "-", "fires before the fault"])
             }
 
-            if let problem = alert.problem {
-                let reasons = [alert.closest, alert.warning?.reason].compactMap { $0 }
-                rows.append([
-                    "  " + ([problem] + reasons.filter { !problem.hasSuffix($0) }).joined(separator: ": ")
-                ])
-            } else if let warning = alert.warning, warning.kind == .mayNotWork {
-                rows.append(["  " + warning.text])
+            if let finding = alert.finding {
+                rows.append(["  " + finding])
             }
         }
 
-        rows.append(["Clusters ran with \(timing)."])
-        rows.append([test.options.scraping.description])
+        if let run = runs.first {
+            let flag = test.options.scraping.otherJobs == nil ? "-prometheus" : "-target"
+            rows.append(["Clusters ran with \(timing)."])
+            rows.append(["Scraped in \(run.scenario) (correct this with \(flag)):"])
+            rows += mapping.map { ["  " + $0] }
+        }
 
         if !test.others.isEmpty {
             rows.append([
@@ -236,7 +160,8 @@ extension AlertReport: CustomStringConvertible {
         }
 
         let width = max(24, rows.filter { $0.count > 1 }.map(\.[0].count).max() ?? 0)
-        return ([head] + rows)
+        return
+            rows
             .map { row in
                 guard row.count > 1 else { return row[0] }
                 let widths = [width, 13, 13, 0]
@@ -285,16 +210,16 @@ extension AlertReport: CustomStringConvertible {
 }
 
 extension AlertReport {
-    /// One test for each alert. It fails if the alert does not pass.
+    /// One test for each alert.
     var junit: String {
-        JUnit.xml(
+        let details = mapping.joined(separator: "\n")
+        let checks = alerts.map { JUnit.Check($0.rule.name, $0.verdict, details: details) }
+        let skipped = test.others.map { JUnit.Check($0, nil, details: "uses no metric of Consul") }
+        return JUnit.xml(
             test.file.name,
             raftMultipliers: runs.map(\.raftMultiplier),
-            alerts.map { alert in
-                let scraping = test.options.scraping.description
-                let reasons = [alert.closest, alert.warning?.reason, scraping].compactMap { $0 }
-                return (alert.rule.name, alert.problem.map { ($0, reasons.joined(separator: "\n")) }, nil)
-            }
+            allowsInconclusive: allowsInconclusive,
+            (checks.isEmpty ? [JUnit.Check("alerts", verdict)] : checks) + skipped
         )
     }
 
@@ -304,8 +229,11 @@ extension AlertReport {
 
     private var value: JSONValue {
         [
+            "verdict": .string(verdict.name),
+            "reason": .string(verdict.reason),
             "file": .string(test.file.name),
-            "scraped": .string(test.options.scraping.description),
+            "scraped": .string(mapping.joined(separator: "\n")),
+            "skipped": .array(test.others.map { .string($0) }),
             "timing": .string(timing),
             "alerts": .array(alerts.indices.map(alert)),
         ]
@@ -318,9 +246,9 @@ extension AlertReport {
             "expression": .string(alert.rule.expression),
             "line": .number(alert.rule.line),
             "for": .seconds(alert.rule.forDuration),
-            "finding": alert.warning.map { .string($0.text) } ?? .null,
-            "problem": alert.problem.map { .string($0) } ?? .null,
-            "closest": alert.closest.map { .string($0) } ?? .null,
+            "verdict": .string(alert.verdict.name),
+            "reason": .string(alert.verdict.reason),
+            "finding": alert.finding.map { .string($0) } ?? .null,
             "threshold": alert.rule.comparison.map { .number("\($0.number)") } ?? .null,
             "scenarios": .array(
                 alert.scenarios.map { summary in

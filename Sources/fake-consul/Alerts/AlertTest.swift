@@ -24,10 +24,25 @@ struct AlertTest: Sendable {
         }
     }
 
+    struct Alert: Sendable {
+        /// The index among all rules.
+        let number: Int
+        let rule: RuleFile.Rule
+        let inputs: RuleInputs
+        let warning: RuleLint.Warning?
+        /// The time between two evaluations.
+        let interval: Duration
+    }
+
+    /// The longest time that an alert under test may look back and wait.
+    static let maxPeriod = Duration.seconds(7_200)
+    /// The time for the first health checks and for discovery, between a scenario's setup and the first scrape.
+    private static let settlingTime = Duration.seconds(20)
+
     let file: RuleFile
     let options: Options
-    /// The alerts under test, with their indexes among all rules.
-    let alerts: [(number: Int, rule: RuleFile.Rule)]
+    /// The alerts under test.
+    let alerts: [Alert]
     /// The names of the alerts that cannot fire here, because they monitor something other than Consul.
     let others: [String]
 
@@ -41,33 +56,49 @@ struct AlertTest: Sendable {
         }
 
         var options = options
-        options.scraping = options.scraping.withExactJobNames
+        options.scraping.assumesNames = false
         self.file = file
         self.options = options
-        let recorded = file.recorded
-        let isSelected = { [scraping = options.scraping] (rule: RuleFile.Rule) in
-            names.isEmpty ? rule.watchesConsul(scraping, recorded) : names.contains(rule.name)
+        let scraping = options.scraping
+        let lint = RuleLint([file], scraping)
+        let all = file.rules.enumerated().filter { $0.element.isAlert }.map { number, rule in
+            Alert(
+                number: number,
+                rule: rule,
+                inputs: RuleInputs(of: rule, in: file, scraping),
+                warning: lint.check(rule).first { $0.kind != .emptyLabel },
+                interval: min(rule.interval ?? scraping.evaluationInterval, Self.maxPeriod)
+            )
         }
-        alerts = file.rules.enumerated().filter { $0.element.isAlert && isSelected($0.element) }.map {
-            ($0.offset, $0.element)
-        }
-        others = names.isEmpty ? file.alerts.filter { !isSelected($0) }.map(\.name) : []
-
-        if alerts.isEmpty {
-            throw FakeConsulError("\(file.name) has no alert that uses a Consul metric")
-        }
+        alerts = all.filter { names.isEmpty ? $0.inputs.concernsConsul : names.contains($0.rule.name) }
+        others = all.filter { names.isEmpty && !$0.inputs.concernsConsul }.map(\.rule.name)
     }
 
-    func run(_ scenario: Scenario, seed: UInt64) throws -> AlertRun {
-        let scenario = prepared(scenario)
+    /// - Parameter controlTime: if set, the scenario runs for this long without its steps.
+    func run(_ scenario: Scenario, seed: UInt64, withoutFaultsFor controlTime: Duration? = nil) throws -> AlertRun {
+        var scenario = prepared(scenario)
+        if let controlTime {
+            scenario.steps = []
+            scenario.expectations = []
+            scenario.loads.removeAll { $0.at != nil || !$0.after.isEmpty }
+            scenario.duration = controlTime
+        }
+
         let testbed = try scenario.makeTestbed(seed: seed)
         defer { testbed.cancelTimers() }
-        let token = scenario.token.isEmpty && testbed.state.copy != nil ? testbed.state.managementToken : scenario.token
-        let log = ScrapeLog(testbed, plan(token: token))
-        let start = testbed.now
-        testbed.advance(by: quietPeriod)
-        var ended: (run: ScenarioRun, at: Duration)?
-        let running = try scenario.start(on: testbed) { ended = ($0, testbed.now - start) }
+        // Real faults are not aligned with scrapes, so each seed has its own offset.
+        let healthyPeriod = quietPeriod + longestInterval * Int((seed &* 37) % 100) / 100
+        let timing = RunningScenario.Timing.withBaseline(of: Self.settlingTime + healthyPeriod)
+        var ended: (run: ScenarioRun, at: Instant)?
+        let running = try scenario.start(on: testbed, timing: timing) { ended = ($0, testbed.now) }
+        _ = testbed.advance(within: Scenario.durationRange.upperBound) { running.isWarmingUp || ended != nil }
+
+        let start = testbed.now + Self.settlingTime
+        let log = try ScrapeLog(testbed, plan(for: scenario, on: testbed))
+        testbed.advance(by: start - testbed.now)
+        log.start()
+        testbed.advance(by: healthyPeriod)
+        log.recordBaseline()
         _ = testbed.advance(within: Scenario.durationRange.upperBound * 2) { ended != nil }
         guard let ended, !ended.run.isAborted else {
             throw FakeConsulError(
@@ -77,20 +108,31 @@ struct AlertTest: Sendable {
 
         withExtendedLifetime(running) {}
         testbed.advance(by: quietPeriod)
-        log.end()
-        let length = options.scraping.interval * log.count
+        let length = testbed.now - start
+        // promtool ignores the intervals of groups, so each interval needs its own evaluation.
+        var histories: [(number: Int, history: AlertHistory)] = []
+        for (interval, group) in Dictionary(grouping: alerts, by: \.interval) {
+            histories += zip(group, try evaluate(group, on: log, over: length, every: interval)).map { ($0.number, $1) }
+        }
+
         return AlertRun(
             ended.run,
-            began: ended.at - ended.run.duration,
+            end: ended.at - start,
             length: length,
-            alerts: try evaluate(log.inputSeries, over: length)
+            alerts: histories.sorted { $0.number < $1.number }.map(\.history),
+            mismatches: alerts.map { $0.inputs.mismatch(in: log.labelSets) },
+            coverage: log.coverage
         )
     }
 
-    /// Evaluates the alerts with promtool on everything that was scraped.
-    private func evaluate(_ log: JSONValue, over length: Duration) throws -> [AlertHistory] {
-        let interval = options.scraping.evaluationInterval
-        let times = (0..<Int(length.nanoseconds / interval.nanoseconds)).map { interval * $0 }
+    /// Evaluates alerts with promtool on everything that was scraped.
+    private func evaluate(
+        _ alerts: [Alert],
+        on log: ScrapeLog,
+        over length: Duration,
+        every interval: Duration
+    ) throws -> [AlertHistory] {
+        let times = (0...Int(length.nanoseconds / interval.nanoseconds)).map { interval * $0 }
         let extremes = alerts.map { $0.rule.comparison?.extremes(over: length, every: interval) ?? [] }
         let curves = options.keepsCurves ? alerts.compactMap { $0.rule.comparison?.value } : []
         let queries = ["ALERTS"] + Set(curves).subtracting(["ALERTS"]).sorted()
@@ -99,61 +141,80 @@ struct AlertTest: Sendable {
                 + Set(extremes.joined()).sorted().map { ($0, times.last ?? .zero) },
             file,
             on: log,
-            options.scraping
+            every: interval
         )
 
         return zip(alerts, extremes).map { alert, extremes in
-            AlertHistory(
+            var history = AlertHistory(
                 of: alert.rule,
                 ruleID: "\(alert.number)",
                 in: samples,
                 extremes: extremes,
                 every: interval
             )
+            history.isDropped = samples.contains { isDropped($0) && $0[RuleFile.ruleIDLabel] == "\(alert.number)" }
+            return history
         }
     }
 
-    /// The longest time that a rule looks back or waits. The cluster runs without faults for this long before and after
-    /// a run, to verify that no alert fires then.
-    private var quietPeriod: Duration {
-        let longest = alerts.map { $0.rule.query.lookback + $0.rule.forDuration + $0.rule.keepFiringFor }.max() ?? .zero
-        return min(longest, .seconds(7_200)) + max(
-            options.scraping.interval,
-            options.scraping.evaluationInterval
-        ) * 4
+    /// Returns true for a firing alert that Prometheus would not send to Alertmanager.
+    private func isDropped(_ sample: Promtool.Sample) -> Bool {
+        guard !options.scraping.alertRelabeling.isEmpty, sample["alertstate"] == "firing" else { return false }
+        let labels = options.scraping.externalLabels.merging(sample.labels.map { ($0.name, $0.value) }) { $1 }
+        return options.scraping.alertRelabeling.apply(to: labels) == nil
     }
 
-    private func plan(token: String) -> ScrapeLog.Plan {
-        let selectors = file.rules.flatMap { $0.query.selectors.map(\.selector) }
+    /// The alerts that are fast enough to be tested. The others don't prolong the runs.
+    private var timedAlerts: [Alert] {
+        alerts.filter { $0.inputs.reactionTime + ($0.rule.interval ?? .zero) <= Self.maxPeriod }
+    }
+
+    private var longestInterval: Duration {
+        (options.scraping.jobs.map(\.interval) + timedAlerts.map(\.interval)).max() ?? .zero
+    }
+
+    /// More than the longest time that a rule looks back or waits. The cluster runs without faults for this long before
+    /// and after the steps.
+    private var quietPeriod: Duration {
+        (timedAlerts.map(\.inputs.reactionTime).max() ?? .zero) + longestInterval * 4
+    }
+
+    private func plan(for scenario: Scenario, on testbed: Testbed) -> ScrapeLog.Plan {
+        let selectors = alerts.flatMap(\.inputs.selectors)
         let names = selectors.compactMap(\.metric)
         return ScrapeLog.Plan(
             scraping: options.scraping,
-            token: token,
-            metrics: names.count == selectors.count ? Set(names) : nil
+            token: scenario.token.isEmpty ? testbed.state.managementToken : scenario.token,
+            metrics: names.count == selectors.count ? Set(names) : nil,
+            // The user's jobs were not written for the ACLs that a scenario turns on.
+            defaultToken: scenario.token
         )
     }
-
-    private static let maxOutage = Duration.seconds(7_200)
 
     /// Returns the scenario with agents that Prometheus can scrape, and with faults that last long enough.
     private func prepared(_ scenario: Scenario) -> Scenario {
         var scenario = scenario
         scenario.consulVersion = options.scraping.release ?? scenario.consulVersion
+        let configured = JSONValue.reading(Array(scenario.configuration.utf8))?["telemetry"]
         let telemetry: JSONValue = [
-            "prometheus_retention_time": "24h",
+            "prometheus_retention_time": configured?["prometheus_retention_time"] ?? "24h",
             "disable_hostname": .bool(options.scraping.hidesHostname),
         ]
 
         scenario.configuration = telemetry.asTelemetry(of: scenario.configuration)
         if scenario.datacenters.isEmpty {
-            let targets = { kind in options.scraping.jobs.first { $0.kind == kind }?.targets.count ?? 0 }
-            let agents = targets(.agents)
-            scenario.servers = options.servers ?? ([5, 7].contains(agents) ? agents : scenario.servers)
-            scenario.clients = max(scenario.clients, agents - scenario.servers, targets(.clients))
+            let size = options.scraping.clusterSize(for: scenario, servers: options.servers)
+            scenario.servers = size.servers
+            scenario.clients = size.clients
         }
 
-        let longest = alerts.map(\.rule.forDuration).max() ?? .zero
-        let outage = options.outage ?? min(longest + .seconds(300), Self.maxOutage)
+        // In a scenario without steps, the load is the fault, so it must not be part of the healthy period.
+        for index in scenario.loads.indices where scenario.steps.isEmpty && scenario.loads[index].after.isEmpty {
+            scenario.loads[index].at = scenario.loads[index].at ?? .zero
+        }
+
+        let longest = timedAlerts.map(\.rule.forDuration).max() ?? .zero
+        let outage = options.outage ?? longest + .seconds(300)
         for index in scenario.steps.indices where scenario.steps[index].times == 1 {
             guard let duration = scenario.steps[index].duration, duration < outage else { continue }
             scenario.steps[index].duration = outage
@@ -166,28 +227,11 @@ struct AlertTest: Sendable {
     }
 }
 
-extension RuleFile.Rule {
-    /// Returns true if the expression may use a metric from Consul, its exporter, or a scrape of either.
-    ///
-    /// - Parameter recorded: the metrics that the file's own rules record.
-    fileprivate func watchesConsul(_ scraping: Scraping, _ recorded: Set<String>) -> Bool {
-        let selectors = query.selectors.map(\.selector)
-        return selectors.isEmpty
-            || selectors.contains { selector in
-                guard let metric = selector.metric else { return true }
-                if metric.hasPrefix("consul_") || recorded.contains(metric) {
-                    return true
-                }
-                guard let job = selector.job else { return metric == "up" }
-                return scraping.jobs.contains { $0.name == job } || metric == "up" && scraping.lacks(job)
-            }
-    }
-}
-
 extension JSONValue {
     /// Returns a configuration with these settings in its `telemetry`.
     fileprivate func asTelemetry(of configuration: String) -> String {
-        if case .object(let members)? = JSONValue.reading(Array(configuration.utf8)) {
+        // A scenario can add its instances only to JSON.
+        if case .object(let members)? = JSONValue.reading(Array((configuration.isEmpty ? "{}" : configuration).utf8)) {
             let others = JSONValue.object(members)["telemetry"]?.members.filter { self[$0.name] == nil } ?? []
             let telemetry = JSONValue.object(others + self.members)
             return JSONValue.object(members.filter { $0.name != "telemetry" } + [("telemetry", telemetry)]).prettyJSON
@@ -203,21 +247,46 @@ struct AlertRun: Sendable {
     let raftMultiplier: Int
     /// The moment of the first step.
     let start: Duration
+    /// The moment at which the scenario ended.
+    let end: Duration
+    /// The duration of the scenario, without the healthy period.
+    let duration: Duration
     /// The time for which the cluster was scraped.
     let length: Duration
     let steps: [(at: Duration, what: String)]
     /// The history of each alert, in the order of the file.
     let alerts: [AlertHistory]
+    let mismatches: [RuleInputs.Mismatch?]
+    let coverage: ScrapeLog.Coverage
+    /// True if a step ran, or a load started after the healthy period.
+    let hasFault: Bool
 
-    /// - Parameter began: the time at which the run started.
-    init(_ run: ScenarioRun, began: Duration, length: Duration, alerts: [AlertHistory]) {
+    init(
+        _ run: ScenarioRun,
+        end: Duration,
+        length: Duration,
+        alerts: [AlertHistory],
+        mismatches: [RuleInputs.Mismatch?],
+        coverage: ScrapeLog.Coverage
+    ) {
+        let began = end - run.duration
         scenario = run.title
         seed = run.seed
         raftMultiplier = run.raftMultiplier
         steps = run.executedSteps.map { (began + $0.at, $0.what) }
-        start = steps.first?.at ?? began
+        let events = run.executedSteps.map(\.at) + run.scenario.loads.compactMap(\.at)
+        start = began + (run.executedSteps.first?.at ?? events.min() ?? .zero)
+        hasFault = !events.isEmpty
+        duration = run.duration
+        self.end = end
         self.length = length
         self.alerts = alerts
+        self.mismatches = mismatches
+        self.coverage = coverage
+    }
+
+    func firesEarly(_ alert: Int) -> Bool {
+        alerts[alert].firing.contains { $0.from < start }
     }
 }
 
@@ -256,6 +325,8 @@ struct AlertHistory: Sendable {
     private(set) var curves: [Curve]
     /// True if there were too many curves, or too many values to keep them all.
     let isTruncated: Bool
+    /// True if the alert fired, but `alert_relabel_configs` dropped it.
+    var isDropped = false
 
     /// The longest time for which the alert was pending, whether or not it fired afterwards.
     var longestPending: Duration { pending.map { $0.to - $0.from }.max() ?? .zero }

@@ -44,8 +44,8 @@ struct Promtool {
     static func evaluate(
         _ queries: [Query],
         _ file: RuleFile,
-        on log: JSONValue,
-        _ scraping: Scraping
+        on log: ScrapeLog,
+        every interval: Duration
     ) throws(FakeConsulError) -> [Sample] {
         let text = { (time: Duration) in JSONValue.string("\(time.milliseconds)ms") }
         let checks = queries.map {
@@ -53,11 +53,12 @@ struct Promtool {
         }
         let test: JSONValue = [
             "rule_files": .array(["rules.json"]),
-            "evaluation_interval": text(scraping.evaluationInterval),
+            "evaluation_interval": text(interval),
+            "group_eval_order": .array(file.groupNames.map { .string($0) }),
             "tests": .array([
                 [
-                    "interval": text(scraping.interval),
-                    "input_series": log,
+                    "interval": text(log.step),
+                    "input_series": log.inputSeries,
                     "promql_expr_test": .array(checks),
                 ]
             ]),

@@ -17,6 +17,8 @@ struct RuleFile: Sendable {
         let forDuration: Duration
         /// The rule's `keep_firing_for`: how long the alert keeps firing after the expression becomes false.
         let keepFiringFor: Duration
+        /// The evaluation interval of the rule's group; nil for the global one.
+        let interval: Duration?
         let labels: [String]
         /// The templates that Prometheus expands with an alert's labels.
         let templates: [Template]
@@ -36,8 +38,14 @@ struct RuleFile: Sendable {
     let rules: [Rule]
     private let content: JSONValue
     var alerts: [Rule] { rules.filter(\.isAlert) }
-    /// The metrics that the file's own rules record.
-    var recorded: Set<String> { Set(rules.filter { !$0.isAlert }.map(\.name)) }
+    var groupNames: [String] { content.list("groups").map { $0.text("name") } }
+
+    /// Combines files that Prometheus loads together.
+    init(merging files: [RuleFile]) {
+        name = files.map(\.name).joined(separator: ", ")
+        rules = files.flatMap(\.rules)
+        content = Self.merged(files.map(\.content))
+    }
 
     /// Reads a rule file, or Kubernetes manifests that contain rules.
     ///
@@ -55,7 +63,7 @@ struct RuleFile: Sendable {
         }
 
         self.rules = rules
-        content = Self.merged(sources)
+        content = Self.merged(sources.map(\.content))
     }
 
     private static func rules(of source: RuleSource) throws(FakeConsulError) -> [Rule] {
@@ -70,6 +78,7 @@ struct RuleFile: Sendable {
                 rules.append(
                     try Rule(
                         definition,
+                        every: members.interval,
                         at: "\(prefix)groups[\(group)].rules[\(number)].",
                         in: source.document
                     )
@@ -81,14 +90,14 @@ struct RuleFile: Sendable {
     }
 
     /// Returns one rule file with all groups. Their names get a prefix, because Prometheus rejects duplicates.
-    private static func merged(_ sources: [RuleSource]) -> JSONValue {
+    private static func merged(_ sources: [JSONValue]) -> JSONValue {
         if sources.count == 1 {
-            return sources[0].content
+            return sources[0]
         }
 
         var groups: [JSONValue] = []
         for (number, source) in sources.enumerated() {
-            for group in source.content.list("groups") {
+            for group in source.list("groups") {
                 let name = JSONValue.string("\(number + 1)/\(group.text("name"))")
                 groups.append(.object(group.members.filter { $0.name != "name" } + [("name", name)]))
             }
@@ -100,13 +109,14 @@ struct RuleFile: Sendable {
     /// The label that identifies a rule, because several alerts can share a name.
     static let ruleIDLabel = "fake_consul_rule"
 
-    /// The same file in JSON, which is YAML too, with the number of each rule as a label.
+    /// The same file in JSON, which is YAML too, with the number of each alert as a label.
     var withRuleIDs: JSONValue {
         var number = -1
         return content.replacing("groups") { group in
             group.replacing("rules") { rule in
                 number += 1
-                guard case .object(let members) = rule else { return rule }
+                // On a recorded metric, the label would change which series an operator matches.
+                guard case .object(let members) = rule, rule["record"] == nil else { return rule }
                 var labels = members.first { $0.name == "labels" }?.value.members ?? []
                 labels.append((Self.ruleIDLabel, .string("\(number)")))
                 return .object(members.filter { $0.name != "labels" } + [("labels", .object(labels))])
@@ -132,6 +142,7 @@ extension JSONValue {
 extension RuleFile.Rule {
     fileprivate init(
         _ definition: RuleDefinition,
+        every interval: Duration,
         at rule: String,
         in document: LocatedDocument
     ) throws(FakeConsulError) {
@@ -142,6 +153,7 @@ extension RuleFile.Rule {
         expression = definition.expression
         forDuration = definition.forDuration
         keepFiringFor = definition.keepFiringFor
+        self.interval = interval > .zero ? max(interval, Scraping.limits.lowerBound) : nil
         line = location.line
         column = location.column
         labels = definition.labels.members.map(\.name)
@@ -212,6 +224,7 @@ private struct Root: CodecRepresentable {
 
 private struct Group: CodecRepresentable {
     let rules: [RuleDefinition]
+    let interval: Duration
 
     static let codecs = [
         Codec(
@@ -219,14 +232,14 @@ private struct Group: CodecRepresentable {
             "A group of rules",
             Field.list("rules", upTo: 10_000, "The rules."),
             .value("name", "The group's name."),
-            .setting("interval"),
+            .time("interval"),
             .setting("limit"),
             .setting("query_offset"),
             .setting("labels"),
             .setting("partial_response_strategy"),
             .setting("source_tenants"),
-            // The settings matter to Prometheus only.
-            make: { rules, _, _, _, _, _, _, _ in Group(rules: rules) }
+            // The other settings matter to Prometheus only.
+            make: { rules, _, interval, _, _, _, _, _ in Group(rules: rules, interval: interval) }
         )
     ]
 }

@@ -45,6 +45,10 @@ extension RuleLint {
             return labels
         }
 
+        // Labels can come from the catalog, or from targets that are not known.
+        let isOpen = scraping.targetLabels.hasLabelMap || scraping.jobs.contains { !$0.gaps.isEmpty }
+        guard !isOpen else { return .any }
+
         let target = scraping.targetLabels
         if name == "up", let job = selector.job, scraping.jobs.contains(where: { $0.name == job }) {
             return .metric("up", own: [], isExported: false, target)
@@ -282,7 +286,7 @@ struct TargetLabels: Sendable {
         if label.hasPrefix("exported_") {
             return own.contains(String(label.dropFirst("exported_".count)))
         }
-        if let configured, !hasLabelMap {
+        if let configured {
             return configured.contains(label)
         }
         if configured?.contains(label) ?? false {

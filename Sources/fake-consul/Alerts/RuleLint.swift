@@ -6,11 +6,13 @@ import Scenarios
 /// Finds rules that cannot work with the metrics that Consul has.
 struct RuleLint {
     struct Warning: Sendable {
-        enum Kind: String, Sendable {
+        enum Kind: String, Sendable, CaseIterable {
             case neverFires = "never fires"
             case alwaysFires = "always fires"
             /// A part of the expression has no effect.
             case mayNotWork = "may not work"
+            /// The alert only fires while the catalog can't remove the server.
+            case missesDeadServer = "misses a dead server"
             /// The alert fires, but one of its templates uses a label that is always empty.
             case emptyLabel = "has an empty label in a template"
         }
@@ -19,6 +21,7 @@ struct RuleLint {
         let kind: Kind
         let reason: String
         var text: String { "\(kind.rawValue): \(reason)" }
+        var isCertain: Bool { kind == .neverFires || kind == .alwaysFires }
         /// The location of the expression in the file.
         let line: Int
         let column: Int
@@ -48,7 +51,7 @@ struct RuleLint {
         return file.rules.flatMap { lint.check($0) }
     }
 
-    private init(_ files: [RuleFile], _ scraping: Scraping) {
+    init(_ files: [RuleFile], _ scraping: Scraping) {
         catalog = MetricCatalog(scraping.release ?? .defaultRelease)
         self.scraping = scraping
         let rules = files.flatMap(\.rules).filter { !$0.isAlert }
@@ -75,7 +78,7 @@ struct RuleLint {
     }
 
     /// Returns a rule's warnings: first why it does not work, then each wrong label.
-    private func check(_ rule: RuleFile.Rule) -> [Warning] {
+    func check(_ rule: RuleFile.Rule) -> [Warning] {
         let warning = { (kind: Warning.Kind, reason: String) in
             Warning(rule: rule.name, kind: kind, reason: reason, line: rule.line, column: rule.column)
         }
@@ -91,6 +94,14 @@ struct RuleLint {
             }
 
         var warnings = [main].compactMap { $0 }
+        if main == nil, wrongLabels.isEmpty, rule.isAlert {
+            if let finding = Self.ignoredValue(in: rule.query) {
+                warnings.append(warning(finding.kind, finding.reason))
+            } else if let reason = vanishingTarget(in: rule) {
+                warnings.append(warning(.missesDeadServer, reason))
+            }
+        }
+
         for reason in wrongLabels where !warnings.contains(where: { $0.reason == reason }) {
             warnings.append(warning(.mayNotWork, reason))
         }
@@ -254,7 +265,7 @@ struct RuleLint {
         return holds(a, sign, b) ? .constant(a, reason) : .nothing(reason)
     }
 
-    private static func holds(_ left: Double, _ sign: String, _ right: Double) -> Bool {
+    static func holds(_ left: Double, _ sign: String, _ right: Double) -> Bool {
         Condition.Comparison(rawValue: sign == "==" ? "=" : sign)?.holds(left, right) ?? false
     }
 
@@ -269,11 +280,15 @@ struct RuleLint {
 
         let isOfConsul = name.hasPrefix("consul_")
         if let job = selector.job, isOfConsul || name == "up", scraping.lacks(job) {
-            let names = scraping.jobs.map { GoQuote.quote($0.name) }.joined(separator: " or ")
+            let names = scraping.jobs.map { GoQuote.quote($0.jobLabels?.first ?? $0.name) }.joined(separator: " or ")
             return .nothing("Prometheus has no job \(GoQuote.quote(job)); Consul's job is \(names)")
         }
 
-        guard isOfConsul else { return .unknown }
+        if isOfConsul || name == "up", let reason = unscraped(selector, named: name) {
+            return .nothing(reason)
+        }
+
+        guard isOfConsul, !scraping.jobs.contains(where: { $0.renamesMetrics }) else { return .unknown }
 
         let isExported = catalog.exporterMetric(name) != nil
         // Both the agents and the exporter have consul_raft_peers.

@@ -17,29 +17,29 @@ extension Subcommand {
 
         let cluster = try ClusterOptions(call)
         let scraping = try scraping(of: call, cluster)
-        var count = 0
         let files = try call.arguments.map(readRules)
+        var checks: [RuleLint.Check] = []
+        var lines: [String] = []
         for file in files {
-            for warning in RuleLint.check(file, scraping, among: files) {
-                let place = "\(file.name):\(warning.line):\(warning.column)"
-                Terminal.print("\(place): \(warning.rule) \(warning.kind.rawValue): \(warning.reason)")
-                count += 1
+            for check in RuleLint.judge(file, scraping, among: files) {
+                let rule = check.rule
+                checks.append(check)
+                lines += check.warnings.map { "\(file.name):\($0.line):\($0.column): \(rule.name) \($0.text)" }
+                if case .inconclusive(let reason) = check.verdict {
+                    lines.append("\(file.name):\(rule.line):\(rule.column): \(rule.name) is inconclusive: \(reason)")
+                }
             }
         }
 
-        if count > 0 {
-            throw CommandError(assumptions(of: call, scraping), status: 2)
-        }
-
-        Terminal.print("No problems found.")
+        let verdict = RuleLint.verdict(of: checks)
+        Terminal.print(([verdict.description] + lines).joined(separator: "\n"))
+        try finish(with: verdict, call, scraping)
     }
 
     private static func test(_ call: CommandCall) throws {
-        let file = try readRules(try call.requiredArgument("a rule file"))
-        if file.alerts.isEmpty {
-            throw CommandError("\(file.name) has no alerts")
-        }
+        guard !call.arguments.isEmpty else { throw CommandError("Expected at least one rule file") }
 
+        let file = RuleFile(merging: try call.arguments.map(readRules))
         let cluster = try ClusterOptions(call)
         let reports = try ReportFiles(call, json: \AlertReport.json, html: \.html, junit: \.junit)
         var options = AlertTest.Options(try scraping(of: call, cluster))
@@ -55,16 +55,31 @@ extension Subcommand {
 
         try cluster.announceCopy(for: call)
         let names = { (flag: String) in call.values[flag]?.split(separator: ",").map(String.init) }
-        let scenarios = try cluster.applied(to: (names("scenario") ?? Scenario.names).map(ScenarioCommand.read))
+        var scenarios = try (names("scenario") ?? Scenario.names).map(ScenarioCommand.read)
+        if !options.checksEachScenario, cluster.datacenters != nil || cluster.settings["datacenter"] != nil {
+            for scenario in scenarios where !scenario.datacenters.isEmpty {
+                Terminal.printError("Skipping \(scenario.source.name), which needs its own datacenters.")
+            }
+            scenarios.removeAll { !$0.datacenters.isEmpty }
+        }
+
+        scenarios = try cluster.applied(to: scenarios)
         let test = try AlertTest(file, alerts: names("alert") ?? [], options)
-        let report = try ProgressReporter.show(Progress(total: scenarios.count * seeds.count, unit: "run")) {
+        var report = try ProgressReporter.show(Progress(total: scenarios.count * seeds.count, unit: "run")) {
             try test.run(scenarios, seeds: seeds, progress: $0.record)
         }
 
+        report.allowsInconclusive = call.allowsInconclusive
         try reports.write(report)
         Terminal.print(call.isOn("json") ? report.json : "\(report)")
-        if !report.passed {
-            throw CommandError(assumptions(of: call, options.scraping), status: 2)
+        try finish(with: report.verdict, call, options.scraping)
+    }
+
+    private static func finish(with verdict: Verdict, _ call: CommandCall, _ scraping: Scraping) throws {
+        let status = verdict.exitStatus(allowingInconclusive: call.allowsInconclusive)
+        if status != 0 {
+            let advice = "To accept inconclusive results, add -allow-inconclusive."
+            throw CommandError(verdict.isFailure ? assumptions(of: call, scraping) : advice, status: status)
         }
     }
 
@@ -77,7 +92,7 @@ extension Subcommand {
         if call.values["prometheus"] == nil {
             lines.append("If Prometheus adds custom target labels, add -prometheus.")
         }
-        if call.values["prometheus"] == nil, !call.isOn("exporter") {
+        if !scraping.hasExporter {
             lines.append("If Prometheus also scrapes consul_exporter, add -exporter.")
         }
         if !scraping.hidesHostname {
@@ -96,12 +111,22 @@ extension Subcommand {
     private static func scraping(of call: CommandCall, _ cluster: ClusterOptions) throws -> Scraping {
         var scraping: Scraping
         if let name = call.values["prometheus"] {
-            for flag in ["job", "exporter", "scrape-clients"] where call.values[flag] != nil {
+            for flag in ["job", "scrape-clients"] where call.values[flag] != nil {
                 throw CommandError(
                     "-\(flag): cannot be combined with -prometheus; describe that job in \(name) instead"
                 )
             }
-            scraping = try Scraping(parsing: try read(name), name: name)
+
+            let folder = name.lastIndex(of: "/").map { String(name[...$0]) } ?? ""
+            scraping = try Scraping(
+                parsing: try read(name),
+                name: name,
+                corrections: try corrections(of: call),
+                addsExporter: call.isOn("exporter"),
+                readFile: { try? read($0.hasPrefix("/") ? $0 : folder + $0) }
+            )
+        } else if call.values["target"] != nil {
+            throw CommandError("-target: needs -prometheus")
         } else {
             let hasClients = call.isOn("scrape-clients")
             let hasExporter = call.isOn("exporter")
@@ -116,11 +141,38 @@ extension Subcommand {
         }
 
         if let interval = try call.duration("interval", in: Scraping.limits) {
-            scraping.interval = interval
+            for index in scraping.jobs.indices {
+                scraping.jobs[index].interval = interval
+            }
             scraping.evaluationInterval = interval
         }
 
+        let hasAgentFiles = call.values["config-file"] != nil || call.values["config-dir"] != nil
+        if hasAgentFiles, cluster.settings["telemetry"]?["prometheus_retention_time"] == nil {
+            for index in scraping.jobs.indices where !scraping.jobs[index].isExporter {
+                scraping.jobs[index].gaps.append(
+                    "agents with these configuration files expose no metrics; set telemetry.prometheus_retention_time"
+                )
+            }
+        }
+
+        for scheme in ["http", "https"] {
+            scraping.ports[scheme] = cluster.settings["ports"]?[scheme]?.text ?? scraping.ports[scheme]
+        }
+
         return scraping
+    }
+
+    private static func corrections(of call: CommandCall) throws -> [String: String] {
+        var corrections: [String: String] = [:]
+        for pair in call.all.filter({ $0.flag == "target" }).flatMap({ $0.value.split(separator: ",") }) {
+            let parts = pair.split(separator: "=").map(String.init)
+            guard parts.count == 2 else {
+                throw CommandError("-target: must be like 10.0.0.7:8500=s2 or JOB=clients, not \(pair)")
+            }
+            corrections[parts[0]] = parts[1]
+        }
+        return corrections
     }
 
     private static func readRules(_ name: String) throws -> RuleFile {

@@ -81,7 +81,8 @@ struct AlertTestTests {
 
         let scraping = Scraping(hasClients: true, hasExporter: true)
         let names: Set = ["consul_raft_leader", "consul_server_isLeader"]
-        let log = ScrapeLog(testbed, ScrapeLog.Plan(scraping: scraping, token: "", metrics: names))
+        let log = try ScrapeLog(testbed, ScrapeLog.Plan(scraping: scraping, token: "", metrics: names))
+        log.start()
         testbed.advance(by: .seconds(20))
         testbed.send(
             "POST",
@@ -92,7 +93,6 @@ struct AlertTestTests {
         ) { _ in }
 
         testbed.advance(by: .seconds(35))
-        log.end()
         var series: [String: String] = [:]
         for element in log.inputSeries.elements {
             series[element["series"]?.text ?? ""] = element["values"]?.text
@@ -197,13 +197,13 @@ struct AlertTestTests {
         expect(clears.lowerBound, isIn: Duration.seconds(900)...Duration.seconds(930))
         expectEqual(missing.scenarios[0].fired, 1)
 
-        let problems = report.alerts.map { $0.problem ?? "" }
+        let problems = report.alerts.map { $0.verdict.isPass ? "" : String($0.verdict.reason.prefix { $0 != ":" }) }
         expectEqual(
             problems,
             [
                 "",
                 "never fires",
-                "fires before the fault, in a healthy cluster",
+                "fires before the fault, in a healthy cluster (leader-loss)",
                 "",
                 "never fires",
                 "",
@@ -214,13 +214,13 @@ struct AlertTestTests {
             ]
         )
 
-        let closest = report.alerts.map { $0.closest ?? "" }
+        let closest = report.alerts.map { String($0.verdict.reason.dropFirst("never fires: ".count)) }
         expect(closest[1], hasPrefix: "closest in leader-loss, where", closest[1])
         expect(closest[4], hasPrefix: "closest in leader-loss, where sum(increase(", closest[4])
         expect(closest[4], hasSuffix: "never > 4", closest[4])
-        expectEqual(closest[6], #"up{job="consul-servers"} never has a value"#)
+        expect(closest[6], hasPrefix: #"up{job="consul-servers"} never has a value"#)
         expect(closest[7], hasSuffix: "never > 0", closest[7])
-        expectEqual(closest[8], "increase(consul_raft_boltdb_totalReadTxn[5m]) never has a value")
+        expect(closest[8], hasPrefix: "increase(consul_raft_boltdb_totalReadTxn[5m]) never has a value")
         expect(
             closest[9],
             contains: "where sum(increase(consul_raft_wal_log_appends[1m])) was from",
@@ -230,7 +230,7 @@ struct AlertTestTests {
         // The reason is there once, whatever the number of scenarios.
         expectEqual(report.description.split(separator: "fires before the fault").count, 2)
         expect(report.junit, contains: #"tests="10" failures="7""#)
-        expect(report.description, contains: #"the servers as job="consul""#)
+        expect(report.description, contains: "s1:8500 = server s1")
     }
 
     /// The counter is 0 only on servers that have never led, so it depends on the seed which one survives.
@@ -240,13 +240,13 @@ struct AlertTestTests {
         let report = try Self.run(file, in: "quorum-loss", seeds: 10)
         let summary = report.alerts[0].scenarios[0]
         expect(summary.fired, isIn: 1...9)
-        expectEqual(report.alerts[0].problem, "fires in only \(summary.fired) of 10 runs of quorum-loss")
-        expect(!report.passed)
+        expect(report.alerts[0].verdict.reason, hasPrefix: "fires in only \(summary.fired) of 10 runs of quorum-loss")
+        expect(report.verdict.isFailure)
         expect(report.junit, contains: #"failures="1""#)
         expect(report.description, contains: "e.g. with seed \(summary.silentSeeds[0])")
 
         let lenient = try Self.run(file, in: "quorum-loss", seeds: 10, share: summary.fired * 10)
-        expect(lenient.passed)
+        expect(lenient.verdict.isPass)
         expect(lenient.description, contains: "may not work")
     }
 
@@ -275,7 +275,7 @@ struct AlertTestTests {
         )
 
         let report = try Self.run(file, in: "leader-loss", seeds: 1, scraping)
-        expectEqual(report.alerts.map { $0.problem ?? "" }, ["", "", ""], "\(report)")
+        expectEqual(report.alerts.map(\.verdict.isPass), [true, true, true], "\(report)")
         expectEqual(report.test.others, ["NodeDown"])
     }
 }

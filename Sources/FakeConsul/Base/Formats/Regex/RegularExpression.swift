@@ -38,7 +38,7 @@ package struct RegularExpression: Sendable {
     }
 
     /// Returns the leftmost match and its capture groups (`FindStringSubmatch`), or nil. Unmatched groups are empty.
-    func firstMatch(in text: String) -> [String]? {
+    package func firstMatch(in text: String) -> [String]? {
         let bytes = Array(text.utf8)
         var search = RegexSearch(program, on: bytes, findsGroups: true)
         return search.run().map { bounds in

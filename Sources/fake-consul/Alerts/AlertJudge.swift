@@ -1,0 +1,220 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+import Scenarios
+
+/// Decides the verdict of one alert from its runs.
+struct AlertJudge {
+    /// The ways in which an alert can fail, in the order in which they are checked.
+    enum Requirement: CaseIterable {
+        case silentBeforeFault, silentWithoutFault, fires, firesReliably, survivesDiscovery, passesLint
+    }
+
+    static let earlyAlert = "fires before the fault, in a healthy cluster"
+
+    let summaries: [AlertReport.Summary]
+    private let number: Int
+    private let alert: AlertTest.Alert
+    private let options: AlertTest.Options
+    private let runs: [AlertRun]
+    private let controls: [AlertRun]
+
+    /// - Parameter controls: runs of scenarios without their steps.
+    init(alert number: Int, of test: AlertTest, runs: [AlertRun], controls: [AlertRun]) {
+        self.number = number
+        self.runs = runs
+        self.controls = controls
+        alert = test.alerts[number]
+        options = test.options
+
+        // The clients stop when a scenario ends. An alert that reacts to that has not detected the fault.
+        let reactsToEnd = controls.contains { run in run.alerts[number].firing.contains { $0.from >= run.end } }
+        var seen: Set<String> = []
+        summaries = runs.map(\.scenario).filter { seen.insert($0).inserted }.map { name in
+            AlertReport.Summary(of: number, in: runs.filter { $0.scenario == name }, countsAfterEnd: !reactsToEnd)
+        }
+    }
+
+    var verdict: Verdict {
+        let violation = Requirement.allCases.compactMap { self.violation(of: $0) }.first
+        var gaps = alert.inputs.configurationGaps
+        // What lint has proved does not depend on the simulated targets.
+        if violation == nil || alert.warning?.isCertain != true {
+            gaps += alert.inputs.simulationGaps + runGaps
+            if violation != nil, let mismatch, mismatch.isAboutSite {
+                gaps.append(mismatch.reason)
+            }
+        }
+
+        let firing = summaries.filter { $0.fired > 0 }
+        let fired = "fired in \(firing.reduce(0) { $0 + $1.fired }) of \(counted(runs.count, "run"))"
+        let healthy = AlertReport.text(runs.map(\.start).min() ?? .zero)
+        let scrapes = runs.flatMap { run in alert.inputs.jobs.map { run.coverage.scrapes[$0.name] ?? 0 } }
+        return Verdict(
+            // With other samples than the real Prometheus has, a violation proves as little as its absence.
+            violation: gaps.isEmpty ? violation : nil,
+            gaps: gaps,
+            evidence: Verdict.Evidence(scrapes.reduce(0, +), "scrape", detail: "silent for \(healthy), then \(fired)"),
+            otherwise: "no scrape of its metrics succeeded; check the targets below"
+        )
+    }
+
+    func violation(of requirement: Requirement) -> String? {
+        let warning = alert.warning
+        switch requirement {
+        case .silentBeforeFault:
+            guard let run = runs.first(where: { $0.firesEarly(number) && isRepresentative($0) }) else { return nil }
+            let cause = warning?.reason ?? mismatch?.reason ?? (unscraped(in: run).isEmpty ? nil : blindSpot(in: run))
+            return explain("\(Self.earlyAlert) (\(run.scenario))", [cause])
+        case .silentWithoutFault:
+            let control = controls.first { run in
+                isRepresentative(run) && run.alerts[number].firing.contains { $0.from < run.end }
+            }
+            return control.map { explain("also fires if \($0.scenario) runs without its faults", [warning?.reason]) }
+        case .fires:
+            guard summaries.allSatisfy({ $0.fired == 0 }) else { return nil }
+            if runs.contains(where: { run in run.alerts[number].firing.contains { $0.from >= run.end } }) {
+                return "fires only after the scenario has ended, as it does without faults"
+            }
+            let cause = warning?.reason ?? mismatch?.reason ?? runs.first.flatMap(blindSpot)
+            return explain("never fires", [closest(in: runs), cause])
+        case .firesReliably:
+            let firing = summaries.filter { $0.fired > 0 }
+            let weak = firing.filter { $0.fired * 100 < $0.runs * options.requiredPercentage }
+            guard let worst = weak.min(by: { $0.fired * $1.runs < $1.fired * $0.runs }),
+                options.checksEachScenario || weak.count == firing.count
+            else {
+                return nil
+            }
+            let problem = "fires in only \(worst.fired) of \(worst.runs) runs of \(worst.scenario)"
+            return explain(problem, [silence(in: worst), warning?.reason])
+        case .survivesDiscovery:
+            // In a scenario in which the alert also fires, silent runs count towards its reliability.
+            let silent = summaries.filter { $0.fired == 0 }.map(\.scenario)
+            let run = runs.first { silent.contains($0.scenario) && isResetByDiscovery(in: $0) }
+            return run.map { explain("misses a dead agent in \($0.scenario)", [warning?.reason ?? blindSpot(in: $0)]) }
+        case .passesLint:
+            // If the user accepts silent runs, only the runs count.
+            return warning?.kind == .mayNotWork && options.requiredPercentage == 100 ? warning?.text : nil
+        }
+    }
+
+    /// Returns true if the alert stopped pending because a target vanished, which then stayed away for all of `for`.
+    private func isResetByDiscovery(in run: AlertRun) -> Bool {
+        guard alert.inputs.selectors.contains(where: { $0.metric == "up" }) else { return false }
+
+        let scrapeInterval = alert.inputs.jobs.map(\.interval).max() ?? .zero
+        let delay = scrapeInterval + alert.interval + alert.rule.query.lookback
+        return absences(in: run).contains { absence in
+            run.alerts[number].pending.contains { span in
+                span.to > absence.from && span.to <= absence.from + delay
+                    && absence.to > max(span.to, span.from + alert.rule.forDuration)
+            }
+        }
+    }
+
+    /// Returns false for a built-in scenario with an unusual number of servers, unless the user has asked for it. An
+    /// alert on that number is right to fire there.
+    private func isRepresentative(_ run: AlertRun) -> Bool {
+        options.checksEachScenario
+            || runs.filter { $0.coverage.allServers.count == run.coverage.allServers.count }.count * 2 >= runs.count
+    }
+
+    private var mismatch: RuleInputs.Mismatch? {
+        runs.allSatisfy { $0.mismatches[number] != nil } ? runs.first?.mismatches[number] : nil
+    }
+
+    private var runGaps: [String] {
+        let firing = runs.filter { !$0.alerts[number].firing.isEmpty }
+        let deciding = options.checksEachScenario || firing.isEmpty ? runs : firing
+        var gaps = alert.inputs.jobs.compactMap { job in deciding.compactMap { $0.coverage.gaps[job.name] }.first }
+        if firing.isEmpty, !runs.contains(where: { $0.hasFault }) {
+            gaps.append("nothing happens in the scenario; add a step with a fault")
+        }
+        if runs.contains(where: { $0.alerts[number].isDropped }) {
+            gaps.append("alert_relabel_configs drop it before it reaches Alertmanager; check that this is intended")
+        }
+
+        // With few seeds, it is chance whether the fault hits a server that is scraped.
+        let hasFewSeeds = summaries.allSatisfy { $0.runs < 10 && ($0.fired == 0 || $0.fired == $0.runs) }
+        if let run = firing.first, hasFewSeeds, !run.firesEarly(number),
+            firing.allSatisfy({ !unscraped(in: $0).isEmpty })
+        {
+            let names = unscraped(in: run).joined(separator: ", ")
+            gaps.append("Prometheus does not scrape \(names), so it may have fired by chance; add -seeds 10")
+        }
+        return gaps
+    }
+
+    // MARK: Explanations
+
+    private func explain(_ problem: String, _ reasons: [String?]) -> String {
+        let reasons = reasons.compactMap { $0 }
+        return reasons.isEmpty ? problem : "\(problem): \(reasons.joined(separator: "; "))"
+    }
+
+    /// Explains the first silent run of a scenario in which the alert fires with other seeds.
+    private func silence(in summary: AlertReport.Summary) -> String? {
+        let silent = runs.first { $0.scenario == summary.scenario && $0.seed == summary.silentSeeds.first }
+        guard let run = silent else { return nil }
+
+        let facts = [run.coverage.leader.map { "the leader was \($0)" }, blindSpot(in: run), closest(in: [run])]
+        return "with seed \(run.seed), " + facts.compactMap { $0 }.joined(separator: "; ")
+    }
+
+    /// Returns the servers that the alert's jobs leave out, if they scrape any.
+    private func unscraped(in run: AlertRun) -> [String] {
+        let scraped = alert.inputs.jobs.filter { !$0.isExporter }.flatMap { run.coverage.servers[$0.name] ?? [] }
+        return scraped.isEmpty ? [] : run.coverage.allServers.filter { !scraped.contains($0) }
+    }
+
+    private func absences(in run: AlertRun) -> [ScrapeLog.Absence] {
+        run.coverage.absences.filter { absence in alert.inputs.jobs.contains { $0.name == absence.job } }
+    }
+
+    private func blindSpot(in run: AlertRun) -> String? {
+        if !unscraped(in: run).isEmpty {
+            return "Prometheus does not scrape \(unscraped(in: run).joined(separator: ", "))"
+        }
+        let names = Set(absences(in: run).map(\.agent)).sorted().joined(separator: ", ")
+        return names.isEmpty ? nil : "discovery removed \(names), whose series then ended"
+    }
+
+    /// Describes the scenario in which an alert came closest to firing.
+    private func closest(in runs: [AlertRun]) -> String? {
+        let rule = alert.rule
+        let histories = runs.map { (scenario: $0.scenario, alert: $0.alerts[number]) }
+        let longest = histories.max { $0.alert.longestPending < $1.alert.longestPending }
+        if let longest, longest.alert.longestPending > .zero {
+            let time = "\(AlertReport.text(longest.alert.longestPending)) of \(AlertReport.text(rule.forDuration))"
+            return "closest in \(longest.scenario), where it was pending for \(time)"
+        }
+
+        if case .call(let name, _) = rule.query.kind, name.hasPrefix("absent") {
+            return "the series in \(name)(...) were always present"
+        }
+
+        guard let comparison = rule.comparison else { return nil }
+
+        let known = histories.compactMap { history in
+            history.alert.values.map { (history.scenario, values: $0) }
+        }
+        guard let nearest = known.min(by: { comparison.distance(to: $0.values) < comparison.distance(to: $1.values) })
+        else {
+            return "\(comparison.value) never has a value"
+        }
+
+        let low = text(nearest.values.lowerBound)
+        let high = text(nearest.values.upperBound)
+        let values = low == high ? "always \(low)" : "from \(low) to \(high)"
+        return "closest in \(nearest.0), where \(comparison.value) was \(values), "
+            + "never \(comparison.sign) \(text(comparison.number))"
+    }
+
+    /// Formats a number with at most three decimals.
+    private func text(_ number: Double) -> String {
+        guard number.magnitude < 1e15 else { return "\(number)" }
+        let text = "\((number * 1_000).rounded() / 1_000)"
+        return text.hasSuffix(".0") ? String(text.dropLast(2)) : text
+    }
+}

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+import Scenarios
+
+/// What a rule depends on, directly or through recording rules.
+struct RuleInputs: Sendable {
+    /// A matcher that excludes all series of its metric.
+    struct Mismatch: Sendable {
+        let reason: String
+        /// True if the matcher names a part of the user's site, which the simulation may just lack.
+        let isAboutSite: Bool
+    }
+
+    private static let calendarFunctions: Set<String> = [
+        "minute", "hour", "day_of_week", "day_of_month", "day_of_year", "days_in_month", "month", "year",
+    ]
+
+    /// The selectors that can match metrics from Consul, its exporter, or a scrape of either.
+    let selectors: [PromQL.AgentSelector]
+    let jobs: [Scraping.Job]
+    /// The other metrics.
+    let foreignMetrics: [String]
+    /// The longest time from a change in the cluster until the rule's state no longer depends on the time before it.
+    let reactionTime: Duration
+    /// The settings of Prometheus that matter to the rule, but are not simulated.
+    let configurationGaps: [String]
+    /// Further reasons why a simulation can't show when the rule fires.
+    private(set) var simulationGaps: [String] = []
+
+    var concernsConsul: Bool {
+        !selectors.isEmpty || foreignMetrics.isEmpty || foreignMetrics.contains { $0.lowercased().contains("consul") }
+    }
+
+    init(of rule: RuleFile.Rule, in file: RuleFile, _ scraping: Scraping) {
+        var rules = [rule]
+        var visited: Set<String> = []
+        var pending = rule.query.selectors.map(\.selector)
+        var own: [PromQL.AgentSelector] = []
+        var foreign: Set<String> = []
+        while let selector = pending.popLast() {
+            let sources = file.rules.filter { !$0.isAlert && $0.name == selector.metric }
+            if sources.isEmpty, Self.isOfConsul(selector, scraping) {
+                own.append(selector)
+            } else if sources.isEmpty {
+                let job = selector.matchers.first { $0.label == "job" }.map { "{\($0.text)}" }
+                foreign.insert((selector.metric ?? "") + (job ?? ""))
+            } else if visited.insert(sources[0].name).inserted {
+                rules += sources
+                pending += sources.flatMap { $0.query.selectors.map(\.selector) }
+            }
+        }
+
+        let names = Set(own.flatMap { scraping.jobs(for: $0) }.map(\.name))
+        let recordedLookback = rules.dropFirst().map(\.query.lookback).max() ?? .zero
+        selectors = own
+        jobs = scraping.jobs.filter { names.contains($0.name) }
+        foreignMetrics = foreign.sorted()
+        reactionTime = rule.query.lookback + recordedLookback + rule.forDuration + rule.keepFiringFor
+        configurationGaps = scraping.gaps + jobs.flatMap(\.gaps)
+        simulationGaps = gaps(in: rules, scraping)
+    }
+
+    private static func isOfConsul(_ selector: PromQL.AgentSelector, _ scraping: Scraping) -> Bool {
+        guard let metric = selector.metric, !metric.hasPrefix("consul_") else { return true }
+        guard metric == "up" else { return false }
+
+        // A job that does not exist may be a misspelling of Consul's.
+        let mentionsConsul = selector.matchers.contains { $0.label == "job" && $0.value.contains("consul") }
+        let isOfOtherJob = scraping.otherJobs?.contains { selector.canMatch($0) } ?? !mentionsConsul
+        return !isOfOtherJob || scraping.jobs.contains { selector.canMatch($0) }
+    }
+
+    private func gaps(in rules: [RuleFile.Rule], _ scraping: Scraping) -> [String] {
+        var gaps = foreignMetrics.map {
+            $0.contains(":")
+                ? "no rule records \($0); pass all your rule files"
+                : "\($0) is not simulated; test the expression without it"
+        }
+
+        let functions = Set(rules.flatMap(\.query.functions))
+        gaps += functions.intersection(Self.calendarFunctions).sorted().map {
+            "\($0)() depends on when the outage happens; test the expression without it"
+        }
+
+        let other = scraping.otherJobs?.first { job in selectors.contains { $0.metric == "up" && $0.canMatch(job) } }
+        if let other, other.jobLabels != nil || selectors.contains(where: { $0.metric == "up" && $0.job == nil }),
+            rules.contains(where: { $0.query.combinesJobs })
+        {
+            gaps.append("up includes targets of job \(other.name) that are not simulated; select only Consul's")
+        }
+
+        for rule in rules.dropFirst() where rule.interval ?? .zero > Scraping.limits.upperBound {
+            gaps.append("\(rule.name) goes stale between two evaluations; record it at least every 5m")
+        }
+        if reactionTime + (rules[0].interval ?? .zero) > AlertTest.maxPeriod {
+            let limit = AlertReport.text(AlertTest.maxPeriod)
+            gaps.append("it needs a healthy period of more than \(limit); test it with a shorter `for` or range")
+        }
+        return gaps
+    }
+
+    /// Returns the first matcher that none of the stored series of its metric match.
+    func mismatch(in stored: Set<LabelSet>) -> Mismatch? {
+        for selector in selectors {
+            let series = stored.filter { $0["__name__"] == selector.metric }
+            for matcher in selector.matchers {
+                let values = Set(series.map { $0[matcher.label] ?? "" })
+                let flags = values == [""] ? nil : Self.flags(toSet: matcher)
+                guard !values.isEmpty || flags != nil, !values.contains(where: matcher.matches) else { continue }
+
+                let found = values.subtracting([""]).sorted().prefix(5).joined(separator: ", ")
+                var reason = "no series of \(selector.metric ?? "Consul") has \(matcher.text)"
+                reason += found.isEmpty ? "" : " (found: \(found))"
+                return Mismatch(reason: reason + (flags.map { "; add \($0)" } ?? ""), isAboutSite: flags != nil)
+            }
+        }
+
+        return nil
+    }
+
+    private static func flags(toSet matcher: PromQL.Matcher) -> String? {
+        guard !matcher.sign.hasPrefix("!") else { return nil }
+
+        let name = matcher.sign == "=" ? matcher.value : "NAME"
+        switch matcher.label {
+        case "datacenter", "dc", "exported_datacenter": return "-datacenters \(name)=3+2 or -from"
+        case "service_name": return "-instances \(name)=3 or -from"
+        case "node", "member", "service_id", "check": return "-from, to test on a copy of your datacenter"
+        default: return nil
+        }
+    }
+}
+
+extension PromQL {
+    /// The names of all functions and aggregations in the expression.
+    fileprivate var functions: [String] {
+        switch kind {
+        case .number, .text, .selector: []
+        case .call(let name, let arguments): [name] + arguments.flatMap(\.functions)
+        case .binary(_, let left, let right): left.functions + right.functions
+        }
+    }
+
+    /// True if one series of the result can depend on the series of several jobs.
+    fileprivate var combinesJobs: Bool {
+        switch kind {
+        case .number, .text, .selector:
+            return false
+        case .call(let name, let arguments):
+            let keepsJob = clauses.contains { ($0.word == .by) == $0.labels.contains("job") }
+            let combines = name.hasPrefix("absent") || Self.aggregations.contains(name) && !keepsJob
+            return combines || arguments.contains { $0.combinesJobs }
+        case .binary(_, let left, let right):
+            return left.combinesJobs || right.combinesJobs
+        }
+    }
+}

@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+import Scenarios
+
+extension RuleLint {
+    /// The result for one rule.
+    struct Check {
+        let rule: RuleFile.Rule
+        let warnings: [Warning]
+        let verdict: Verdict
+    }
+
+    /// Judges the rules of a file. Those that have nothing to do with Consul are left out.
+    static func judge(_ file: RuleFile, _ scraping: Scraping, among files: [RuleFile]) -> [Check] {
+        let lint = RuleLint(files, scraping)
+        let all = RuleFile(merging: files)
+        return file.rules.compactMap { rule -> Check? in
+            let warnings = lint.check(rule)
+            let inputs = RuleInputs(of: rule, in: all, scraping)
+            let isConstant = rule.query.selectors.isEmpty
+            guard inputs.concernsConsul && !isConstant || !warnings.isEmpty else { return nil }
+
+            let verdict = Verdict(
+                violation: warnings.first?.text,
+                gaps: inputs.configurationGaps + lint.gaps(in: inputs),
+                evidence: Verdict.Evidence(inputs.selectors.filter { $0.metric != nil }.count, "known metric"),
+                otherwise: "it names no metric of Consul; pass the files that record its metrics, or run alerts test"
+            )
+            return Check(rule: rule, warnings: warnings, verdict: verdict)
+        }
+    }
+
+    static func verdict(of checks: [Check]) -> Verdict {
+        Verdict(summarizing: checks.map { ($0.rule.name, $0.verdict) }, "rule", detail: "no problems found")
+    }
+
+    private func gaps(in inputs: RuleInputs) -> [String] {
+        var gaps: [String] = []
+        if scraping.targetLabels.hasLabelMap, !inputs.selectors.flatMap(\.matchers).allSatisfy({ $0.label == "job" }) {
+            gaps.append("relabelling computes the names of labels; run alerts test, which applies that")
+        }
+
+        for matcher in inputs.selectors.flatMap(\.matchers) where scraping.externalLabels[matcher.label] != nil {
+            gaps.append("Prometheus' own series lack the external label \(matcher.label); run alerts test")
+        }
+
+        for job in inputs.jobs {
+            let isOpaque = job.renamesMetrics || job.metricRelabeling.contains { !$0.filtersByName }
+            if isOpaque, inputs.selectors.contains(where: { $0.metric != "up" }) {
+                gaps.append("job \(job.name) relabels metrics; run alerts test, which applies that")
+            }
+            if job.staticTargets.isEmpty, job.discoveries.isEmpty, job.assumedRoles.isEmpty {
+                gaps.append("job \(job.name) has no targets; check its relabelling")
+            }
+        }
+        return gaps
+    }
+
+    // MARK: Findings from the Prometheus configuration
+
+    /// Returns the reason why Prometheus stores no series for a selector; nil if it may store some.
+    func unscraped(_ selector: PromQL.AgentSelector, named name: String) -> String? {
+        guard let others = scraping.otherJobs, scraping.gaps.isEmpty else { return nil }
+        guard name != "up" || !others.contains(where: { selector.canMatch($0) }) else { return nil }
+
+        let jobs = scraping.jobs(for: selector)
+        if jobs.isEmpty {
+            let matcher = selector.matchers.first { $0.label == "job" }
+            return matcher.map { "no job with \($0.text) scrapes \(name)" }
+        }
+
+        let isDropped = jobs.allSatisfy {
+            !$0.renamesMetrics && $0.metricRelabeling.filter(\.filtersByName).apply(to: ["__name__": name]) == nil
+        }
+        if isDropped, name != "up" {
+            return "metric_relabel_configs of job \(jobs[0].name) drop \(name)"
+        }
+
+        let isStatic = jobs.allSatisfy { $0.discoveries.isEmpty && $0.gaps.isEmpty && !$0.staticTargets.isEmpty }
+        let keepsLabels = name == "up" || jobs.allSatisfy { $0.metricRelabeling.isEmpty && !$0.honorsLabels }
+        guard isStatic, keepsLabels else { return nil }
+
+        let targets = jobs.flatMap(\.staticTargets)
+        return selector.matchers
+            .first { matcher in
+                let values = targets.compactMap { $0.labels[matcher.label] }
+                return values.count == targets.count && !values.contains(where: matcher.matches)
+            }
+            .map { "no target has \($0.text)" }
+    }
+
+    /// Returns a finding if an alert waits for `up` to be 0 for longer than a dead server stays in the catalog.
+    func vanishingTarget(in rule: RuleFile.Rule) -> String? {
+        guard rule.forDuration >= .seconds(60),
+            case .binary(let sign, let left, let right) = rule.query.kind,
+            case .selector(let selector) = left.kind,
+            case .number(let number) = right.kind,
+            selector.metric == "up",
+            Self.holds(0, sign, number)
+        else {
+            return nil
+        }
+
+        let jobs = scraping.jobs(for: selector).filter { !$0.isExporter }
+        guard jobs.allSatisfy({ $0.staticTargets.isEmpty }),
+            let job = jobs.first(where: { $0.discoveries.contains { $0.services.contains("consul") } })
+        else {
+            return nil
+        }
+
+        return "job \(job.name) discovers the servers in the catalog, which a dead server leaves; "
+            + "compare sum(up) with the number of servers"
+    }
+
+    // MARK: Metrics that are 0 or 1
+
+    private static let flagMetrics: Set<String> = [
+        "up", "consul_up", "consul_health_node_status", "consul_health_service_status", "consul_raft_leader",
+        "consul_catalog_service_node_healthy", "consul_server_isLeader", "consul_autopilot_healthy",
+    ]
+
+    /// Returns a finding if an alert has the same result whether such a metric is 0 or 1.
+    static func ignoredValue(in query: PromQL) -> (kind: Warning.Kind, reason: String)? {
+        if let name = flagMetric(query) {
+            return (.alwaysFires, "\(name) also exists while it is 0; compare it with 0 or 1")
+        }
+        if case .call("bool", _) = query.kind {
+            return (.alwaysFires, "a comparison with bool returns 0 instead of nothing; remove bool")
+        }
+
+        guard case .binary(let sign, let left, let right) = query.kind,
+            case .number(let number) = right.kind,
+            PromQL.comparisons.contains(sign)
+        else {
+            return nil
+        }
+
+        if let name = flagMetric(left), holds(0, sign, number) == holds(1, sign, number) {
+            return (holds(0, sign, number) ? .alwaysFires : .neverFires, "\(name) is always 0 or 1")
+        }
+
+        guard case .call("count", let arguments) = left.kind else { return nil }
+
+        if sign == "==" && number == 0 || sign.hasPrefix("<") && !holds(1, sign, number) {
+            return (.neverFires, "count returns nothing instead of 0; use absent")
+        }
+        if let name = arguments.first.flatMap(flagMetric), sign.hasPrefix(">"), holds(1, sign, number) {
+            return (.alwaysFires, "count also counts the series of \(name) that are 0; use sum")
+        }
+        return nil
+    }
+
+    private static func flagMetric(_ query: PromQL) -> String? {
+        guard case .selector(let selector) = query.kind, let name = selector.metric else { return nil }
+        return flagMetrics.contains(name) ? name : nil
+    }
+}
+
+extension RelabelRule {
+    /// True if the rule only keeps or drops whole metrics.
+    fileprivate var filtersByName: Bool { sources == ["__name__"] && (action == .keep || action == .drop) }
+}
+
+extension Verdict {
+    /// Combines the verdicts of rules. The reason names those that did not pass.
+    init(summarizing checks: [(name: String, verdict: Verdict)], _ noun: String, detail: String) {
+        let list = { (names: [String]) -> String? in
+            let shown = names.prefix(5).joined(separator: ", ") + (names.count > 5 ? ", ..." : "")
+            return names.isEmpty ? nil : "\(names.count) of \(counted(checks.count, noun)) (\(shown))"
+        }
+        self.init(
+            violation: list(checks.filter { $0.verdict.isFailure }.map(\.name)),
+            gaps: list(checks.filter { !$0.verdict.isPass }.map(\.name)).map { [$0] } ?? [],
+            evidence: Evidence(checks.count, noun, detail: detail),
+            otherwise: "no \(noun) uses a metric of Consul; pass the files that do"
+        )
+    }
+}

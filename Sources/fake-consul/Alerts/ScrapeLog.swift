@@ -1,0 +1,348 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+import Scenarios
+
+/// The samples that Prometheus would have stored while scraping a simulated cluster.
+final class ScrapeLog {
+    struct Plan: Sendable {
+        var scraping: Scraping
+        var token: String
+        /// The metrics that rules use; nil to keep all.
+        var metrics: Set<String>?
+        /// The token of jobs without credentials.
+        var defaultToken = ""
+    }
+
+    /// A time during which discovery had removed an agent from a job's targets.
+    struct Absence: Sendable {
+        let job: String
+        let agent: String
+        let from: Duration
+        var to: Duration
+    }
+
+    /// What Prometheus could and could not see in a run.
+    struct Coverage: Sendable {
+        /// Each job with its targets before the fault, as lines for a report.
+        var mapping: [String] = []
+        /// For each job, why its samples may differ from those of the real Prometheus.
+        var gaps: [String: String] = [:]
+        /// For each job, the number of successful scrapes.
+        var scrapes: [String: Int] = [:]
+        /// For each job, the servers that it scrapes before the fault.
+        var servers: [String: Set<String>] = [:]
+        var absences: [Absence] = []
+        var allServers: [String] = []
+        /// The leader before the fault.
+        var leader: String?
+    }
+
+    /// The state of one target.
+    private final class Scraper {
+        let target: Scraping.Target
+        let destination: TargetMap.Destination
+        /// The stored name of each exposed series; nil if it is dropped.
+        var names: [String: String?] = [:]
+        /// The series of the latest scrape.
+        var latest: Set<String> = []
+        var status: Int?
+
+        init(_ target: Scraping.Target, _ destination: TargetMap.Destination) {
+            self.target = target
+            self.destination = destination
+        }
+
+        var agent: Int? {
+            switch destination {
+            case .agent(let agent), .exporter(let agent): agent
+            case .unreachable, .unknown: nil
+            }
+        }
+    }
+
+    /// The state of one job.
+    private final class Pool {
+        let job: Scraping.Job
+        var discoveries: [CatalogDiscovery] = []
+        var relabeled: [LabelSet: Scraping.Target?] = [:]
+        var scrapers: [Scraper] = []
+        /// The agents that are absent now, with their indexes in `Coverage.absences`.
+        var absent: [Int: Int] = [:]
+
+        init(_ job: Scraping.Job) {
+            self.job = job
+        }
+    }
+
+    private static let maxListedTargets = 12
+
+    /// The time between two positions in a series. It divides the intervals of all jobs.
+    let step: Duration
+    private(set) var coverage = Coverage()
+    /// The labels of all stored series.
+    private(set) var labelSets: Set<LabelSet> = []
+    private let testbed: Testbed
+    private let plan: Plan
+    private let map: TargetMap
+    private let pools: [Pool]
+    /// The values of each series, by position. A series ends with `stale`.
+    private var series: [String: [Int: String]] = [:]
+
+    /// Starts the discovery of targets.
+    init(_ testbed: Testbed, _ plan: Plan) throws(FakeConsulError) {
+        let map = try TargetMap(plan.scraping, on: testbed)
+        self.testbed = testbed
+        self.plan = plan
+        self.map = map
+        let intervals = plan.scraping.jobs.map { Int($0.interval.milliseconds) }
+        let divisor = stride(from: intervals.min() ?? 0, to: 100, by: -100).first { step in
+            intervals.allSatisfy { $0 % step == 0 }
+        }
+        step = .milliseconds(divisor ?? 100)
+        pools = plan.scraping.jobs.map { job in
+            let pool = Pool(job)
+            pool.discoveries = job.discoveries.map {
+                CatalogDiscovery($0, through: map.agent(near: $0.server), on: testbed, token: plan.token)
+            }
+            return pool
+        }
+
+        let needsAll = plan.scraping.jobs.contains { $0.renamesMetrics }
+        testbed.exposeMetrics(needsAll ? nil : plan.metrics.map(MetricCatalog.metrics))
+    }
+
+    /// Starts scraping. Positions count from now.
+    func start() {
+        for pool in pools {
+            scrape(pool, at: .zero)
+        }
+    }
+
+    /// The series in the notation of Prometheus' unit tests.
+    var inputSeries: JSONValue {
+        .array(
+            series.keys.sorted().map { name in
+                let values = series[name] ?? [:]
+                let texts = (0...(values.keys.max() ?? 0)).map { values[$0] ?? "_" }
+                return ["series": .string(name), "values": .string(texts.joined(separator: " "))]
+            }
+        )
+    }
+
+    // MARK: Targets
+
+    private func currentScrapers(of pool: Pool) -> [Scraper] {
+        let job = pool.job
+        guard pool.scrapers.isEmpty || !pool.discoveries.isEmpty else { return pool.scrapers }
+        guard job.assumedRoles.isEmpty else {
+            let agents = job.isExporter ? [map.agent(near: "", of: job.name)] : map.agents(job.assumedRoles)
+            return agents.map { agent in
+                let address = "\(testbed.agents[agent].name):\(job.isExporter ? 9107 : 8500)"
+                let target = Scraping.Target(address: address, labels: ["instance": address, "job": job.name])
+                return Scraper(target, job.isExporter ? .exporter(agent) : .agent(agent))
+            }
+        }
+
+        var found: [(target: Scraping.Target, origin: LabelSet?)] = job.staticTargets.map { ($0, nil) }
+        for discovery in pool.discoveries {
+            for labels in discovery.instances.sorted(by: { $0.key < $1.key }).flatMap(\.value) {
+                let target = pool.relabeled[labels, default: job.target(labels)]
+                pool.relabeled.updateValue(target, forKey: labels)
+                if let target, plan.scraping.corrections[target.address] != "none" {
+                    found.append((target, labels))
+                }
+            }
+        }
+
+        let existing = Dictionary(uniqueKeysWithValues: pool.scrapers.map { ($0.target, $0) })
+        var seen: Set<Scraping.Target> = []
+        return found.filter { seen.insert($0.target).inserted }.map {
+            existing[$0.target] ?? Scraper($0.target, map.destination(of: $0.target, in: job, origin: $0.origin))
+        }
+    }
+
+    /// Records what is scraped in the healthy cluster.
+    func recordBaseline() {
+        coverage.allServers = map.agents([.servers]).map { testbed.agents[$0].name }
+        coverage.leader = testbed.state.leader(of: testbed.agents[0].datacenter).map { testbed.agents[$0].name }
+        for pool in pools {
+            let job = pool.job
+            let agents = pool.scrapers.compactMap(\.agent).map { testbed.agents[$0] }
+            coverage.servers[job.name] = Set(agents.filter(\.isServer).map(\.name))
+            if let gap = gap(in: pool) {
+                coverage.gaps[job.name] = "job \(job.name): \(gap)"
+            }
+
+            let note = job.assumedRoles.isEmpty ? "" : " (assumed targets)"
+            var lines = pool.discoveries.map { "discovery through \($0.settings.server) = \(describe($0.agent))" }
+            lines += pool.scrapers.prefix(Self.maxListedTargets).map { scraper in
+                let what =
+                    switch scraper.destination {
+                    case .agent(let agent): describe(agent)
+                    case .exporter(let agent): "consul_exporter for \(describe(agent))"
+                    case .unreachable: "not an agent's API, so always down"
+                    case .unknown: "unknown"
+                    }
+                return "\(scraper.target.address) = \(what)"
+            }
+            if pool.scrapers.count > Self.maxListedTargets {
+                lines.append("and \(pool.scrapers.count - Self.maxListedTargets) more")
+            }
+
+            coverage.mapping.append("job \(job.name), every \(AlertReport.text(job.interval))\(note):")
+            coverage.mapping += (lines.isEmpty ? ["no targets"] : lines).map { "  " + $0 }
+        }
+    }
+
+    private func describe(_ agent: Int) -> String {
+        "\(testbed.agents[agent].isServer ? "server" : "client agent") \(testbed.agents[agent].name)"
+    }
+
+    private func gap(in pool: Pool) -> String? {
+        for discovery in pool.discoveries {
+            let datacenter = discovery.settings.datacenter
+            if !datacenter.isEmpty, !testbed.datacenters.contains(datacenter) {
+                return "there is no datacenter \(datacenter); add -datacenters \(datacenter)=3+2 or -from"
+            }
+            if let service = discovery.settings.services.first(where: { discovery.instances[$0] == [] }) {
+                return "the catalog has no matching instance of \(service); add yours with -instances, -hcl or -from"
+            }
+        }
+
+        let listed = plan.scraping.jobs.flatMap(\.staticTargets).filter { plan.scraping.corrections[$0.address] == nil }
+        let sites = Set(listed.compactMap { $0.labels["datacenter"] ?? $0.labels["dc"] })
+        if sites.count > 1, !pool.job.staticTargets.isEmpty {
+            return "the targets are in several datacenters; name their agents with -target, or exclude some with =none"
+        }
+
+        let filters = pool.job.relabeling.filter { $0.action == .keep || $0.action == .drop }
+        for label in filters.flatMap(\.sources) where label.contains("consul_metadata_") && testbed.state.copy == nil {
+            if !pool.relabeled.keys.contains(where: { $0[label] != nil }) {
+                return "it selects targets by \(label), which no node has; add node_meta with -hcl, or -from"
+            }
+        }
+
+        switch pool.scrapers.compactMap(\.status).first(where: { $0 == 403 || $0 == 415 }) {
+        case 403: return "the agents deny its requests; give it a token with agent:read"
+        case 415: return "the agents expose no metrics; set telemetry.prometheus_retention_time"
+        default: break
+        }
+
+        if Set(pool.scrapers.map(\.target.labels)).count < pool.scrapers.count {
+            return "several targets have the same labels, so their samples collide; give each its own instance"
+        }
+        return pool.scrapers.isEmpty ? "it has no targets; check its relabelling, or add your nodes with -from" : nil
+    }
+
+    // MARK: Samples
+
+    private func scrape(_ pool: Pool, at time: Duration) {
+        let job = pool.job
+        let current = currentScrapers(of: pool)
+        let targets = Set(current.map(\.target))
+        for scraper in pool.scrapers where !targets.contains(scraper.target) {
+            // Prometheus ends the series of a removed target only two intervals after its last scrape.
+            for name in scraper.latest {
+                series[name]?[position(of: time + job.interval)] = "stale"
+            }
+        }
+
+        recordAbsences(in: pool, present: Set(current.compactMap(\.agent)), at: time)
+        pool.scrapers = current
+        let timeout = min(job.timeout, job.interval)
+        for scraper in current {
+            let done: (ConsulResponse) -> Void = { [weak self] in self?.record($0, of: scraper, job, at: time) }
+            switch scraper.destination {
+            case .agent(let agent):
+                let token = job.hasCredentials ? plan.token : plan.defaultToken
+                let path = Scraping.agentPath + "?format=prometheus"
+                testbed.send("GET", path, token: token, to: agent, within: timeout, completion: done)
+            case .exporter(let agent):
+                let query = "?agent=\(testbed.agents[agent].name)" + (plan.token.isEmpty ? "" : "&token=" + plan.token)
+                let path = Scraping.exporterPath + query
+                testbed.send("GET", path, token: plan.token, to: nil, within: timeout, completion: done)
+            case .unreachable:
+                record(nil, of: scraper, job, at: time)
+            case .unknown(let reason):
+                coverage.gaps[job.name] = coverage.gaps[job.name] ?? "job \(job.name): \(reason)"
+            }
+        }
+
+        testbed.after(job.interval) { [weak self] in self?.scrape(pool, at: time + job.interval) }
+    }
+
+    private func recordAbsences(in pool: Pool, present: Set<Int>, at time: Duration) {
+        pool.absent = pool.absent.filter { !present.contains($0.key) }
+        for index in pool.absent.values {
+            coverage.absences[index].to = time
+        }
+
+        for agent in Set(pool.scrapers.compactMap(\.agent)).subtracting(present).sorted() {
+            let name = testbed.agents[agent].name
+            pool.absent[agent] = coverage.absences.count
+            coverage.absences.append(Absence(job: pool.job.name, agent: name, from: time, to: time))
+        }
+    }
+
+    private func position(of time: Duration) -> Int {
+        Int(time.nanoseconds / step.nanoseconds)
+    }
+
+    private func record(_ response: ConsulResponse?, of scraper: Scraper, _ job: Scraping.Job, at time: Duration) {
+        let isUp = response?.status == 200
+        let text = isUp ? response?.text ?? "" : ""
+        var samples = [register(scraper.target.labels.merging(["__name__": "up"]) { $1 }): isUp ? "1" : "0"]
+        scraper.status = response?.status
+        coverage.scrapes[job.name, default: 0] += isUp ? 1 : 0
+
+        for line in text.utf8.split(separator: .newline) where line.first != UInt8(ascii: "#") {
+            guard let end = line.lastIndex(of: .space) else { continue }
+
+            let exposed = String(Substring(line[..<end]))
+            if scraper.names.index(forKey: exposed) == nil {
+                scraper.names.updateValue(storedName(of: exposed, from: scraper.target, job), forKey: exposed)
+            }
+            // If relabelling gives several series the same name, Prometheus keeps the first.
+            if case let name?? = scraper.names[exposed], samples[name] == nil {
+                samples[name] = String(Substring(line[end...].dropFirst()))
+            }
+        }
+
+        let position = position(of: time)
+        for name in scraper.latest.union(samples.keys) {
+            series[name, default: [:]][position] = samples[name] ?? "stale"
+        }
+        scraper.latest = Set(samples.keys)
+    }
+
+    /// Adds the target's labels to a series, and relabels it. Returns nil if it is dropped, or no rule uses it.
+    private func storedName(of exposed: String, from target: Scraping.Target, _ job: Scraping.Job) -> String? {
+        let metric = String(exposed.prefix { $0 != "{" })
+        guard job.renamesMetrics || plan.metrics?.contains(metric) != false,
+            let selector = (try? PromQL(exposed))?.selectors.first?.selector
+        else {
+            return nil
+        }
+
+        var labels = target.labels
+        labels["__name__"] = metric
+        for matcher in selector.matchers {
+            var name = matcher.label
+            while !job.honorsLabels, labels[name] != nil {
+                name = "exported_" + name
+            }
+            labels[name] = matcher.value
+        }
+
+        guard let stored = job.metricRelabeling.apply(to: labels), let name = stored["__name__"] else { return nil }
+        return plan.metrics?.contains(name) == false ? nil : register(stored)
+    }
+
+    /// Returns the name of the series with these labels.
+    private func register(_ labels: LabelSet) -> String {
+        labelSets.insert(labels)
+        let pairs = labels.filter { $0.key != "__name__" }.map { "\($0.key)=\(GoQuote.quote($0.value))" }
+        return "\(labels["__name__"] ?? ""){\(pairs.sorted().joined(separator: ","))}"
+    }
+}
