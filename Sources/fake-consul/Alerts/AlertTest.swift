@@ -359,7 +359,8 @@ struct AlertHistory: Sendable {
         }
 
         pending = spans("pending")
-        firing = spans("firing")
+        // Until its ranges are filled, an alert can fire only because scraping has just started.
+        firing = spans("firing").filter { $0.to > rule.query.lookback }
         let found = samples.filter { extremes.contains($0.expression) && !$0.value.isNaN }.map(\.value)
         values = found.min().flatMap { least in found.max().map { least...$0 } }
         var curves: [String: Curve] = [:]

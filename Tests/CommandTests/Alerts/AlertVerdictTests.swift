@@ -171,6 +171,7 @@ struct AlertVerdictTests {
 
     private static let withInstances = #"instances "db" { count = 1 }"# + "\n" + Subject.leaderLoss
     private static let working: [Subject] = [
+        Subject(expression: "sum_over_time(up[1m]) < 3", wait: "0s"),
         Subject(expression: "count(consul_server_isLeader) < 3", steps: [withInstances]),
         Subject(
             expression: #"sum(consul_server_isLeader{dc="dc1"}) < 1"#,
