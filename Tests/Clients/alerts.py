@@ -46,6 +46,10 @@ def test_published_rules():
         # Not every published alert is about a lost leader or quorum.
         run("test", file, *scenarios, *scraped, statuses=(0, 2, 3))
 
+    # The agents also expose the metrics of their Go runtime.
+    files = ["-alert", "FilesOpen", *scenarios]
+    assert "was from" in run("test", rules / "everything-else.yml", *files, statuses=(2,))
+
     documented = root / "docs/alerts/consul-alerts.yml"
     run("lint", documented, "-prometheus", root / "docs/alerts/prometheus.yml", "-disable-hostname")
     run("test", documented, *scraped)

@@ -63,7 +63,11 @@ struct RuleInputs: Sendable {
 
     private static func isOfConsul(_ selector: PromQL.AgentSelector, _ scraping: Scraping) -> Bool {
         guard let metric = selector.metric, !metric.hasPrefix("consul_") else { return true }
-        guard metric == "up" else { return false }
+        guard metric == "up" else {
+            // Every Go program has metrics such as process_open_fds, so they are Consul's only with its job.
+            return selector.matchers.contains { $0.label == "job" } && !scraping.jobs(for: selector).isEmpty
+                && scraping.jobs.contains { selector.canMatch($0) }
+        }
 
         // A job that does not exist may be a misspelling of Consul's.
         let mentionsConsul = selector.matchers.contains { $0.label == "job" && $0.value.contains("consul") }

@@ -124,7 +124,8 @@ struct Scraping: Sendable {
 
         let catalog = MetricCatalog(release ?? .defaultRelease)
         let isExported = catalog.exporterMetric(name) != nil
-        let isOfAgents = catalog.agentMetric(name) != nil || !isExported && name.hasPrefix("consul_")
+        let hasAgentPrefix = ["consul_", "go_", "process_"].contains { name.hasPrefix($0) }
+        let isOfAgents = catalog.agentMetric(name) != nil || !isExported && hasAgentPrefix
         return candidates.filter { $0.renamesMetrics || ($0.isExporter ? isExported : isOfAgents) }
     }
 }
