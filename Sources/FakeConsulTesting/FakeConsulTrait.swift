@@ -88,7 +88,10 @@ public struct FakeConsulTrait: TestTrait, SuiteTrait, TestScoping {
             try await FakeConsul.running.withValue(consul) {
                 let editor = IssueHandlingTrait.compactMapIssues { reporter.edit($0) }
                 try await editor.provideScope(for: test, testCase: testCase) {
-                    try await reporter.observe(function)
+                    try await reporter.observe {
+                        try await function()
+                        try await consul.checkFaultsHadEffect()
+                    }
                 }
             }
             return !consul.hasTestFailed

@@ -91,6 +91,7 @@ extension XCTestCase {
                 // If the body throws, the observer keeps the simulation until XCTest has recorded the error.
                 observer.add(consul, to: self)
                 try await body(consul)
+                try await consul.checkFaultsHadEffect()
                 observer.remove(consul)
                 return consul.hasTestFailed
             }
@@ -101,7 +102,9 @@ extension XCTestCase {
 
     private func adopt(_ consul: FakeConsul, _ observer: FailureObserver) -> FakeConsul {
         observer.add(consul, to: self)
+        // Teardown blocks run in reverse order.
         addTeardownBlock { await consul.stop() }
+        addTeardownBlock { try await consul.checkFaultsHadEffect() }
         return consul
     }
 }

@@ -59,6 +59,22 @@ def test_a_rule_that_was_never_applied_is_inconclusive(consul_agent):
         raise KeyError
 
 
+def test_a_rule_without_a_block_is_checked_at_the_end(pytester):
+    pytester.makepyfile("""
+        import consul
+
+        def test_idle(consul_agent):
+            consul_agent.faults.fail("index-zero")
+
+        def test_active(consul_agent):
+            consul_agent.faults.fail("index-zero")
+            consul.Consul().kv.get("a")
+    """)
+    result = pytester.runpytest_subprocess()
+    result.assert_outcomes(passed=1, failed=1)
+    result.stdout.fnmatch_lines(["*test_idle*", "INCONCLUSIVE: f1 * was never applied*"])
+
+
 def test_a_failure_keeps_its_count_after_its_end(consul_agent):
     with consul_agent.faults.fail("index-zero") as failure:
         consul.Consul().kv.get("a")
@@ -84,7 +100,7 @@ def test_the_command_exits_with_the_verdict(consul_agent, flags, status, label):
 
 @pytest.mark.parametrize("command", ["undo f1", "heal"])
 def test_the_command_reports_a_failure_that_was_never_applied(consul_agent, command):
-    consul_agent.faults.fail("txn-conflict")
+    consul_agent.faults.fail("txn-conflict", allow_inconclusive=True)
     assert "INCONCLUSIVE: f1 (fail txn-conflict) was never" in run("sim", *command.split()).stdout
 
 

@@ -12,10 +12,15 @@ extension FakeConsul {
     /// - Parameters:
     ///   - fault: the fault.
     ///   - lifetime: the virtual time after which the fault ends. If nil, it lasts until you undo it.
+    ///   - allowsInconclusive: true to let the test pass even if the fault acts on requests, but affects none.
     /// - Throws: ``FakeConsulError`` if the fault cannot be applied. In that case, nothing changes. After scaling, also
     ///   throws ``FakeConsulError/Code/startFailed`` if an instance can't listen. That instance is dead.
     @discardableResult
-    public func inject(_ fault: Fault, for lifetime: Duration? = nil) throws(FakeConsulError) -> FaultHandle {
+    public func inject(
+        _ fault: Fault,
+        for lifetime: Duration? = nil,
+        allowsInconclusive: Bool = false
+    ) throws(FakeConsulError) -> FaultHandle {
         let state = try runningHost().perform(.inject(Injection(fault, lifetime: lifetime))).faults[0]
         if case .scale(let name, _, _) = fault {
             for instance in world.cluster.members(of: try world.cluster.group(named: name)) where instance.exists {
@@ -25,8 +30,8 @@ extension FakeConsul {
             }
         }
 
-        if state.applied != nil {
-            loop.simulation?.evidence.requiredFaults.insert(state.id)
+        if state.applied != nil, !allowsInconclusive {
+            world.requiredFaults.insert(state.id)
         }
         return FaultHandle(id: state.id, agents: state.agents, consul: self, resetCount: host.resetCount)
     }
@@ -38,11 +43,16 @@ extension FakeConsul {
     /// - Parameters:
     ///   - failure: the failure mode.
     ///   - lifetime: the virtual time after which it ends. If nil, it lasts until you undo it.
+    ///   - allowsInconclusive: true to let the test pass even if the fault acts on requests, but affects none.
     /// - Throws: ``FakeConsulError`` if the failure mode does not apply to this cluster, or the lifetime is not
     ///   positive.
     @discardableResult
-    public func inject(_ failure: FailureMode, for lifetime: Duration? = nil) throws(FakeConsulError) -> FaultHandle {
-        try inject(.fail(failure), for: lifetime)
+    public func inject(
+        _ failure: FailureMode,
+        for lifetime: Duration? = nil,
+        allowsInconclusive: Bool = false
+    ) throws(FakeConsulError) -> FaultHandle {
+        try inject(.fail(failure), for: lifetime, allowsInconclusive: allowsInconclusive)
     }
 
     /// Adds a wire rule, which delays, modifies or breaks client requests. It is tried after the existing rules.
@@ -57,10 +67,15 @@ extension FakeConsul {
     /// - Parameters:
     ///   - rule: the rule.
     ///   - lifetime: the virtual time after which the rule ends. If nil, it lasts until you undo it.
+    ///   - allowsInconclusive: true to let the test pass even if the fault acts on requests, but affects none.
     /// - Throws: ``FakeConsulError`` if the rule is invalid, or the lifetime is not positive.
     @discardableResult
-    public func inject(_ rule: WireRule, for lifetime: Duration? = nil) throws(FakeConsulError) -> FaultHandle {
-        try inject(.wire(rule), for: lifetime)
+    public func inject(
+        _ rule: WireRule,
+        for lifetime: Duration? = nil,
+        allowsInconclusive: Bool = false
+    ) throws(FakeConsulError) -> FaultHandle {
+        try inject(.wire(rule), for: lifetime, allowsInconclusive: allowsInconclusive)
     }
 
     /// Injects a fault while `body` runs, and undoes it afterwards, even if `body` throws.
@@ -85,12 +100,8 @@ extension FakeConsul {
     }
 
     private func injectForScope(_ fault: Fault, allowsInconclusive: Bool) throws -> (FaultHandle, needsEvidence: Bool) {
-        let handle = try inject(fault)
-        if allowsInconclusive {
-            loop.simulation?.evidence.requiredFaults.remove(handle.id)
-            return (handle, false)
-        }
-        return (handle, loop.simulation == nil && world.faultState(handle.id)?.applied != nil)
+        let handle = try inject(fault, allowsInconclusive: allowsInconclusive)
+        return (handle, loop.simulation == nil && world.requiredFaults.remove(handle.id) != nil)
     }
 
     /// Injects a failure mode while `body` runs, and undoes it afterwards, even if `body` throws.

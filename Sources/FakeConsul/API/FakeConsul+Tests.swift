@@ -15,7 +15,8 @@
 ///   - isolation: the actor that `body` runs on.
 ///   - body: the test.
 /// - Returns: the result of `body`.
-/// - Throws: ``FakeConsulError`` if the simulation cannot start, or any error that `body` throws.
+/// - Throws: ``FakeConsulError`` if the simulation cannot start, or with the code `inconclusive` if a fault that acts
+///   on requests has affected none; or any error that `body` throws.
 public func withFakeConsul<Result>(
     _ options: FakeConsul.Options = FakeConsul.Options(),
     function: String = #function,
@@ -23,7 +24,11 @@ public func withFakeConsul<Result>(
     _ body: (FakeConsul) async throws -> Result
 ) async throws -> Result {
     let consul = try await FakeConsul.start(options.recording(test: function))
-    return try await withCleanup({ await consul.stop() }) { try await body(consul) }
+    return try await withCleanup({ await consul.stop() }) {
+        let result = try await body(consul)
+        try await consul.checkFaultsHadEffect()
+        return result
+    }
 }
 
 /// Runs `body` with a cluster of this many servers and client agents, and otherwise default options.
@@ -64,6 +69,14 @@ extension FakeConsul {
             "the tests run inside `fake-consul run` or a scenario, whose faults would not reach a second cluster. "
                 + "Run them directly, or connect to CONSUL_HTTP_ADDR. To start one anyway, unset \(Host.enclosingVariable)."
         )
+    }
+
+    /// Throws if a fault that acts on requests has affected none, unless the test has failed anyway.
+    package func checkFaultsHadEffect() throws(FakeConsulError) {
+        guard let gap = (try? runningHost())?.world.takeFaultGaps().first, !hasTestFailed else { return }
+
+        let advice = "To accept that, inject it with allowsInconclusive: true."
+        throw FakeConsulError(.inconclusive, "\(Verdict.inconclusive(gap)). \(advice)")
     }
 
     /// True if the test has been marked as failed.

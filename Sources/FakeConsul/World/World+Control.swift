@@ -159,6 +159,12 @@ extension World {
         return fault.isPart ? nil : cluster.state(of: fault)
     }
 
+    /// Returns the reason for each required fault that has affected no request, and stops requiring them.
+    func takeFaultGaps() -> [String] {
+        defer { requiredFaults = [] }
+        return requiredFaults.sorted().compactMap { faultState($0)?.verdict }.filter { !$0.isPass }.map { $0.reason }
+    }
+
     /// Must be called before the fault's parts end, because they hold the counts.
     private func keepFinalCounts(of state: FaultState) {
         guard state.applied != nil, !endedFaults.contains(where: { $0.id == state.id }) else { return }

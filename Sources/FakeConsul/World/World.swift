@@ -17,6 +17,8 @@ package final class World {
     var refusingAgents: Set<Int> = []
     /// The final states of the latest faults that counted requests and have ended, oldest first.
     var endedFaults: [FaultState] = []
+    /// The faults that a Swift test has injected, and that must affect a request before the test ends.
+    var requiredFaults: Set<FaultID> = []
     /// The history of the cluster, for diagrams.
     let history = History()
     /// The time at which the world was ready for its first client.

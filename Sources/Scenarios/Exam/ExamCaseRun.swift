@@ -551,6 +551,11 @@ final class ExamCaseRun {
         if let problem = run?.problem, !testCase.expectations.isEmpty {
             gaps.append("the expectations were not evaluated: \(problem.reason)")
         }
+        for check in run?.expectationChecks ?? [] where run?.problem == nil {
+            if case .inconclusive(let reason) = check.verdict {
+                gaps.append("\(check.name): \(reason)")
+            }
+        }
         if !testCase.loads.isEmpty {
             gaps.append("the requests of simulated clients count as the program's: remove the test case's loads")
         }

@@ -4,43 +4,6 @@ import FakeConsul
 
 /// Results in JUnit's XML format, for CI systems.
 package enum JUnit {
-    /// A test case, with its failure if it failed, and the reason if it was skipped.
-    package typealias Case = (name: String, failure: (message: String, details: String)?, skipped: String?)
-
-    /// - Parameters:
-    ///   - raftMultipliers: the multipliers of the clusters that the tests ran on.
-    ///   - isOfCopy: true if those clusters were copies of a real datacenter.
-    package static func xml(_ title: String, raftMultipliers: [Int], isOfCopy: Bool = false, _ cases: [Case]) -> String
-    {
-        let title = escape(title)
-        var xml = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
-        if isOfCopy {
-            xml += "<!-- \(DatacenterCopy.reportWarning) -->\n"
-        }
-
-        let failureCount = cases.count { $0.failure != nil }
-        xml += "<testsuite name=\"\(title)\" tests=\"\(cases.count)\" failures=\"\(failureCount)\">\n"
-
-        if !raftMultipliers.isEmpty {
-            let value = Set(raftMultipliers).sorted().map(String.init).joined(separator: ",")
-            xml += "  <properties><property name=\"raft_multiplier\" value=\"\(value)\"/></properties>\n"
-        }
-
-        for (name, failure, skipped) in cases {
-            xml += "  <testcase classname=\"\(title)\" name=\"\(escape(name))\""
-            guard let failure else {
-                xml += skipped.map { ">\n    <skipped message=\"\(escape($0))\"/>\n  </testcase>\n" } ?? "/>\n"
-                continue
-            }
-
-            let message = escape(failure.message)
-            let details = escape(failure.details)
-            xml += ">\n    <failure message=\"\(message)\">\(details)</failure>\n  </testcase>\n"
-        }
-
-        return xml + "</testsuite>\n"
-    }
-
     /// One check, as a test case.
     package struct Check {
         let name: String

@@ -105,14 +105,15 @@ final class ActionRunner {
         _ what: String,
         _ detail: String,
         of fault: FaultState? = nil,
+        in step: Int? = nil,
         for time: Duration? = nil
     ) -> () -> Void {
         let band = run.timeline.recordStart(
             Timeline.Span(
                 what: what,
                 detail: detail,
-                summary: fault?.summary,
-                closesPorts: fault?.fault.closesPorts ?? false,
+                state: fault,
+                step: step,
                 agents: fault?.agents ?? [],
                 from: run.now
             )
@@ -179,7 +180,7 @@ final class ActionRunner {
     /// Shows a fault in the timeline until it ends, and lets its step undo it.
     private func track(_ state: FaultState, of step: Int?, for time: Duration?, _ done: @escaping Completion) {
         let fault = state.fault
-        let end = show(fault.kind, fault.detail, of: state, for: time)
+        let end = show(fault.kind, fault.detail, of: state, in: step, for: time)
         if fault.isInstantaneous {
             end()
         }

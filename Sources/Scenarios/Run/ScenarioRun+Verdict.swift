@@ -29,10 +29,11 @@ extension ScenarioRun {
         )
     }
 
-    /// The expectations, and then the other checks.
-    var allChecks: [Check] {
-        zip(scenario.expectations, checks).map { Check(name: $0.text, verdict: $1.verdict) } + otherChecks
+    var expectationChecks: [Check] {
+        zip(scenario.expectations, checks).map { Check(name: $0.text, verdict: $1.verdict) }
     }
+
+    var allChecks: [Check] { expectationChecks + otherChecks }
 }
 
 /// Checks that the faults of a run have happened, and have reached the command under test.
@@ -45,6 +46,12 @@ extension RunningScenario {
         for step in faultSteps.filter(ran.contains) {
             if let reason = missingEffect(of: step) {
                 checks.append(ScenarioRun.Check(name: "step \(step + 1)", verdict: .inconclusive(reason)))
+            }
+        }
+
+        for fault in timeline.faults where fault.step == nil {
+            if let verdict = verdict(of: fault), !verdict.isPass {
+                checks.append(ScenarioRun.Check(name: "the setup", verdict: verdict))
             }
         }
 
@@ -77,7 +84,17 @@ extension RunningScenario {
         if scenario.steps[step].action.isRandomFaults, !timeline.randomFaults.contains(where: { $0.step == step }) {
             return "it injected no random fault"
         }
-        return nil
+        guard !scenario.steps[step].isOptional else { return nil }
+
+        // One effective repetition is enough.
+        let verdicts = timeline.faults.filter { $0.step == step }.map { verdict(of: $0) }
+        return verdicts.allSatisfy { $0?.isPass == false } ? verdicts.first??.reason : nil
+    }
+
+    /// Returns whether a fault has affected a request; nil if that isn't counted, as for a command at a closed port.
+    private func verdict(of fault: Timeline.Span) -> Verdict? {
+        guard let id = fault.state?.id, command == nil || !fault.closesPorts else { return nil }
+        return testbed.faultState(id)?.verdict
     }
 
     private var commandVerdict: Verdict {
@@ -92,7 +109,12 @@ extension RunningScenario {
             timeline.faults.isEmpty
             ? timeline.steps.prefix(1).map { (from: $0.at, to: now) }
             : timeline.faults.map { (from: $0.from, to: $0.to == $0.from ? now : $0.to ?? now) }
-        let during = requests.count { request in periods.contains { $0.from <= request.to && request.from <= $0.to } }
+        // Wire rules reach only the requests that they match.
+        let needsRule = !timeline.faults.isEmpty && timeline.faults.allSatisfy(\.actsOnRequests)
+        let during = zip(entries, requests).count { entry, request in
+            (!needsRule || entry.rule != nil || entry.method == "DNS")
+                && periods.contains { $0.from <= request.to && request.from <= $0.to }
+        }
 
         // While its agent's port is closed, a command leaves no trace. It shows itself by coming back.
         let outlastedClosedPort = timeline.faults.contains { fault in
@@ -101,8 +123,9 @@ extension RunningScenario {
             return own.contains { $0.from < fault.from } && own.contains { $0.from >= fault.to ?? now }
         }
 
+        let relation = needsRule ? "affected by" : "during"
         let subject =
-            timeline.faults.isEmpty ? "after the first step" : "during \(periods.count > 1 ? "a" : "the") fault"
+            timeline.faults.isEmpty ? "after the first step" : "\(relation) \(periods.count > 1 ? "a" : "the") fault"
         let blindSpot = timeline.faults.contains(where: \.closesPorts) ? "; refused connections are not visible" : ""
         let missedFaults = !requests.isEmpty && !periods.isEmpty && during == 0 && !outlastedClosedPort
         return Verdict(
@@ -119,19 +142,22 @@ extension RunningScenario {
 }
 
 extension JournalEntry {
-    /// False for the requests of simulated clients, of steps, of the agents' health checks and of the web UI.
+    /// False for the requests of simulated clients, steps, test helpers, health checks and the web UI.
     fileprivate var isFromProgram: Bool {
-        client != Request.inProcessAddress && !["Consul Health Check", "web UI"].contains(userAgent)
+        client != Request.inProcessAddress
+            && !["Consul Health Check", "web UI", Request.helperUserAgent].contains(userAgent)
     }
 }
 
-extension Fault {
+extension Timeline.Span {
     /// True if connections to the affected agents are refused while the fault lasts.
-    var closesPorts: Bool {
-        switch self {
-        case .crash, .restart, .leave, .upgrade, .fail(.connectionRefused): true
-        case .wire(let rule): rule.actions.contains(.refuse)
-        default: false
+    fileprivate var closesPorts: Bool {
+        switch state?.fault {
+        case .crash, .restart, .leave, .upgrade: true
+        default: state?.closesPorts ?? false
         }
     }
+
+    /// True if the fault applies to single requests, which the journal then shows.
+    fileprivate var actsOnRequests: Bool { state?.applied != nil && !closesPorts }
 }

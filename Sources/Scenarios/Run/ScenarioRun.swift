@@ -286,12 +286,16 @@ struct Timeline {
         let what: String
         /// Details that the agents don't report, such as `latency 200ms`.
         var detail = ""
-        /// `FaultState.summary`, which has the selector as it was written; nil for other spans.
-        var summary: String?
-        var closesPorts = false
+        /// The fault's state when it was injected; nil for other spans.
+        var state: FaultState?
+        /// The index of the step that injected the fault; nil during setup, and for other spans.
+        var step: Int?
         let agents: [String]
         let from: Duration
         var to: Duration?
+
+        /// The fault with the selector as it was written; nil for other spans.
+        var summary: String? { state?.summary }
 
         /// The kind of fault, plus its target if that is not an agent: `wire: reset, path /v1/kv/*`.
         var name: String { what == "fail" || agents.isEmpty && !detail.isEmpty ? "\(what): \(detail)" : what }

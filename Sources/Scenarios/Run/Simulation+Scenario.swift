@@ -21,7 +21,8 @@ extension FakeConsul.Simulation {
     ///
     /// Faults, failure modes and wire rules are listed and shrunk like those of `randomFaults`. A step that is left out
     /// still takes its `duration`, or the `down` time of a restart. The expectations describe the whole scenario, so
-    /// they apply only to runs that leave out none of its faults, apart from random and optional ones.
+    /// they apply only to runs that leave out none of its faults, apart from random and optional ones. If the scenario
+    /// is inconclusive, so is the run.
     ///
     /// - Parameters:
     ///   - scenario: the scenario. It can't advance the clock or run commands.
@@ -49,7 +50,12 @@ extension FakeConsul.Simulation {
                     timing: scenario.loads.isEmpty ? .init(warmUpTime: .zero) : .init(),
                     faultFilter: filter,
                     begin: {},
-                    finish: { done(($0, filter.hasLeftOutFaults)) }
+                    finish: { result in
+                        if case .inconclusive(let reason) = result.verdict {
+                            run.evidence.openGap("the scenario: " + reason)
+                        }
+                        done((result, filter.hasLeftOutFaults))
+                    }
                 )
 
                 return {
@@ -61,9 +67,8 @@ extension FakeConsul.Simulation {
             }
 
         let failures = result.run.failures.map { "\n  " + $0 }.joined()
-        if !result.isPartial, !result.run.passed {
-            let message = failures.isEmpty ? "is inconclusive: " + result.run.verdict.reason : "failed:" + failures
-            throw FakeConsulError(.simulationFailed, "the scenario " + message)
+        if !result.isPartial, !failures.isEmpty {
+            throw FakeConsulError(.simulationFailed, "the scenario failed:" + failures)
         }
 
         // The code that follows may rely on the missing steps. An error of another kind than the original failure makes

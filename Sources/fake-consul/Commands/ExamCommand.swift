@@ -93,10 +93,7 @@ private enum ExamRunner {
             note("Compared with the baseline report: \(verdict)")
         }
 
-        let status = verdict.exitStatus(allowingInconclusive: call.allowsInconclusive)
-        if status != 0 {
-            throw CommandError("", status: status)
-        }
+        try call.requirePass(verdict)
     }
 
     /// The flags that apply only to a real program, not to a simulated client.

@@ -123,6 +123,19 @@ struct SimulationEvidenceTests {
         }
     }
 
+    @Test(arguments: [false, true], [false, true])
+    func unscopedFault_isCheckedAtTheEndOfTheTest(sendsRequest: Bool, isAllowed: Bool) async {
+        let code = await errorCode {
+            try await withFakeConsul { consul in
+                try await consul.inject(.indexZero, allowsInconclusive: isAllowed)
+                if sendsRequest {
+                    try await consul.send("GET", "/v1/kv/a")
+                }
+            }
+        }
+        expectEqual(code, sendsRequest || isAllowed ? nil : .inconclusive)
+    }
+
     @Test func scopedFault_needsMoreThanATestHelper() async throws {
         try await withFakeConsul { consul in
             let code = await errorCode { try await consul.withFault(.indexZero) { try await consul.kv.get("a") } }

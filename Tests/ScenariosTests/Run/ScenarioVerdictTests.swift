@@ -29,6 +29,10 @@ struct ScenarioVerdictTests {
         #"step { at = "\#(second)s"  \#(action) } "#
     }
 
+    private static func resetRule(_ path: String) -> String {
+        #"wire = { match = { path = "\#(path)" }  actions = [{ reset = {} }] }"#
+    }
+
     private static func ofWriters(_ expectation: String, bug: String) -> Row {
         Row(expectation: expectation, correct: writers, bug: bug, idle: idleWriters)
     }
@@ -113,19 +117,25 @@ struct ScenarioVerdictTests {
         let scenarios = try Self.rows.map { try Self.scenario("\($0.correct)\nexpect { \($0.expectation) }") }
         let measures = try scenarios.compactMap { try ResolvedScenario($0).expectations[0]?.condition.measure }
         expectEqual(Set(measures), Set(Condition.Measure.allCases))
-        expectEqual(Set(scenarios.map { $0.expectations[0].assertion.kindName }), Set(Expect.Assertion.names))
+
+        let assertions = scenarios.map { $0.expectations[0].assertion.kindName }
+        expectEqual(Set(assertions), Set(Expect.Assertion.names))
     }
 
-    @Test(arguments: [
+    private static let runsWithoutEvidence: [(String, String)] = [
         ("", "nothing happened"),
         (#"expect { always = "leader elected" }"#, "nothing happened"),
         (writers + #"expect { that = "errors <= 100%" }"#, "it can never fail"),
         (writers + #"expect { that = "requests of /v1/kvv/* < 10" }"#, "no request matched"),
         (writers + #"expect { always = "errors = 0"  after = "no leader" }"#, "never evaluated"),
         (step(#"random_faults = [{ kind = "resume"  selector = "s1" }]  for = "30s""#), "no random fault"),
+        (writers + step(#"fail = "txn-conflict""#), "step 1: f1 (fail txn-conflict) was never applied"),
+        (writers + #"given { fail = "txn-conflict" }"#, "the setup: f1 (fail txn-conflict) was never applied"),
         (step(#"resume = "s1"  optional = true"#), "none of them was possible"),
         (step(#"put = "a""#) + #"step { wait = "5m"  crash = "leader" }"#, "step 2: not run"),
-    ])
+    ]
+
+    @Test(arguments: runsWithoutEvidence)
     func runWithoutEvidence_isInconclusive(_ text: String, _ reason: String) throws {
         var run = try Self.scenario(text).run()
         expect(run.description, hasPrefix: "INCONCLUSIVE")
@@ -138,15 +148,20 @@ struct ScenarioVerdictTests {
 
     @Test(
         arguments: [
-            ([], "pause", "INCONCLUSIVE: it sent no request"),
-            ([1, 20], "pause", "INCONCLUSIVE: 2 requests, but none during the fault"),
-            ([1, 7], "pause", "PASS: 2 requests, 1 during the fault"),
-            ([1], "crash", "INCONCLUSIVE: 1 request, but none during the fault; refused connections are not visible"),
-            ([1, 20], "crash", "PASS: 2 requests, 0 during the fault; refused connections are not visible"),
+            ([], #"pause = "c1""#, "INCONCLUSIVE: it sent no request"),
+            ([1, 20], #"pause = "c1""#, "INCONCLUSIVE: 2 requests, but none during the fault"),
+            ([1, 7], #"pause = "c1""#, "PASS: 2 requests, 1 during the fault"),
+            (
+                [1], #"crash = "c1""#,
+                "INCONCLUSIVE: 1 request, but none during the fault; refused connections are not visible"
+            ),
+            ([1, 20], #"crash = "c1""#, "PASS: 2 requests, 0 during the fault; refused connections are not visible"),
+            ([7], resetRule("/v1/kv/a/*"), "INCONCLUSIVE: 1 request, but none affected by the fault"),
+            ([7], resetRule("/v1/kv/b"), "PASS: 1 request, 1 affected by the fault"),
         ] as [([Int], String, String)]
     )
-    func command_mustMeetAFault(seconds: [Int], kind: String, verdict: String) throws {
-        let scenario = try Self.scenario(Self.writers + Self.step(#"\#(kind) = "c1"  for = "5s""#))
+    func command_mustMeetAFault(seconds: [Int], fault: String, verdict: String) throws {
+        let scenario = try Self.scenario(Self.writers + Self.step(#"\#(fault)  for = "5s""#))
         let testbed = try scenario.makeTestbed(seed: 1)
         defer { testbed.cancelTimers() }
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import Any, Union
 
 from ._control import Control, Json, without_none
@@ -24,13 +25,14 @@ class Fault:
 
     A `with` block raises `InconclusiveError` if the fault acts on requests but was applied to none,
     unless it was injected with `allow_inconclusive`. It also does if asyncio tasks had no chance to
-    run during the block.
+    run during the block. Without a `with` block, the pytest fixtures check at the end of the test.
     """
 
     def __init__(self, control: Control, response: Json, allow_inconclusive: bool = False) -> None:
         self._control = control
         self._counts_requests = "applied" in response
         self._allow_inconclusive = allow_inconclusive
+        self._needs_check = self._counts_requests and not allow_inconclusive
         self._is_loop_blocked = False
         self.id: str = response["id"]
         self.kind: str = response["kind"]
@@ -58,21 +60,24 @@ class Fault:
 
     def __exit__(self, error_type: object, *_: object) -> None:
         self.undo()
+        self._needs_check = False
         if error_type is not None or self._allow_inconclusive:
             return
 
         if self._counts_requests:
-            state = self._control.call("GET", f"/faults/{self.id}")
-            if state["verdict"] != "passed":
-                raise InconclusiveError(
-                    f"INCONCLUSIVE: {state['reason']}. "
-                    "To accept that, pass allow_inconclusive=True."
-                )
+            if gap := self._gap():
+                raise InconclusiveError(gap)
         elif self._is_loop_blocked and running_loop() and len(asyncio.all_tasks()) > 1:
             raise InconclusiveError(
                 f"INCONCLUSIVE: no other asyncio task ran during {self!r}. "
                 "Await something inside the block, or call undo() instead of using `with`."
             )
+
+    def _gap(self) -> str | None:
+        state = self._control.call("GET", f"/faults/{self.id}")
+        if state["verdict"] == "passed":
+            return None
+        return f"INCONCLUSIVE: {state['reason']}. To accept that, pass allow_inconclusive=True."
 
     def _loop_did_run(self) -> None:
         self._is_loop_blocked = False
@@ -97,6 +102,7 @@ class Faults:
 
     def __init__(self, control: Control) -> None:
         self._control = control
+        self._injected: list[Fault] = []
 
     def crash(self, selector: str, *, lifetime: Duration | None = None) -> Fault:
         """Kills processes and closes their ports. They restart when the fault is undone."""
@@ -429,9 +435,18 @@ class Faults:
         **fields: Any,
     ) -> Fault:
         fault = {"kind": kind, "for": duration_text(lifetime), **fields}
-        return Fault(
-            self._control, self._control.call("POST", "/faults", fault), allow_inconclusive
-        )
+        response = self._control.call("POST", "/faults", fault)
+        self._injected.append(Fault(self._control, response, allow_inconclusive))
+        return self._injected[-1]
+
+    def _first_gap(self) -> str | None:
+        """Returns the reason if a fault outside a `with` block has affected no request."""
+        for fault in self._injected:
+            # The counts are gone if the test has stopped or reset the simulation.
+            with suppress(FakeConsulError):
+                if fault._needs_check and (gap := fault._gap()):
+                    return gap
+        return None
 
 
 def _group(group: Group) -> list[str]:

@@ -129,13 +129,16 @@ def _serve(request: pytest.FixtureRequest, simulation: FakeConsul) -> Iterator[F
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
-    """Fails a test whose simulation has died. Adds the seed and last requests to each failure."""
+    """Fails a test whose simulation has died, or whose wire rule had no effect.
+
+    Adds the seed and last requests to each failure.
+    """
     outcome = yield
     report = outcome.get_result()
     if report.when == "call" and report.passed:
         for simulation in item.stash.get(_used, []):
-            if death := simulation._unexpected_exit():
-                report.outcome, report.longrepr = "failed", death
+            if problem := simulation._unexpected_exit() or simulation.faults._first_gap():
+                report.outcome, report.longrepr = "failed", problem
     if report.failed:
         for simulation in item.stash.get(_used, []):
             report.sections.append(("fake-consul", _describe(simulation, item.nodeid)))

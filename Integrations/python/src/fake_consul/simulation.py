@@ -229,6 +229,7 @@ class FakeConsul:
     def reset(self) -> None:
         """Restarts with the same seed: no data, no faults, and a running clock."""
         self._control.call("POST", "/reset", {})
+        self.faults._injected.clear()
         self.clock.resume()
 
     def stop(self) -> None:

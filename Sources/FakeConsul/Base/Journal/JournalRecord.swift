@@ -67,7 +67,7 @@ extension HTTPMethod {
 
 extension Request {
     /// The user agent of test helpers, also in other languages, and of the simulation's own requests.
-    static let helperUserAgent = "fake-consul-helper"
+    package static let helperUserAgent = "fake-consul-helper"
 
     /// True if the request comes from a test helper, the web UI or the simulation itself.
     var isOwn: Bool { userAgent == Self.helperUserAgent || userAgent == JournalRecord.simulationClient }

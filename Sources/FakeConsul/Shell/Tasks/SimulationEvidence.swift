@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// What a run of `simulate` has observed. It decides the verdict of a run that has not failed.
-final class SimulationEvidence {
+package final class SimulationEvidence {
     /// The progress of an asynchronous invariant, which sees nothing while its condition waits.
     final class AsyncInvariant {
         private let name: String
@@ -44,8 +44,6 @@ final class SimulationEvidence {
     /// The longest time that one evaluation of an invariant may take. It covers a request that waits for an election.
     static let maxEvaluationTime = Duration.seconds(30)
 
-    /// The faults that must be applied to a request.
-    var requiredFaults: Set<FaultID> = []
     private var asyncInvariants: [AsyncInvariant] = []
     private var helperRequestCount = 0
     private var openGaps: [Int: String] = [:]
@@ -64,7 +62,8 @@ final class SimulationEvidence {
     }
 
     /// Makes the run inconclusive, unless `closeGap` gets the returned number before the run ends.
-    func openGap(_ reason: String) -> Int {
+    @discardableResult
+    package func openGap(_ reason: String) -> Int {
         lastGap += 1
         openGaps[lastGap] = reason
         return lastGap
@@ -77,11 +76,7 @@ final class SimulationEvidence {
     func verdict(of world: World, syncInvariantCount: Int, at now: Instant) -> Verdict {
         var gaps = asyncInvariants.compactMap { $0.gap(at: now) }
         gaps += openGaps.keys.sorted().compactMap { openGaps[$0] }
-        for id in requiredFaults.sorted() {
-            if case .inconclusive(let reason)? = world.faultState(id)?.verdict {
-                gaps.append(reason)
-            }
-        }
+        gaps += world.takeFaultGaps()
 
         // Setting up data shows nothing about how the code under test handles faults.
         let faultCount = world.cluster.faults.lastNumber

@@ -31,7 +31,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     let host: Host
     let scheduler: TaskScheduler
     let settings: Settings
-    let evidence = SimulationEvidence()
+    package let evidence = SimulationEvidence()
     private let start: Instant
     private var loop: EventLoop { host.loop }
 

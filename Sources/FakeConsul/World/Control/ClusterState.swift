@@ -257,7 +257,7 @@ public struct FaultState: Hashable, Sendable, JSONConvertible, JSONWritable {
     /// The number of requests of the code under test on which the fault had an effect.
     var affected = 0
     /// True if a rule of the fault refuses connections.
-    var closesPorts = false
+    package var closesPorts = false
 
     /// Passed if the fault was applied to a client's request, and otherwise inconclusive. Nil if ``applied`` is.
     public var verdict: Verdict? {
