@@ -134,8 +134,8 @@ struct BrokenRuleFileTests {
         groups:\n- name: a\n  rules:\n  - alert: A\n    expr: |x\n ⇒ 5:12: unexpected x in a block scalar header
         groups:\n- name: a\n  rules:\n  - alert: A\n    expr: "x\n ⇒ 5:11: unterminated string
         groups:\n- name: a\n  rules:\n  - alert: A\n    expr: 'x' > 3 ⇒ 5:15: unexpected > after the value
-        groups:\n- name: a\n  rules:\n  - &a\n    alert: A ⇒ 4:5: anchors and aliases are not supported: write the val
-        groups:\n- name: a\n  rules:\n  - <<: *a ⇒ 4:5: anchors and aliases are not supported: write the value out
+        groups:\n- name: a\n  rules:\n  - &a\n    alert: A ⇒ 4:5: expr: must be a PromQL expression
+        groups:\n- name: a\n  rules:\n  - <<: *a ⇒ 4:9: unknown anchor a
         groups:\n- name: a\n  rules:\n  alert: A\n  expr: x ⇒ 4:3: alert: unknown field
         groups:\n  name: a\n  rules:\n  - alert: A\n     expr: x ⇒ 5:10: this line is indented too far
         {groups: [{name: a, rules: [{alert: A, expr: x}]} ⇒ 1:50: expected a comma or ], not the end of the file

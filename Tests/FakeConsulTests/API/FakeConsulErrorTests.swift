@@ -75,7 +75,7 @@ struct FakeConsulErrorTests {
             try await expectEqual(consul.send("GET", "/v1/kv/a").status, 404)
 
             // The lifetime of an earlier injection does not apply to a later one.
-            try await consul.inject(.aclNotFound, for: .seconds(10)).undo()
+            try await consul.inject(.aclNotFound, for: .seconds(10), allowsInconclusive: true).undo()
             try await consul.inject(.aclNotFound)
             try await consul.advance(by: .seconds(20))
             try await expectEqual(consul.send("GET", "/v1/kv/a").status, 403)
@@ -124,7 +124,7 @@ struct FakeConsulErrorTests {
 
     @Test func lifetimeOfAFailureMode_isNoSleepingClient() async throws {
         try await withFakeConsul(Self.manual) { consul in
-            try await consul.inject(.aclNotFound, for: .seconds(10))
+            try await consul.inject(.aclNotFound, for: .seconds(10), allowsInconclusive: true)
             await expectError(.timedOut) { try await consul.wait(for: .sleepers(1), within: .zero) }
         }
     }

@@ -86,7 +86,7 @@ struct FaultModelTests {
                 try await consul.advance(by: start + .seconds(second) - consul.now)
                 switch event {
                 case .inject(let lifetime):
-                    handles.append(try await consul.inject(subject.fault, for: lifetime))
+                    handles.append(try await consul.inject(subject.fault, for: lifetime, allowsInconclusive: true))
                 case .undoThird:
                     await handles[2].undo()
                 case .expect(let ids):

@@ -110,7 +110,8 @@ struct ScenarioVerdictTests {
 
         expect(runs[0].passed, "\(runs[0])")
         expect(runs[1].checks[0].verdict.isFailure, "\(runs[1])")
-        expect(!runs[2].passed && !runs[2].isAborted, "\(runs[2])")
+        expect(!runs[2].passed, "\(runs[2])")
+        expect(!runs[2].isAborted, "\(runs[2])")
     }
 
     @Test func everyMeasureAndAssertion_hasARow() throws {

@@ -18,7 +18,8 @@ struct CommonFlagsTests {
         + (hasPromtool ? ["alerts test rules.yml -scenario short.hcl"] : [])
 
     private static let files = [
-        "short.hcl": #"servers = 1  clients = 1  duration = "1s"  config { performance { raft_multiplier = 2 } }"#,
+        "short.hcl": #"servers = 1  clients = 1  duration = "1s"  step { put = "a" } "#
+            + "config { performance { raft_multiplier = 2 } }",
         "rules.yml": "groups:\n- name: a\n  rules:\n  - alert: Down\n    expr: up == 0\n",
         "slow.json": #"{"performance": {"raft_multiplier": 7}}"#,
         "source.json": #"{"Nodes": [{"Node": "alpha", "Role": "server", "Services": [{"Service": "db"}]}]}"#,
