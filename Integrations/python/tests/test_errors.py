@@ -104,7 +104,7 @@ def test_a_call_without_a_quorum_raises(consul_agent, call):
 @each(AGENT_CALLS)
 @pytest.mark.parametrize("action", [actions.respond(500), actions.reset()], ids=["500", "reset"])
 def test_a_failed_request_raises(consul_agent, call, action):
-    consul_agent.faults.wire(action)
+    consul_agent.faults.wire(action, allow_inconclusive=True)
     with pytest.raises(FakeConsulError):
         call(consul_agent)
 
@@ -112,7 +112,7 @@ def test_a_failed_request_raises(consul_agent, call, action):
 @pytest.mark.parametrize("method", ["PUT", "DELETE"])
 @pytest.mark.parametrize("status, body", [(404, "true"), (200, "false")])
 def test_a_write_that_is_not_confirmed_raises(consul_agent, method, status, body):
-    consul_agent.faults.wire(actions.respond(status, body), method=method)
+    consul_agent.faults.wire(actions.respond(status, body), method=method, allow_inconclusive=True)
     with pytest.raises(FakeConsulError, match=f"{method} /v1/kv/color: {status} {body}"):
         consul_agent.kv["color"] = "blue"
         del consul_agent.kv["color"]

@@ -142,7 +142,7 @@ def test_each_test_begins_without_data(consul_agent, color):
         consul_agent.kv["a key/with spaces?"]
     consul_agent.kv["left over"] = color
     consul_agent.clock.pause()
-    consul_agent.faults.wire(actions.html_page())
+    consul_agent.faults.wire(actions.html_page(), allow_inconclusive=True)
 
 
 def test_the_clock_advances(consul_agent):
@@ -196,7 +196,9 @@ def test_rules_break_what_clients_see(consul_agent):
         assert send(consul_agent, "GET", "/v1/kv/color") == 404
         assert rule.applied() == 1
     assert [request.rule for request in consul_agent.journal.requests()] == [rule.id, None]
-    consul_agent.faults.wire(actions.hang(), lifetime="1h", includes_in_flight=True).undo()
+    consul_agent.faults.wire(
+        actions.hang(), lifetime="1h", includes_in_flight=True, allow_inconclusive=True
+    ).undo()
     assert consul_agent.faults.active() == []
 
 
@@ -268,9 +270,13 @@ def test_every_action_is_accepted(consul_agent):
     }
     for make in ACTIONS:
         if make is not actions.refuse:
-            consul_agent.faults.wire(make(*examples.get(make, ())), path="/v1/kv/*").undo()
+            consul_agent.faults.wire(
+                make(*examples.get(make, ())), path="/v1/kv/*", allow_inconclusive=True
+            ).undo()
 
-    consul_agent.faults.wire(actions.refuse(), agent=next(iter(consul_agent.agents)))
+    consul_agent.faults.wire(
+        actions.refuse(), agent=next(iter(consul_agent.agents)), allow_inconclusive=True
+    )
 
 
 def test_named_failures(consul_agent):
@@ -285,9 +291,11 @@ def test_named_failures(consul_agent):
     "inject, summary",
     [
         (partial(Faults.gray, selector="leader", error="boom"), "gray leader (s1), error boom"),
-        (partial(Faults.fail, name="wrapped-error"), "fail wrapped-error"),
+        (partial(Faults.fail, name="wrapped-error", allow_inconclusive=True), "fail wrapped-error"),
         (
-            lambda faults, **rest: faults.wire(actions.html_page(500), **rest),
+            lambda faults, **rest: faults.wire(
+                actions.html_page(500), allow_inconclusive=True, **rest
+            ),
             "wire html page status 500",
         ),
     ],
