@@ -241,8 +241,8 @@ return .only(0)
 }
             return .only(Int(($0.now - entry.proposedAt).nanoseconds / 1_000_000))
         },
-.server("raft.fsm.lastRestoreDuration", "Milliseconds that the last restore took") { _, server in
-.only(server.raft.log.snapshot == nil ? 0 : 2)
+.server("raft.fsm.lastRestoreDuration", "Milliseconds that the last restore took") { source, _ in
+.only(source.agent.metrics.all.contains { $0.key.name == Metric.Event.raftFSMRestore.metric.name } ? 2 : 0)
 },
 .server("raft.wal.last_segment_age_seconds", "Seconds taken to fill the last segment", from: .serverStart) { _, _ in [] },
 file("freePageBytes", "Bytes of free pages") { _ in 16_384 },

@@ -154,6 +154,7 @@ extension Cluster {
                 let replies = parked.lastReplies(on: agent)
                 callbacks.append { $0.parked.abandon(replies) }
                 restore(server, mark)
+                agent.metrics.measure(.raftFSMRestore, since: now, at: now)
                 parked.changed(server: agent)
                 record(.restored(agent: agent.number, index: mark.index))
             case .send(let message, let target):
