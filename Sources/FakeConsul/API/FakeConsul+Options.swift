@@ -159,7 +159,7 @@ extension FakeConsul.Options {
                 configuration,
                 defaults: [aclConfiguration, baseConfiguration],
                 simulation: simulation,
-                readDatacenter: DatacenterSource.read
+                readDatacenter: DatacenterSource.readPrintingNotes
             )
         } catch {
             throw FakeConsulError(error.message)

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsulLibC
+
 /// Reads the source of a copy, which `simulation.from` names: a snapshot, a topology file or the URL of an agent.
 package enum DatacenterSource {
     /// Reads a running datacenter. The command sets this, because the library has no HTTP client for it.
@@ -13,6 +15,16 @@ package enum DatacenterSource {
 
     /// - Throws: an error that names the source, if it can't be read or copied.
     package static func read(_ source: String) throws(FormatError) -> DatacenterCopy {
+        try load(source) { _ in }
+    }
+
+    /// Reads a source, and prints to standard error how the copy differs from it.
+    static func readPrintingNotes(_ source: String) throws(FormatError) -> DatacenterCopy {
+        try load(source) { notes in _ = write(STDERR_FILENO, notes, notes.utf8.count) }
+    }
+
+    /// - Parameter report: receives the notes, unless the copy is cached. Many seeds thus report them only once.
+    static func load(_ source: String, report: (String) -> Void) throws(FormatError) -> DatacenterCopy {
         let key = Files.fingerprint(of: source)
         let result = cache { cache in
             Result { () throws(FormatError) -> DatacenterCopy in
@@ -20,8 +32,9 @@ package enum DatacenterSource {
                     return cache.copy
                 }
 
-                let copy = try source.contains("://") ? fetch(source) : load(source)
+                let copy = try source.contains("://") ? fetch(source) : readFile(source)
                 cache = (key, copy)
+                copy.notes.forEach { report("fake-consul: copy of \(source): \($0)\n") }
                 return copy
             }
         }
@@ -41,7 +54,7 @@ package enum DatacenterSource {
         return try read(url)
     }
 
-    private static func load(_ path: String) throws(FormatError) -> DatacenterCopy {
+    private static func readFile(_ path: String) throws(FormatError) -> DatacenterCopy {
         let file: [UInt8]?
         do {
             file = try Files.read(path, limit: maxSize)

@@ -86,6 +86,14 @@ struct UnusualDatacenterTests {
         expect(String(decoding: response.body, as: UTF8.self), contains: subject + " can't be failed")
     }
 
+    @Test func notes_areReported_whenASourceIsLoaded() throws {
+        let folder = TemporaryDirectory()
+        folder.write(try copy(from: "snapshot").topology.json, to: "a.json")
+        var output = ""
+        _ = try DatacenterSource.load(folder.path + "/a.json") { output += $0 }
+        expect(output, contains: folder.path + "/a.json: Kubernetes pods can't be failed")
+    }
+
     // MARK: A Raft configuration that differs from the catalog
 
     /// Copies the snapshot of a datacenter with three servers, after changing its Raft configuration.
@@ -114,5 +122,8 @@ struct UnusualDatacenterTests {
     @Test func sourceWithoutAQuorum_isCopied_butItsImpactIsInconclusive() throws {
         let copy = try copy { $0 = [$0[0], .init(suffrage: 0, id: "gone", address: "127.0.1.9:8300")] }
         expect(try impact(of: copy).coverage.description, hasPrefix: "INCONCLUSIVE: Servers that have failed")
+
+        let topology = try DatacenterCopy(file: Array(copy.topology.prettyJSON.utf8))
+        expectEqual(try impact(of: topology).coverage, try impact(of: copy).coverage)
     }
 }

@@ -10,7 +10,12 @@ extension DatacenterCopy {
 
     /// The content of a topology file.
     package var topology: JSONValue {
-        .object(merging: ["Datacenter": datacenter, "Nodes": (agents + externalNodes).map(Self.document)])
+        var members: [(name: String, value: JSONValue)] = [("Datacenter", .string(datacenter))]
+        if !gaps.isEmpty {
+            members.append(("Gaps", .array(gaps.map(JSONValue.string))))
+        }
+        members.append(("Nodes", .array((agents + externalNodes).map(Self.document))))
+        return .object(members)
     }
 
     private static func document(of source: SourceNode) -> JSONValue {
@@ -55,7 +60,7 @@ extension DatacenterCopy {
 
     init(topology: JSONValue) throws(FormatError) {
         let file = try JSONObjectReader.readStrictly(topology, "Topology") {
-            (datacenter: $0.string("Datacenter"), nodes: $0.list("Nodes"))
+            (datacenter: $0.string("Datacenter"), gaps: $0.strings("Gaps") ?? [], nodes: $0.list("Nodes"))
         }
 
         let nodes = try file.nodes.map { (document) throws(FormatError) in
@@ -63,6 +68,9 @@ extension DatacenterCopy {
         }
 
         try self.init(datacenter: file.datacenter.isEmpty ? "dc1" : file.datacenter, nodes: nodes, data: .init())
+        for gap in file.gaps {
+            addNote(gap.hasSuffix(".") ? gap : gap + ".", isGap: true)
+        }
     }
 }
 
