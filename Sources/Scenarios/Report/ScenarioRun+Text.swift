@@ -95,6 +95,17 @@ extension ScenarioRun: CustomStringConvertible {
         timeline.steps.map { ($0.at, scenario.steps[$0.step].what) }
     }
 
+    /// The time from the last step, not counting `heal`, until all faults had ended; nil if no fault outlasted it.
+    package var finalOutage: Range<Duration>? {
+        let last = timeline.steps.last {
+            guard case .heal = scenario.steps[$0.step].action else { return true }
+            return false
+        }
+        let end = timeline.faults.compactMap { $0.to ?? healedAt }.max()
+        guard let start = last?.at, let end, start < end else { return nil }
+        return start..<end
+    }
+
     package var title: String { scenario.source.name.isEmpty ? "Scenario" : scenario.source.name }
 
     package var command: String {

@@ -46,6 +46,13 @@ struct AlertJudge {
             }
         }
 
+        if violation == nil, firesOnlyAfterRecovery {
+            gaps.append(
+                "it was silent during the outage, and fired only after the recovery; "
+                    + "if that is intended, test it with a repeated fault, and otherwise try a longer -outage"
+            )
+        }
+
         let firing = summaries.filter { $0.fired > 0 }
         let fired = "fired in \(firing.reduce(0) { $0 + $1.fired }) of \(counted(runs.count, "run"))"
         let healthy = AlertReport.text(runs.map(\.start).min() ?? .zero)
@@ -96,6 +103,17 @@ struct AlertJudge {
         case .passesLint:
             // If the user accepts silent runs, only the runs count.
             return warning?.kind == .mayNotWork && options.requiredPercentage == 100 ? warning?.text : nil
+        }
+    }
+
+    /// True if the alert fires only after outages that were long enough for it to notice.
+    private var firesOnlyAfterRecovery: Bool {
+        let scrapeInterval = alert.inputs.jobs.map(\.interval).max() ?? .zero
+        let delay = alert.rule.forDuration + (scrapeInterval + alert.interval) * 2
+        return runs.allSatisfy { run in
+            guard let first = run.alerts[number].firing.first(where: { $0.from >= run.start }) else { return true }
+            guard let outage = run.finalOutage, outage.upperBound - outage.lowerBound > delay else { return false }
+            return first.from >= outage.upperBound
         }
     }
 

@@ -86,6 +86,8 @@ struct AlertTest: Sendable {
 
         let testbed = try scenario.makeTestbed(seed: seed)
         defer { testbed.cancelTimers() }
+        let plan = plan(for: scenario, on: testbed)
+        scenario.token = plan.token
         // Real faults are not aligned with scrapes, so each seed has its own offset.
         let healthyPeriod = quietPeriod + longestInterval * Int((seed &* 37) % 100) / 100
         let timing = RunningScenario.Timing.withBaseline(of: Self.settlingTime + healthyPeriod)
@@ -94,7 +96,7 @@ struct AlertTest: Sendable {
         _ = testbed.advance(within: Scenario.durationRange.upperBound) { running.isWarmingUp || ended != nil }
 
         let start = testbed.now + Self.settlingTime
-        let log = try ScrapeLog(testbed, plan(for: scenario, on: testbed))
+        let log = try ScrapeLog(testbed, plan)
         testbed.advance(by: start - testbed.now)
         log.start()
         testbed.advance(by: healthyPeriod)
@@ -134,7 +136,7 @@ struct AlertTest: Sendable {
     ) throws -> [AlertHistory] {
         let times = (0...Int(length.nanoseconds / interval.nanoseconds)).map { interval * $0 }
         let extremes = alerts.map { $0.rule.comparison?.extremes(over: length, every: interval) ?? [] }
-        let curves = options.keepsCurves ? alerts.compactMap { $0.rule.comparison?.value } : []
+        let curves = options.keepsCurves ? alerts.compactMap { $0.rule.comparison?.query } : []
         let queries = ["ALERTS"] + Set(curves).subtracting(["ALERTS"]).sorted()
         let samples = try Promtool.evaluate(
             times.flatMap { time in queries.map { ($0, time) } }
@@ -191,6 +193,20 @@ struct AlertTest: Sendable {
         )
     }
 
+    /// Gives the agents a management token, because the tokens in the user's configuration exist only in production.
+    private static func withWorkingTokens(_ configuration: String) -> String {
+        guard let settings = JSONValue.reading(Array(configuration.utf8)),
+            let acl = settings["acl"], acl["enabled"] == .bool(true)
+        else {
+            return configuration
+        }
+
+        let token = acl["tokens"]?["initial_management"] ?? .string(FakeConsul.managementToken)
+        let names = Set((acl["tokens"]?.members ?? []).map(\.name)).subtracting(["agent_recovery", "agent_master"])
+        let tokens = names.union(["initial_management", "agent"]).sorted().map { (name: $0, value: token) }
+        return settings.with("acl", acl.with("tokens", .object(tokens))).prettyJSON
+    }
+
     /// Returns the scenario with agents that Prometheus can scrape, and with faults that last long enough.
     private func prepared(_ scenario: Scenario) -> Scenario {
         var scenario = scenario
@@ -202,6 +218,9 @@ struct AlertTest: Sendable {
         ]
 
         scenario.configuration = telemetry.asTelemetry(of: scenario.configuration)
+        if scenario.token.isEmpty {
+            scenario.configuration = Self.withWorkingTokens(scenario.configuration)
+        }
         if scenario.datacenters.isEmpty {
             let size = options.scraping.clusterSize(for: scenario, servers: options.servers)
             scenario.servers = size.servers
@@ -228,13 +247,17 @@ struct AlertTest: Sendable {
 }
 
 extension JSONValue {
+    fileprivate func with(_ name: String, _ value: JSONValue) -> JSONValue {
+        .object(members.filter { $0.name != name } + [(name, value)])
+    }
+
     /// Returns a configuration with these settings in its `telemetry`.
     fileprivate func asTelemetry(of configuration: String) -> String {
         // A scenario can add its instances only to JSON.
         if case .object(let members)? = JSONValue.reading(Array((configuration.isEmpty ? "{}" : configuration).utf8)) {
             let others = JSONValue.object(members)["telemetry"]?.members.filter { self[$0.name] == nil } ?? []
             let telemetry = JSONValue.object(others + self.members)
-            return JSONValue.object(members.filter { $0.name != "telemetry" } + [("telemetry", telemetry)]).prettyJSON
+            return JSONValue.object(members).with("telemetry", telemetry).prettyJSON
         }
         return configuration + "\ntelemetry = \(hcl)\n"
     }
@@ -260,6 +283,8 @@ struct AlertRun: Sendable {
     let coverage: ScrapeLog.Coverage
     /// True if a step ran, or a load started after the healthy period.
     let hasFault: Bool
+    /// The time from the last step until all faults had ended.
+    let finalOutage: Range<Duration>?
 
     init(
         _ run: ScenarioRun,
@@ -277,6 +302,7 @@ struct AlertRun: Sendable {
         let events = run.executedSteps.map(\.at) + run.scenario.loads.compactMap(\.at)
         start = began + (run.executedSteps.first?.at ?? events.min() ?? .zero)
         hasFault = !events.isEmpty
+        finalOutage = run.finalOutage.map { (began + $0.lowerBound)..<(began + $0.upperBound) }
         duration = run.duration
         self.end = end
         self.length = length
@@ -365,7 +391,7 @@ struct AlertHistory: Sendable {
         values = found.min().flatMap { least in found.max().map { least...$0 } }
         var curves: [String: Curve] = [:]
 
-        if let expression = rule.comparison?.value {
+        if let expression = rule.comparison?.query {
             for sample in samples where sample.expression == expression && sample.value.isFinite {
                 let labels = sample.labels.filter { $0.name != "__name__" && $0.name != "job" }
                 let name = labels.map { "\($0.name)=\($0.value)" }.joined(separator: " ")

@@ -37,6 +37,38 @@ struct Promtool {
         }
     }
 
+    /// Returns the reason why Prometheus would not load a file; nil if it would.
+    ///
+    /// - Throws: `IOError` if promtool can't be run.
+    static func rejection(of file: RuleFile) throws(IOError) -> String? {
+        let name = "rules.json"
+        let result = try Tool.run(["promtool", "check", "rules", name], on: [(name, file.forPromtool.json)])
+        guard result.status != 0 else { return nil }
+
+        // Paths and positions refer to the temporary file.
+        let errors = result.output.split(separator: name + ": ").dropFirst().first ?? result.output[...]
+        let lines = errors.split(separator: "\n").filter { !$0.hasPrefix("/") }
+        return lines.map { $0.drop { $0.isNumber || $0 == ":" || $0 == " " } }.joined(separator: " ")
+    }
+
+    /// Shortens each range of an expression by a millisecond.
+    ///
+    /// promtool evaluates rules at the exact times of the samples, which a running Prometheus does not. Before version
+    /// 3, a range would then have a sample at both ends, so one more than in production.
+    static func withOpenRanges(_ expression: String) -> String {
+        let tokens = (try? PromQLToken.scan(expression)) ?? []
+        var bytes = Array(expression.utf8)
+        for index in tokens.indices.dropFirst().reversed() {
+            guard tokens[index - 1].spelling == "[",
+                case .duration(let range) = tokens[index].kind, range > .milliseconds(1)
+            else {
+                continue
+            }
+            bytes.replaceSubrange(tokens[index].range, with: "\(range.milliseconds - 1)ms".utf8)
+        }
+        return String(decoding: bytes, as: UTF8.self)
+    }
+
     /// An expression, and the time of the test at which it is evaluated. `ALERTS` gives the alerts with their states.
     typealias Query = (expression: String, at: Duration)
 
@@ -65,7 +97,7 @@ struct Promtool {
         ]
 
         let files = [
-            (name: "rules.json", content: file.withRuleIDs.json),
+            (name: "rules.json", content: file.forPromtool.json),
             (name: "test.json", content: test.json),
         ]
 

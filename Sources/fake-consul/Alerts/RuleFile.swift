@@ -20,6 +20,8 @@ struct RuleFile: Sendable {
         /// The evaluation interval of the rule's group; nil for the global one.
         let interval: Duration?
         let labels: [String]
+        /// A label whose template contains the value of the expression.
+        let labelWithValue: String?
         /// The templates that Prometheus expands with an alert's labels.
         let templates: [Template]
         /// The location of the expression in the file.
@@ -110,13 +112,17 @@ struct RuleFile: Sendable {
     static let ruleIDLabel = "fake_consul_rule"
 
     /// The same file in JSON, which is YAML too, with the number of each alert as a label.
-    var withRuleIDs: JSONValue {
+    var forPromtool: JSONValue {
         var number = -1
         return content.replacing("groups") { group in
-            group.replacing("rules") { rule in
+            // Only Thanos and Mimir know these settings.
+            let settings = group.members.filter { !["partial_response_strategy", "source_tenants"].contains($0.name) }
+            return JSONValue.object(settings).replacing("rules") { rule in
                 number += 1
+                let expression = JSONValue.string(Promtool.withOpenRanges(rule.text("expr")))
+                let members = rule.members.map { (name: $0.name, value: $0.name == "expr" ? expression : $0.value) }
                 // On a recorded metric, the label would change which series an operator matches.
-                guard case .object(let members) = rule, rule["record"] == nil else { return rule }
+                guard rule["record"] == nil else { return .object(members) }
                 var labels = members.first { $0.name == "labels" }?.value.members ?? []
                 labels.append((Self.ruleIDLabel, .string("\(number)")))
                 return .object(members.filter { $0.name != "labels" } + [("labels", .object(labels))])
@@ -140,6 +146,11 @@ extension JSONValue {
 }
 
 extension RuleFile.Rule {
+    /// Returns false for a template that only chooses a text by the value, such as a severity.
+    private static func printsValue(_ template: String) -> Bool {
+        template.contains("$value") && !template.contains("if ")
+    }
+
     fileprivate init(
         _ definition: RuleDefinition,
         every interval: Duration,
@@ -157,6 +168,7 @@ extension RuleFile.Rule {
         line = location.line
         column = location.column
         labels = definition.labels.members.map(\.name)
+        labelWithValue = definition.labels.members.first { Self.printsValue($0.value.text) }?.name
         templates = [("labels", definition.labels), ("annotations", definition.annotations)].flatMap { kind, texts in
             texts.members.map { name, text in
                 let location = document.locate(FakeConsulError("", field: "\(rule)\(kind).\(name)"))
@@ -350,6 +362,9 @@ struct Comparison: Sendable {
     let sign: String
     let number: Double
 
+    /// The value, as promtool evaluates it.
+    var query: String { Promtool.withOpenRanges(value) }
+
     /// The first comparison of an expression. If both sides are metrics, the value is their difference.
     init?(in expression: String, _ query: PromQL) {
         guard let (left, sign, right) = query.comparison else { return nil }
@@ -384,7 +399,7 @@ struct Comparison: Sendable {
     ///   - step: the time between two evaluations.
     func extremes(over length: Duration, every step: Duration) -> [String] {
         ["max", "min"].map {
-            "\($0)_over_time(\($0)(\(value))[\(length.milliseconds)ms:\(step.milliseconds)ms])"
+            "\($0)_over_time(\($0)(\(query))[\(length.milliseconds)ms:\(step.milliseconds)ms])"
         }
     }
 

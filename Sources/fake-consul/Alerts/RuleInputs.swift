@@ -87,6 +87,12 @@ struct RuleInputs: Sendable {
             "\($0)() depends on when the outage happens; test the expression without it"
         }
 
+        if !functions.isDisjoint(with: ["time", "timestamp"]),
+            let date = selectors.compactMap(\.metric).first(where: { $0.hasSuffix("_time_seconds") })
+        {
+            gaps.append("promtool's clock starts in 1970, unlike \(date); test changes(\(date)[5m]) instead")
+        }
+
         let other = scraping.otherJobs?.first { job in selectors.contains { $0.metric == "up" && $0.canMatch(job) } }
         if let other, other.jobLabels != nil || selectors.contains(where: { $0.metric == "up" && $0.job == nil }),
             rules.contains(where: { $0.query.combinesJobs })

@@ -102,6 +102,10 @@ struct RuleLint {
             }
         }
 
+        if warnings.isEmpty, let reason = shortRange(in: rule.query, of: rule) ?? Self.changingLabel(of: rule) {
+            warnings.append(warning(.mayNotWork, reason))
+        }
+
         for reason in wrongLabels where !warnings.contains(where: { $0.reason == reason }) {
             warnings.append(warning(.mayNotWork, reason))
         }

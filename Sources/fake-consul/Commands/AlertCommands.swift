@@ -31,9 +31,25 @@ extension Subcommand {
             }
         }
 
-        let verdict = RuleLint.verdict(of: checks)
+        var verdict = RuleLint.verdict(of: checks)
+        let rejections = rejections(of: files)
+        lines += rejections
+        if verdict.isPass, !rejections.isEmpty {
+            // The user's Prometheus may be newer than this promtool.
+            verdict = .inconclusive("a Prometheus of promtool's version would not load these rules")
+        }
+
         Terminal.print(([verdict.description] + lines).joined(separator: "\n"))
         try finish(with: verdict, call, scraping)
+    }
+
+    private static func rejections(of files: [RuleFile]) -> [String] {
+        do {
+            return try files.compactMap { file in try Promtool.rejection(of: file).map { "\(file.name): \($0)" } }
+        } catch {
+            Terminal.printError("Could not run promtool, so functions, types and template syntax were not checked.")
+            return []
+        }
     }
 
     private static func test(_ call: CommandCall) throws {

@@ -111,7 +111,7 @@ struct AlertTestTests {
     @Test func states_becomeSpans() throws {
         let file = try Self.rules(("A", "x > 1", "0s"), ("A", "y > 1", "0s"))
         expectEqual(
-            file.withRuleIDs["groups"]?.elements.first?["rules"]?.elements.last?["labels"]?["fake_consul_rule"]?.text,
+            file.forPromtool["groups"]?.elements.first?["rules"]?.elements.last?["labels"]?["fake_consul_rule"]?.text,
             "1"
         )
 

@@ -30,6 +30,8 @@ struct AlertSubject: Sendable {
     /// The rules of a second file.
     var recordings = ""
     var groupInterval = "15s"
+    /// The settings of the agents.
+    var configuration: String?
 
     private func inputs() throws -> (file: RuleFile, scraping: Scraping) {
         let files = try ["{alert: A, expr: '\(expression)', for: \(wait)}", recordings].map {
@@ -54,7 +56,8 @@ struct AlertSubject: Sendable {
         options.checksEachScenario = true
         options.outage = .seconds(150)
         let setup = "clients = 1\ngiven { register = \"web\" }\n"
-        let scenarios = try steps.enumerated().map { try Scenario(parsing: setup + $1, name: "\($0).hcl") }
+        var scenarios = try steps.enumerated().map { try Scenario(parsing: setup + $1, name: "\($0).hcl") }
+        scenarios[0].configuration = configuration ?? scenarios[0].configuration
         return try AlertTest(file, options).run(scenarios, seeds: 1...seeds)
     }
 }
@@ -137,6 +140,9 @@ struct AlertVerdictTests {
             "several datacenters"
         ),
         (Subject(expression: down, job: Subject.single, seeds: 2), "by chance"),
+        (Subject(expression: "delta(up[1m]) > 0", wait: "0s"), "only after the recovery"),
+        (Subject(expression: "up offset 3m == 0"), "only after the recovery"),
+        (Subject(expression: #"time() - process_start_time_seconds{job="consul"} < 60"#), "starts in 1970"),
         (Subject(expression: down, wait: "3h"), "more than 2h"),
         (Subject(expression: down + " unless on() maintenance"), "maintenance is not simulated"),
         (Subject(expression: down + " and on() hour() < 1"), "hour()"),
@@ -159,6 +165,9 @@ struct AlertVerdictTests {
         (Subject(expression: down, job: Subject.unrelabeled), "fires before the fault"),
         (Subject(expression: "rate(consul_kvs_apply_count[1m]) > 0", steps: [underLoad]), "fires before the fault"),
         (Subject(expression: "sum(rate(consul_kvs_apply_count[1m])) == 0", steps: [underLoad]), "only after"),
+        (Subject(expression: "increase(consul_raft_state_leader[15s]) > 0", wait: "0s"), "never fires"),
+        (Subject(expression: "sum_over_time(up[1m]) < 5"), "fires before the fault"),
+        (Subject(expression: "sum_over_time(up[1m:15s]) < 5"), "fires before the fault"),
         (Subject(expression: down, groupInterval: "3m"), "never fires"),
     ]
 
@@ -170,7 +179,10 @@ struct AlertVerdictTests {
     }
 
     private static let withInstances = #"instances "db" { count = 1 }"# + "\n" + Subject.leaderLoss
+    private static let flapping = #"step { at = "1s"  crash = "s1"  for = "20s"  times = 2  every = "1m" }"#
     private static let working: [Subject] = [
+        Subject(expression: "changes(up[2m]) > 3", wait: "0s", steps: [flapping]),
+        Subject(expression: down, groupInterval: "15s, partial_response_strategy: warn"),
         Subject(expression: "sum_over_time(up[1m]) < 3", wait: "0s"),
         Subject(expression: "count(consul_server_isLeader) < 3", steps: [withInstances]),
         Subject(
@@ -192,6 +204,13 @@ struct AlertVerdictTests {
             job: Subject.listed + ", metric_relabel_configs: [{target_label: team, replacement: a}]"
         ),
     ]
+
+    @Test(arguments: [(", bearer_token: b", "PASS"), ("", "INCONCLUSIVE")])
+    func agentsWithACLs_needAJobWithAToken(_ credentials: String, _ verdict: String) throws {
+        var subject = Subject(expression: Self.down, job: Subject.listed + credentials)
+        subject.configuration = #"{"acl": {"enabled": true, "default_policy": "deny", "tokens": {"agent": "a"}}}"#
+        try expect(subject.test().description, hasPrefix: verdict)
+    }
 
     @Test(arguments: working)
     func workingAlert_passes(_ subject: Subject) throws {
@@ -229,6 +248,18 @@ struct LintVerdictTests {
         var idle = row.correct
         idle.expression = "node_load1 > 1"
         try expectEqual(RuleLint.verdict(of: idle.lint()).name, "inconclusive")
+    }
+
+    @Test(arguments: [
+        ("rate(consul_raft_apply[15s]) > 1", "a", "failed"),
+        ("rate(consul_raft_apply[30s]) > 1", "a", "passed"),
+        ("rate(consul_raft_apply[15s:5s]) > 1", "a", "passed"),
+        ("rate(consul_raft_apply[1m]) > 1", "{{ $value }}", "failed"),
+        ("rate(consul_raft_apply[1m]) == 0", "{{ $value }}", "passed"),
+    ])
+    func rate_needsTwoSamples_andStableLabels(_ expression: String, _ label: String, _ verdict: String) throws {
+        let subject = AlertSubject(expression: expression, wait: "1m, labels: {a: '\(label)'}")
+        try expectEqual(RuleLint.verdict(of: subject.lint()).name, verdict)
     }
 
     @Test func matcher_isInconclusive_whenItsLabelIsExternal() throws {
