@@ -6,6 +6,10 @@ import FakeConsul
 struct ComparisonCoverage {
     /// The number of requests whose responses were compared.
     private(set) var comparedCount = 0
+    /// The number of those that both releases rejected.
+    private(set) var rejectedCount = 0
+    /// The number of compared requests that show the program at work.
+    private(set) var programCount = 0
     /// The number of those that at least one release accepted, with another status than 404.
     private(set) var acceptedCount = 0
     /// The requests that were not compared, not even when the client sent them another time. So this has neither a
@@ -41,10 +45,22 @@ struct ComparisonCoverage {
 
             compared.insert(content)
             comparedCount += 1
+            rejectedCount += old.isError && new.isError ? 1 : 0
+            guard before.requests[number]?.isIncidental != true else { continue }
+
+            programCount += 1
             acceptedCount += [old, new].contains { !$0.isError && $0.status != "404" } ? 1 : 0
         }
 
         uncompared = skipped.filter { !compared.contains($0) }.map(\.name)
+    }
+}
+
+extension Request {
+    /// True for an agent's own watch, a readiness probe or the web UI. They also occur if the program does nothing.
+    fileprivate var isIncidental: Bool {
+        let isWatch = method == .get && remoteAddress == Self.inProcessAddress && headers[.userAgent] == nil
+        return isWatch || !path.starts(with: "/v1/".utf8) || path.starts(with: "/v1/status/".utf8)
     }
 }
 

@@ -42,14 +42,16 @@ struct UpgradeReport {
     var verdict: Verdict {
         let breaking = ([self] + mixed.filter { $0.agents == from }).map { $0.findings.filter(\.isHarmful) }
         let violation = breaking.first { !$0.isEmpty }.map { "\(counted($0.count, "breaking change")) in Consul \(to)" }
-        let detail = "compared between Consul \(from) and \(to)"
+        let rejected = coverage.rejectedCount > 0 ? ", which both reject \(coverage.rejectedCount)" : ""
+        let detail = "compared between Consul \(from) and \(to)\(rejected)"
         return Verdict(
             violation: violation,
             gaps: gaps,
             evidence: coverage.acceptedCount > 0 ? .init(coverage.comparedCount, "response", detail: detail) : nil,
-            otherwise: coverage.comparedCount > 0
+            otherwise: coverage.programCount > 0
                 ? "both releases rejected every request: record a run in which the program works"
-                : "the recording has no requests to agents: check that the program uses CONSUL_HTTP_ADDR"
+                : "the recording has no requests to agents, except for their own watches, /v1/status and the web UI: "
+                    + "check that the program uses CONSUL_HTTP_ADDR"
         )
     }
 
@@ -102,7 +104,9 @@ struct UpgradeReport {
             gaps.append("a reset removed \(requests) from the recording: record a run without `sim reset`")
         }
 
-        if !coverage.uncompared.isEmpty {
+        if recording.requestNames.contains(where: { $0.path == "PUT /v1/agent/leave" }) {
+            gaps.append("an agent left, and no recording shows refused connections: record a run without `leave`")
+        } else if !coverage.uncompared.isEmpty {
             let names = abbreviated(coverage.uncompared.unique, to: 3) { $0 }
             gaps.append(
                 "\(counted(coverage.uncompared.count, "request")) got no response to compare, or only the error of an "

@@ -129,6 +129,20 @@ struct UpgradeReportTests {
         expect(try report(recorded).verdict.description, hasPrefix: verdict)
     }
 
+    @Test(arguments: [
+        ("/v1/catalog/nodes", true, "passed"),
+        ("/v1/catalog/nodes", false, "inconclusive"),
+        ("/v1/status/leader", true, "inconclusive"),
+        ("/", true, "inconclusive"),
+    ])
+    func evidence_excludesWatchesAndReadinessProbes(path: String, isOfClient: Bool, verdict: String) throws {
+        let recorded = try RecordedWorld(#"simulation { consul_version = "1.16" }"#, seed: 1)
+        let headers = isOfClient ? [(name: "User-Agent", value: "curl")] : []
+        let request = try require(Request(method: "GET", target: path, headers: headers, body: []))
+        _ = recorded.world.takeResponse(to: recorded.world.submit(request), within: .seconds(2))
+        expectEqual(try report(recorded).verdict.name, verdict)
+    }
+
     @Test func copyWithMixedReleases_isInconclusive() throws {
         let file = #"{"Nodes": [{"Node": "a", "Role": "server"}, {"Node": "b", "Version": "1.17.1"}]}"#
         let recorded = RecordedWorld(try DatacenterCopyTests.plan(DatacenterCopy(file: Array(file.utf8))))

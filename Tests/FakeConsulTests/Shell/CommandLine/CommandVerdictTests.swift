@@ -95,6 +95,7 @@ struct CommandVerdictTests {
             #"record '"$0" members; "$0" sim crash all; "$0" kv put "a " x'; "$0" upgrade r -to 1.22"#,
             "no recording shows"
         ),
+        (#"record '"$0" kv put a x; "$0" leave'; "$0" upgrade r -to 1.22"#, "an agent left"),
         (#"record '"$0" kv get missing'; "$0" upgrade r -to 1.22"#, "rejected every request"),
         (#""$0" run -sim-consul-version 1.16,1.22 -hcl 'watches=[{type="nodes" args=["true"]}]' true"#, "no request"),
         (#""$0" run -sim-consul-version 1.16,1.22 \#(pinned) "$0" kv put "a " x"#, "keep their releases"),
@@ -103,6 +104,18 @@ struct CommandVerdictTests {
     ])
     func missingData_isInconclusive(script: String, reason: String) async throws {
         try await expectRun(script, status: 3, prints: reason)
+    }
+
+    @Test(
+        .enabled(if: (try? Promtool.require()) != nil, "needs promtool"),
+        arguments: [
+            ("expr: 'increse(consul_raft_apply[1m]) > 0'", "unknown function"),
+            ("expr: up == 0, annotations: {a: '{{ $label.instance }}'}", "undefined variable"),
+        ]
+    )
+    func lint_doesNotPass_whenPrometheusRejectsTheFile(rule: String, reason: String) async throws {
+        folder.write(Array("groups: [{name: a, rules: [{alert: A, \(rule)}]}]".utf8), to: "a.yml")
+        try await expectRun(#""$0" alerts lint a.yml"#, status: 3, prints: reason)
     }
 
     /// `validate` is one of Consul's commands, so it has Consul's messages and statuses.
