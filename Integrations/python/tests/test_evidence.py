@@ -3,11 +3,12 @@
 
 import subprocess
 import sys
+from concurrent.futures import Future
 
 import consul
 import pytest
 
-from fake_consul import InconclusiveError, actions, find_binary
+from fake_consul import InconclusiveError, actions, find_binary, start
 
 
 def run(*arguments):
@@ -73,6 +74,19 @@ def test_a_rule_without_a_block_is_checked_at_the_end(pytester):
     result = pytester.runpytest_subprocess()
     result.assert_outcomes(passed=1, failed=1)
     result.stdout.fnmatch_lines(["*test_idle*", "INCONCLUSIVE: f1 * was never applied*"])
+
+
+def test_a_rule_is_checked_at_the_end_of_its_simulation():
+    with pytest.raises(InconclusiveError, match="never applied"), start() as simulation:
+        simulation.faults.fail("txn-conflict")
+
+
+@pytest.mark.parametrize(
+    "condition", [lambda: filter(None, []), Future, lambda: consul.Consul().kv.get("missing")]
+)
+def test_a_condition_that_is_always_true_is_rejected(consul_agent, condition):
+    with pytest.raises(TypeError, match="always true"):
+        consul_agent.wait_until(condition)
 
 
 def test_a_failure_keeps_its_count_after_its_end(consul_agent):

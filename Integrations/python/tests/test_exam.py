@@ -33,6 +33,7 @@ def test_an_exam_that_skips_every_test_case_does_not_pass():
     report = fake_consul.exam([], only=["session-gone"], options=["-like", "traefik"])
     assert report.verdict == "inconclusive"
     assert not report.passed
+    assert not report
 
 
 def test_an_exam_without_a_program_is_rejected():

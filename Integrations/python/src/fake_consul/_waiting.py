@@ -6,7 +6,9 @@ from __future__ import annotations
 import asyncio
 import inspect
 import threading
+from collections.abc import Iterator
 from concurrent.futures import Future
+from functools import partial
 from typing import Callable, TypeVar
 
 from .errors import FakeConsulError
@@ -41,10 +43,21 @@ def checked(result: T) -> T:
             "The condition returned an awaitable, which is always true. "
             "Use `await wait_until_async(...)`."
         )
-    if inspect.isroutine(result) or inspect.isgenerator(result) or inspect.isasyncgen(result):
+    is_lazy = isinstance(result, (Iterator, Future, partial)) and not hasattr(result, "read")
+    if is_lazy or inspect.isroutine(result) or inspect.isasyncgen(result):
         raise TypeError(f"The condition returned {result!r}, which is always true. Evaluate it.")
     if isinstance(result, (asyncio.Event, threading.Event)):
         raise TypeError("The condition returned an event, which is always true. Call is_set().")
+    if (
+        isinstance(result, tuple)
+        and len(result) == 2
+        and str(result[0]).isdigit()
+        and not result[1]
+    ):
+        raise TypeError(
+            "The condition returned a pair like py-consul's (index, data), which is always true. "
+            "Test the data, with [1]."
+        )
     return result
 
 

@@ -33,6 +33,9 @@ class ExamReport:
         """True if at least one test case applies, and all that apply have passed."""
         return self.verdict == "passed"
 
+    def __bool__(self) -> bool:
+        return self.passed
+
     def __str__(self) -> str:
         return self.text
 

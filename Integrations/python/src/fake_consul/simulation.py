@@ -20,7 +20,7 @@ from ._process import Process
 from ._values import parse_time
 from ._waiting import checked, require_no_loop
 from .clock import Clock
-from .errors import FakeConsulError
+from .errors import FakeConsulError, InconclusiveError
 from .faults import Faults
 from .journal import Journal
 from .kv import KV
@@ -241,9 +241,12 @@ class FakeConsul:
 
     def __exit__(self, error_type: object, *_: object) -> None:
         death = self._unexpected_exit()
+        gap = None if death or error_type else self.faults._first_gap()
         self.stop()
         if death and error_type is None:
             raise FakeConsulError(death)
+        if gap:
+            raise InconclusiveError(gap)
 
     def _unexpected_exit(self) -> str | None:
         """Returns an error message if the process has exited without a call to `stop()`."""
