@@ -6,6 +6,9 @@ import FakeConsul
 struct ExpectationCheck {
     /// Nil for a journal assertion, which is evaluated at the end.
     private let expected: ResolvedScenario.Expectation?
+    private let start: ResolvedScenario.Trigger
+    /// The time at which the expectation became active; nil if it includes the warm-up, or is not active yet.
+    private var activeSince: Instant?
     /// The request statistics since the expectation became active; nil until then.
     private var stats: RequestStats?
     private var falseSince: Duration?
@@ -24,7 +27,8 @@ struct ExpectationCheck {
     private var evaluations = 0
     private(set) var verdict = Verdict.inconclusive("the run ended before it was decided")
 
-    init(_ expected: ResolvedScenario.Expectation?) {
+    init(_ expected: ResolvedScenario.Expectation?, start: ResolvedScenario.Trigger) {
+        self.start = start
         self.expected = expected
         wasAlwaysTrue = expected.map { $0.mode.mayBeFalse && !$0.condition.measure.isCumulative } ?? false
     }
@@ -33,14 +37,16 @@ struct ExpectationCheck {
     ///
     /// - Parameter recheck: receives the delay after which the caller must evaluate the expectation again.
     mutating func evaluate(at run: RunningScenario, recheck: (Duration) -> Void) {
-        guard failedAt == nil, let expected else { return }
+        guard failedAt == nil else { return }
+
+        let isActive = activate(run, recheck)
+        guard let expected else { return }
 
         if wasAlwaysTrue, run.canEvaluate(expected.condition) {
             var stats = RequestStats(from: 0)
             wasAlwaysTrue = run.check(expected.condition, &stats).holds
         }
 
-        let isActive = activate(expected, run, recheck)
         // Keys and services may be expected to be gone, but clients must act while the expectation applies.
         if !hasSeenSubject, isActive || expected.condition.measure.subject != .load {
             hasSeenSubject = run.hasSubject(of: expected.condition)
@@ -78,18 +84,16 @@ struct ExpectationCheck {
     }
 
     /// Activates the expectation if its trigger has fired, and returns true if it is active.
-    private mutating func activate(
-        _ expected: ResolvedScenario.Expectation,
-        _ run: RunningScenario,
-        _ recheck: (Duration) -> Void
-    ) -> Bool {
+    private mutating func activate(_ run: RunningScenario, _ recheck: (Duration) -> Void) -> Bool {
         if stats != nil {
             return true
         }
 
-        guard run.canEvaluate(expected.condition) else { return false }
+        if let expected, !run.canEvaluate(expected.condition) {
+            return false
+        }
 
-        switch expected.start {
+        switch start {
         case .at(let time):
             if run.now < time {
                 if run.now == .zero {
@@ -108,7 +112,8 @@ struct ExpectationCheck {
         }
 
         stats = RequestStats(from: run.requests.count)
-        if expected.condition.isAboutPath, run.now > .zero {
+        activeSince = run.now > .zero ? run.testbed.now : nil
+        if let expected, expected.condition.isAboutPath, run.now > .zero {
             stats?.earlierRequestsToPath = run.testbed.journal.requests(to: expected.condition.subject)
         }
         return true
@@ -149,16 +154,18 @@ struct ExpectationCheck {
 
     /// Evaluates the expectation at the end of the run.
     mutating func conclude(_ assertion: Expect.Assertion, _ run: RunningScenario) {
-        if case .journal(let match, let expectation) = assertion {
+        guard stats != nil else {
+            verdict = .inconclusive("never evaluated, because its start time or trigger did not come")
+            return
+        }
+
+        if case .journal(var match, let expectation) = assertion {
+            match.since = [match.since, activeSince].compactMap { $0 }.max()
             verdict = run.testbed.journal.verify(JournalCheck(match, expectation)).verdict
             failedAt = verdict.isFailure ? run.now : nil
         }
 
         guard failedAt == nil, let expected else { return }
-        guard stats != nil else {
-            verdict = .inconclusive("never evaluated, because its start time or trigger did not come")
-            return
-        }
 
         if case .end = expected.mode {
             check(expected, run, hasToHold: true)
@@ -230,8 +237,9 @@ struct ExpectationCheck {
             return .inconclusive("no request matched the path")
         }
 
-        let match = JournalMatch(RequestMatch(path: PathPattern(condition.subject)))
-        let verdict = run.testbed.journal.verify(JournalCheck(match, .atMost(total))).verdict
+        let match = JournalMatch(RequestMatch(path: PathPattern(condition.subject)), since: activeSince)
+        let matching = run.testbed.journal.verify(JournalCheck(match, .atLeast(1))).count
+        let verdict = run.testbed.journal.verify(JournalCheck(match, .atMost(count == 0 ? matching : total))).verdict
         return verdict.isPass
             ? Verdict.Evidence(count, "request").map(Verdict.passed) ?? verdict : .inconclusive(verdict.reason)
     }

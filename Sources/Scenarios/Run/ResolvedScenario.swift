@@ -35,7 +35,6 @@ struct ResolvedScenario {
 
         let mode: Mode
         let condition: Condition
-        let start: Trigger
     }
 
     let scenario: Scenario
@@ -44,11 +43,13 @@ struct ResolvedScenario {
     let starts: [Trigger?]
     /// The expectations; nil for journal assertions.
     let expectations: [Expectation?]
+    /// The trigger that activates each expectation.
+    let expectationStarts: [Trigger]
 
     /// The measures that are evaluated continuously during the run.
     private var watched: Set<Condition.Measure> {
         let startConditions =
-            triggers.map(\.condition) + (starts + expectations.map { $0?.start }).map { $0?.condition }
+            (triggers + expectationStarts).map(\.condition) + starts.map { $0?.condition }
         let conditions = expectations.map { expectation -> Condition? in
             let isCounted = expectation?.condition.measure.isCumulative ?? true
             return if case .end? = expectation?.mode, isCounted { nil } else { expectation?.condition }
@@ -112,11 +113,16 @@ struct ResolvedScenario {
 
         self.starts = starts
         var expectations: [Expectation?] = []
+        var expectationStarts: [Trigger] = []
         for (index, expectation) in scenario.expectations.enumerated() {
+            let path = "expect[\(index)].after"
+            let after = expectation.after.isEmpty ? nil : try names.trigger(expectation.after, at: path)
+            expectationStarts.append(after ?? .at(expectation.at ?? .zero))
             expectations.append(try names.expectation(expectation, at: "expect[\(index)]"))
         }
 
         self.expectations = expectations
+        self.expectationStarts = expectationStarts
         for (kind, names) in [("load", names.loads), ("step", names.steps)] {
             var known: Set<String> = []
             guard let duplicate = names.firstIndex(where: { !$0.isEmpty && !known.insert($0).inserted }) else {
@@ -189,7 +195,7 @@ struct ResolvedScenario {
         let expectations = expectations.enumerated().flatMap { index, expectation in
             [
                 ("expect[\(index)]", expectation?.condition),
-                ("expect[\(index)].after", expectation?.start.condition),
+                ("expect[\(index)].after", expectationStarts[index].condition),
             ]
         }
 
@@ -384,18 +390,13 @@ private struct Names {
             return nil
         }
 
-        let start: ResolvedScenario.Trigger =
-            expectation.after.isEmpty
-            ? .at(expectation.at ?? .zero)
-            : try trigger(expectation.after, at: path + ".after")
-
         let condition = try condition(text, at: path + "." + name)
         if case .end = mode, expectation.at != nil, !condition.measure.isCumulative {
             let message = "has no effect on a final check; add within, or use always or never"
             throw FakeConsulError(message, field: path + ".at")
         }
 
-        return ResolvedScenario.Expectation(mode: mode, condition: condition, start: start)
+        return ResolvedScenario.Expectation(mode: mode, condition: condition)
     }
 
     func check(_ action: Action, before step: Int, at path: String) throws(FakeConsulError) {

@@ -75,6 +75,7 @@ package final class RunningScenario {
     private static let conditionTimeout = Duration.seconds(600)
     /// An upper limit that no reasonable scenario reaches.
     private static let maxEvents = 10_000_000
+    static let journalCapacity = 200_000
 
     init(
         _ resolved: ResolvedScenario,
@@ -98,7 +99,8 @@ package final class RunningScenario {
         progress = resolved.scenario.steps.map { _ in .waiting }
         schedules = resolved.scenario.drawSchedules(on: testbed)
         timeline = Timeline(testbed)
-        checks = resolved.expectations.map { ExpectationCheck($0) }
+        checks = zip(resolved.expectations, resolved.expectationStarts).map { ExpectationCheck($0, start: $1) }
+        testbed.journal.ignoresInProcessClients = command != nil
         prepare(0)
     }
 
@@ -212,7 +214,7 @@ package final class RunningScenario {
         // Reports show the callers of each instance, and checks of the journal need all of it.
         let readsJournal = command != nil || resolved.expectations.contains { $0?.condition.isAboutPath ?? true }
         if readsJournal || !testbed.state.instances(since: startedAt).isEmpty {
-            testbed.journal.setCapacity(200_000)
+            testbed.journal.setCapacity(Self.journalCapacity)
         }
 
         observer.watchedData = resolved.watchedData

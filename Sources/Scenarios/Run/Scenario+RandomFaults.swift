@@ -108,12 +108,12 @@ extension ScenarioRun {
             result.loads[index].after = ""
         }
 
-        for case (let index, let expectation?) in resolved.expectations.enumerated() {
-            guard let start = time(of: expectation.start) else { continue }
+        for (index, expectation) in resolved.expectations.enumerated() {
+            guard let start = time(of: resolved.expectationStarts[index]) else { continue }
 
             result.expectations[index].after = ""
             // A check of the final state takes no start time.
-            if case .end = expectation.mode, !expectation.condition.measure.isCumulative {
+            if let expectation, case .end = expectation.mode, !expectation.condition.measure.isCumulative {
                 continue
             }
             result.expectations[index].at = start

@@ -8,31 +8,58 @@ extension Scenario {
     ///
     /// - Parameter progress: called after each run with the number of completed runs, by one thread at a time.
     /// - Returns: the run with the lowest seed that fails, or else the last one that passes. Not every seed has to
-    ///   exercise every expectation, so the result is inconclusive only if all seeds are.
+    ///   exercise every expectation, but if most seeds are inconclusive, or one lacks data, the result is
+    ///   such a run.
     public func run(
         seeds: some Sequence<UInt64>,
         progress: @escaping @Sendable (Int) -> Void = { _ in }
     ) throws(FakeConsulError) -> ScenarioRun {
-        var last: Result<ScenarioRun, FakeConsulError>?
-        var inconclusiveCount = 0
+        var failure: Result<ScenarioRun, FakeConsulError>?
+        var lastPass: ScenarioRun?
+        var undecided: ScenarioRun?
+        var counts = (passed: 0, total: 0)
         Parallel.run(seeds, bytesEach: minimumMemory, progress: progress) { seed throws(FakeConsulError) in
             try run(seed: seed)
         } consume: { result in
             guard case .success(let run) = result, run.failures.isEmpty else {
-                last = result
+                failure = result
                 return false
             }
 
-            inconclusiveCount += run.passed ? 0 : 1
-            if run.passed || last == nil {
-                last = result
+            counts.total += 1
+            if run.passed {
+                counts.passed += 1
+                lastPass = run
+            } else if undecided == nil || run.lacksData {
+                undecided = run
             }
             return true
         }
 
-        guard let last else { return try run(seed: 1) }
-        var found = try last.get()
-        found.inconclusiveSeeds = inconclusiveCount
+        if let failure {
+            return try failure.get()
+        }
+        guard let undecided else {
+            guard let lastPass else { return try run(seed: 1) }
+            return lastPass
+        }
+
+        let verdict = Verdict(passedSeeds: counts.passed, of: counts.total, lacksData: undecided.lacksData)
+        var found = verdict.isPass ? lastPass ?? undecided : undecided
+        found.searchVerdict = verdict
         return found
+    }
+}
+
+extension Verdict {
+    /// Decides a group of runs of which none has failed.
+    init(passedSeeds passed: Int, of total: Int, lacksData: Bool) {
+        let evidence = Evidence(total, "seed", detail: "\(passed) passed, \(total - passed) inconclusive")
+        self.init(
+            violation: nil,
+            gaps: lacksData ? ["a seed lacks data, and may hide a violation"] : [],
+            evidence: passed * 2 >= total ? evidence : nil,
+            otherwise: "\(passed) of \(counted(total, "seed")) had evidence; at least half must"
+        )
     }
 }

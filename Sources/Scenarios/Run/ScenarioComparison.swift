@@ -32,6 +32,7 @@ package struct ScenarioComparison: Sendable {
         let numbers: [Measurement]
         let raftMultiplier: Int
         let verdict: Verdict
+        let lacksData: Bool
 
         /// - Parameter timed: the indexes of the expectations that have a column.
         init(_ run: ScenarioRun, timed: [Int]) {
@@ -60,6 +61,7 @@ package struct ScenarioComparison: Sendable {
             let outage = outages.max() ?? Measurement(value: 0)
             numbers = errorRates + [outage] + waits + [Measurement(value: Double(run.consulRequestCount))]
             raftMultiplier = run.raftMultiplier
+            lacksData = run.lacksData
             verdict = run.isAborted ? .failed(run.verdict.reason) : run.verdict
         }
     }
@@ -147,9 +149,14 @@ package struct ScenarioComparison: Sendable {
     /// The worst verdict of any combination.
     package var verdict: Verdict { Verdict(combining: rows.map { Self.verdict(of: $0.runs) }) }
 
-    /// As in a search, it is enough that one of the seeds has evidence.
     private static func verdict(of runs: [RunMetrics]) -> Verdict {
-        (runs.first(where: \.verdict.isFailure) ?? runs.first(where: \.verdict.isPass) ?? runs[0]).verdict
+        if let failure = runs.first(where: \.verdict.isFailure) {
+            return failure.verdict
+        }
+
+        let passed = runs.count(where: \.verdict.isPass)
+        guard passed > 0, runs.count > 1 else { return runs[0].verdict }
+        return Verdict(passedSeeds: passed, of: runs.count, lacksData: runs.contains(where: \.lacksData))
     }
 
     private static func summarize(

@@ -5,6 +5,9 @@ import FakeConsul
 extension ScenarioRun {
     /// One check of a run: an expectation, an invariant, or a precondition for the others to mean anything.
     struct Check {
+        /// The name of the check that the faults of `given` had an effect.
+        static let setup = "the setup"
+
         let name: String
         let verdict: Verdict
     }
@@ -51,7 +54,7 @@ extension RunningScenario {
 
         for fault in timeline.faults where fault.step == nil {
             if let verdict = verdict(of: fault), !verdict.isPass {
-                checks.append(ScenarioRun.Check(name: "the setup", verdict: verdict))
+                checks.append(ScenarioRun.Check(name: ScenarioRun.Check.setup, verdict: verdict))
             }
         }
 
@@ -98,46 +101,74 @@ extension RunningScenario {
     }
 
     private var commandVerdict: Verdict {
-        let entries = (testbed.journal.requests(after: 0) + testbed.journal.calls(after: 0)).filter(\.isFromProgram)
-        let start = testbed.now - now
-        let requests = entries.map { entry in
-            (agent: entry.agent, from: entry.at - start, to: entry.duration.map { entry.at - start + $0 } ?? now)
-        }
+        let requests = (testbed.journal.requests(after: 0) + testbed.journal.calls(after: 0)).filter(\.isFromProgram)
+        let faults = timeline.faults
+        let overall = exposure(of: requests, to: faults)
+        let relation = faults.allSatisfy(\.actsOnRequests) ? "affected by" : "during"
+        let subject = faults.isEmpty ? "after the first step" : "\(relation) \(faults.count > 1 ? "a" : "the") fault"
+        let hasSteps = !faults.isEmpty || !timeline.steps.isEmpty
+        let notes = limitsOfEvidence(from: requests).map { "; " + $0 }.joined()
 
-        // The effects of an instantaneous fault, or of a step that changes data, have no known end.
-        let periods =
-            timeline.faults.isEmpty
-            ? timeline.steps.prefix(1).map { (from: $0.at, to: now) }
-            : timeline.faults.map { (from: $0.from, to: $0.to == $0.from ? now : $0.to ?? now) }
-        // Wire rules reach only the requests that they match.
-        let needsRule = !timeline.faults.isEmpty && timeline.faults.allSatisfy(\.actsOnRequests)
-        let during = zip(entries, requests).count { entry, request in
-            (!needsRule || entry.rule != nil || entry.method == "DNS")
-                && periods.contains { $0.from <= request.to && request.from <= $0.to }
+        // One fault that the command has met says nothing about the others.
+        let missedStep = scenario.steps.indices.first { step in
+            let own = faults.filter { $0.step == step && $0.state != nil }
+            return !own.isEmpty && !scenario.steps[step].isOptional && !exposure(of: requests, to: own).isMet
         }
-
-        // While its agent's port is closed, a command leaves no trace. It shows itself by coming back.
-        let outlastedClosedPort = timeline.faults.contains { fault in
-            guard fault.closesPorts else { return false }
-            let own = requests.filter { fault.agents.isEmpty || fault.agents.contains($0.agent) }
-            return own.contains { $0.from < fault.from } && own.contains { $0.from >= fault.to ?? now }
-        }
-
-        let relation = needsRule ? "affected by" : "during"
-        let subject =
-            timeline.faults.isEmpty ? "after the first step" : "\(relation) \(periods.count > 1 ? "a" : "the") fault"
-        let blindSpot = timeline.faults.contains(where: \.closesPorts) ? "; refused connections are not visible" : ""
-        let missedFaults = !requests.isEmpty && !periods.isEmpty && during == 0 && !outlastedClosedPort
+        let missed = hasSteps && !overall.isMet ? subject : missedStep.map { "met the fault of step \($0 + 1)" }
+        let gap = missed.map { "\(counted(requests.count, "request")), but none \($0)\(notes)" }
         return Verdict(
             violation: nil,
-            gaps: missedFaults ? ["\(counted(requests.count, "request")), but none \(subject)\(blindSpot)"] : [],
+            gaps: requests.isEmpty ? [] : [gap].compactMap { $0 },
             evidence: Verdict.Evidence(
                 requests.count,
                 "request",
-                detail: periods.isEmpty ? "" : "\(during) \(subject)\(blindSpot)"
+                detail: hasSteps ? "\(overall.count) \(subject)\(notes)" : ""
             ),
             otherwise: "it sent no request to this cluster; it must use CONSUL_HTTP_ADDR or CONSUL_DNS_ADDR"
         )
+    }
+
+    /// Returns the number of the command's requests that met any of the faults, or followed the first step if there
+    /// are none.
+    private func exposure(of requests: [JournalEntry], to faults: [Timeline.Span]) -> (count: Int, isMet: Bool) {
+        let start = testbed.now - now
+        // The effects of an instantaneous fault, or of a step that changes data, have no known end.
+        let periods =
+            faults.isEmpty
+            ? timeline.steps.prefix(1).map { (from: $0.at, to: now) }
+            : faults.map { (from: $0.from, to: $0.to == $0.from ? now : $0.to ?? now) }
+        // Wire rules reach only the requests that they match.
+        let needsRule = !faults.isEmpty && faults.allSatisfy(\.actsOnRequests)
+        let count = requests.count { request in
+            let from: Duration = request.at - start
+            let to: Duration = request.duration.map { from + $0 } ?? now
+            return (!needsRule || request.rule != nil || request.method == "DNS")
+                && periods.contains { $0.from <= to && from <= $0.to }
+        }
+
+        // While its agent's port is closed, a command leaves no trace. It shows itself by coming back.
+        let outlastedClosedPort = faults.contains { fault in
+            guard fault.closesPorts else { return false }
+            let times: [Duration] = requests.filter { fault.agents.isEmpty || fault.agents.contains($0.agent) }
+                .map { $0.at - start }
+            return times.contains { $0 < fault.from } && times.contains { $0 >= fault.to ?? now }
+        }
+        return (count, count > 0 || outlastedClosedPort)
+    }
+
+    /// Returns what the number of the command's requests doesn't show.
+    private func limitsOfEvidence(from requests: [JournalEntry]) -> [String] {
+        var notes = timeline.faults.contains(where: \.closesPorts) ? ["refused connections are not visible"] : []
+        let unused = Set(testbed.agents.filter { !$0.isServer }.map(\.name)).subtracting(requests.map(\.agent))
+        if !timeline.faults.isEmpty,
+            timeline.faults.allSatisfy({ !$0.agents.isEmpty && unused.isSuperset(of: $0.agents) })
+        {
+            notes.append("it used none of the affected agents")
+        }
+        if isCutShort, let healedAt, timeline.faults.contains(where: { $0.step != nil && $0.to ?? now >= healedAt }) {
+            notes.append("it exited during a fault, so its recovery is not tested")
+        }
+        return notes
     }
 }
 

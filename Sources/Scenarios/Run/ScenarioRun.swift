@@ -36,8 +36,10 @@ public struct ScenarioRun: Sendable {
 
     /// True to report inconclusive checks to JUnit as skipped, and not as errors.
     public var allowsInconclusive = false
-    /// The number of seeds of a search that were inconclusive.
-    package internal(set) var inconclusiveSeeds = 0
+    /// The verdict of the search that found this run; nil if all its seeds passed, or one failed.
+    package var searchVerdict: Verdict?
+    /// True if a check is undecided although there was something to observe, so that it may hide a violation.
+    let lacksData: Bool
 
     /// The reason why the run was aborted or did not converge; nil otherwise.
     let problem: (kind: Problem, reason: String)?
@@ -49,7 +51,8 @@ public struct ScenarioRun: Sendable {
     let isIncomplete: Bool
     let checks: [ExpectationCheck]
     /// The checks besides the expectations. Violated invariants are in `findings` instead.
-    let otherChecks: [Check]
+    var otherChecks: [Check] { builtInChecks + (searchVerdict.map { [Check(name: "the seeds", verdict: $0)] } ?? []) }
+    private let builtInChecks: [Check]
     /// The time at which the run started.
     let startedAt: Instant
     let timeline: Timeline
@@ -84,7 +87,11 @@ public struct ScenarioRun: Sendable {
         violations = (texts + others).sorted { $0.at < $1.at }
         isIncomplete = running.isIncomplete
         checks = running.checks
-        otherChecks = problem == nil ? running.invariantChecks + running.coverageChecks : []
+        builtInChecks = problem == nil ? running.invariantChecks + running.coverageChecks : []
+        let hasOverflowed = running.testbed.journal.newestRequest > UInt64(RunningScenario.journalCapacity)
+        lacksData =
+            running.invariantChecks.contains { !$0.verdict.isPass }
+            || hasOverflowed && running.checks.contains { !$0.verdict.isPass }
         startedAt = running.testbed.now - running.now
         timeline = running.timeline
         requests = running.requests

@@ -96,6 +96,7 @@ enum ScenarioCommand {
         } else if let seeds = try call.seeds() {
             let found = try searchSeeds(scenario, in: seeds, call)
             run = recording == nil ? found : try scenario.run(seed: found.seed, recording: recording)
+            run.searchVerdict = found.searchVerdict
         } else {
             if call.values["shard"] != nil {
                 throw CommandError("-shard: requires -seeds")
@@ -212,10 +213,8 @@ enum ScenarioCommand {
             try scenario.run(seeds: seeds.lazy.map { UInt64($0) }, progress: $0.record)
         }
 
-        if run.passed, count > 1, !call.isJSON {
-            let others = run.inconclusiveSeeds
-            let partial = "\(count - others) of \(count) seeds passed, and the others were inconclusive. Last pass:"
-            Terminal.print(others == 0 ? "All \(count) seeds passed. Last run:" : partial)
+        if run.passed, run.searchVerdict == nil, count > 1, !call.isJSON {
+            Terminal.print("All \(count) seeds passed. Last run:")
         }
 
         return run

@@ -162,7 +162,14 @@ struct ScenarioVerdictTests {
         ] as [([Int], String, String)]
     )
     func command_mustMeetAFault(seconds: [Int], fault: String, verdict: String) throws {
-        let scenario = try Self.scenario(Self.writers + Self.step(#"\#(fault)  for = "5s""#))
+        let run = try runCommand(requestingAt: seconds, in: Self.step(#"\#(fault)  for = "5s""#))
+        expect(run.otherChecks.last?.verdict.description ?? "", hasPrefix: verdict)
+        expectEqual(run.passed, verdict.hasPrefix("PASS"))
+    }
+
+    /// Runs a command that reads a key through c1, next to simulated writers. It exits after 30 seconds.
+    private func runCommand(requestingAt seconds: [Int], in text: String) throws -> ScenarioRun {
+        let scenario = try Self.scenario(Self.writers + text)
         let testbed = try scenario.makeTestbed(seed: 1)
         defer { testbed.cancelTimers() }
 
@@ -177,17 +184,63 @@ struct ScenarioVerdictTests {
         testbed.advance(by: .seconds(30))
         running.commandExited(with: 0)
         _ = withExtendedLifetime(running) { testbed.advance(within: .seconds(600)) { result != nil } }
-        expect(result?.otherChecks.last?.verdict.description ?? "", hasPrefix: verdict)
-        expectEqual(result?.passed, verdict.hasPrefix("PASS"))
+        return try require(result)
     }
 
-    @Test func search_passes_ifSomeSeedsHaveEvidence() throws {
-        let expectation = #"expect { that = "leader elected"  within = "40s" }"#
-        let some = try Self.scenario(Self.step(#"crash = "s1""#) + expectation).run(seeds: 1...10)
-        expect(some.passed, "\(some)")
-        expect(some.inconclusiveSeeds, isIn: 1...9)
+    @Test(
+        arguments: [
+            (step(#"pause = "c1"  for = "5s""#) + step(#"crash = "leader"  for = "5s""#, at: 15), false, "of step 2"),
+            (
+                #"given { slow = "s1"  latency = "1ms" } "# + step(#"crash = "leader"  for = "5s""#, at: 15), false,
+                "of step 1"
+            ),
+            (step(#"pause = "c2"  for = "5s""#), true, "it used none of the affected agents"),
+            (step(#"crash = "leader"  for = "50s""#), true, "its recovery is not tested"),
+            (
+                #"expect { journal = { match = { method = "PUT" }  at_least = 1 } }"#, false,
+                "0 requests, expected at least"
+            ),
+            (#"expect { journal = { match = { method = "PUT" }  exactly = 0 } }"#, true, "1 request, 0 matching"),
+            (#"expect { that = "requests of /v1/kv/* > 1" }"#, false, "(got 1)"),
+        ] as [(String, Bool, String)]
+    )
+    func command_isJudgedByItsOwnRequests(text: String, passes: Bool, message: String) throws {
+        let run = try runCommand(requestingAt: [7], in: text)
+        expectEqual(run.passed, passes, "\(run)")
+        expect(run.description, contains: message)
+    }
 
-        let none = try Self.scenario(Self.step(#"crash = "c1""#) + expectation).run(seeds: 1...3)
-        expectEqual(none.verdict.name, "inconclusive")
+    @Test(arguments: [
+        (#"at = "30s"  journal = { match = { path = "/v1/session/create" }  at_least = 1 }"#, "failed"),
+        (#"at = "30s"  journal = { match = { path = "/v1/session/create" }  exactly = 0 }"#, "passed"),
+        (#"after = "no leader"  journal = { at_least = 1 }"#, "inconclusive"),
+        (#"journal = { match = { agent = "c2"  method = "PUT" }  exactly = 0 }"#, "inconclusive"),
+        (#"journal = { match = { agent = "c1"  method = "DELETE" }  exactly = 0 }"#, "passed"),
+        (#"journal = { match = { agent = "c2" }  exactly = 0 }"#, "passed"),
+        (#"journal = { match = { path = "/v1/health/*"  status = 500 }  exactly = 0 }"#, "inconclusive"),
+        (#"journal = { match = { path = "/v1/kv/*"  status = 500 }  exactly = 0 }"#, "passed"),
+        (#"that = "requests of /v1/kv/color = 0""#, "passed"),
+    ])
+    func checkOfRequests_countsOnlyWhatItIsAbout(expectation: String, verdict: String) throws {
+        let load = #"load "a" { lockers = 1  lock = "a"  hold_time = "10m"  via = "c1" } "#
+        let run = try Self.scenario(load + Self.step(#"put = "color""#) + "expect { \(expectation) }").run()
+        expectEqual(run.verdict.name, verdict, "\(run)")
+    }
+
+    @Test func search_passes_onlyIfHalfOfTheSeedsHaveEvidence() throws {
+        let expectation = #"expect { that = "leader elected"  within = "40s" }"#
+        let scenario = try Self.scenario(Self.step(#"crash = "s1""#) + expectation)
+        let runs = try (UInt64(1)...8).map { try scenario.run(seed: $0) }
+        let passing = try require(runs.first(where: \.passed)).seed
+        let idle = try require(runs.first { !$0.passed }).seed
+
+        let half = try scenario.run(seeds: [passing, idle])
+        expect(half.passed, "\(half)")
+        for report in [half.description, half.json, half.junit] {
+            expect(report, contains: "2 seeds, 1 passed, 1 inconclusive")
+        }
+
+        try expectEqual(scenario.run(seeds: [idle, idle, passing]).verdict.name, "inconclusive")
+        expectEqual(Verdict(passedSeeds: 99, of: 100, lacksData: true).name, "inconclusive")
     }
 }

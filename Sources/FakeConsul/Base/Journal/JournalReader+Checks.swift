@@ -55,8 +55,12 @@ extension JournalReader {
         )
     }
 
+    func isChecked(_ record: JournalRecord) -> Bool {
+        !record.isOwn && !(ignoresInProcessClients && record.client == Request.inProcessAddress)
+    }
+
     private func clientRecords(_ match: JournalMatch) -> [JournalRecord] {
-        records(match).filter { !$0.isOwn }
+        records(match).filter(isChecked)
     }
 
     /// Returns the measurement in words, and the requests that are above the limit.
@@ -108,20 +112,33 @@ extension JournalReader {
                 "no blocking query matches: check the filter, and that the client sends ?index="
             )
         case .atMost(0), .exactly(0), .atMostPerSecond(0):
-            scope.request = RequestMatch(client: match.request.client)
+            if let agent = unusedAgent(in: match.request) {
+                return (nil, "no client has used \(agent): name the client's agent, or filter by nothing but the agent")
+            }
+            if match.statuses == nil, match.dnsStatus == nil, match.rule == nil {
+                scope.request = RequestMatch(client: match.request.client)
+            }
         case .atMostPerSecond:
             detail = measured
         case .atLeast, .atMost, .exactly:
             break
         }
 
-        let total = journal.records.count { !$0.isOwn }
+        let advice = check.expectation.isAbsence ? "correct it" : "correct it, or expect exactly 0"
+        let total = journal.records.count(where: isChecked)
         return (
             Verdict.Evidence(clientRecords(scope).count, "request", detail: detail + notes),
             total == 0
                 ? "no client has sent a request: check that it runs, and uses this simulation"
-                : "the filter matches none of \(counted(total, "request")): correct it, or expect exactly 0"
+                : "the filter matches none of \(counted(total, "request")): \(advice)"
         )
+    }
+
+    /// Returns the filter's agent if no client has used it, so that the other conditions were never evaluated.
+    private func unusedAgent(in match: RequestMatch) -> String? {
+        let anyRequest = RequestMatch(agent: match.agent, client: match.client)
+        guard match != anyRequest, agents.contains(where: { match.appliesTo($0.name) }) else { return nil }
+        return clientRecords(JournalMatch(anyRequest)).isEmpty ? match.agent : nil
     }
 
     private func evictionGap(in match: JournalMatch) -> String? {
@@ -184,6 +201,8 @@ extension JournalReader {
 }
 
 extension JournalExpectation {
+    fileprivate var isAbsence: Bool { [.atMost(0), .exactly(0), .atMostPerSecond(0)].contains(self) }
+
     fileprivate var minimum: Int {
         switch self {
         case .atLeast(let number), .exactly(let number): number

@@ -5,8 +5,16 @@ package final class JournalInspector {
     private let driver: any WorldDriver
     /// The number of requests to each path, and the record of the journal up to which they were counted.
     private var counts: [String: (upTo: UInt64, count: Int)] = [:]
+    /// True to leave simulated clients out of checks and counts, because another process is under test.
+    package var ignoresInProcessClients = false
 
     private var cluster: Cluster { driver.world.cluster }
+
+    private var reader: JournalReader {
+        var reader = driver.world.journalReader
+        reader.ignoresInProcessClients = ignoresInProcessClients
+        return reader
+    }
 
     init(_ driver: any WorldDriver) {
         self.driver = driver
@@ -33,18 +41,19 @@ package final class JournalInspector {
     }
 
     private func entries(after number: UInt64, where isIncluded: (JournalRecord) -> Bool) -> [JournalEntry] {
-        let reader = driver.world.journalReader
+        let reader = reader
         return cluster.journal.after(number).filter(isIncluded).map {
             JournalEntry($0, agent: reader.name(of: $0.agent))
         }
     }
 
-    /// The number of requests to a path that agents have received; `*` matches anything.
+    /// The number of clients' requests to a path that agents have received; `*` matches anything.
     package func requests(to path: String) -> Int {
         var seen = counts[path] ?? (upTo: 0, count: 0)
         let match = JournalMatch(RequestMatch(path: PathPattern(path)))
-        for record in cluster.journal.after(seen.upTo) where !record.isRefused && match.matches(record, agent: "") {
-            seen.count += 1
+        let matching = cluster.journal.after(seen.upTo).filter { !$0.isRefused && match.matches($0, agent: "") }
+        if !matching.isEmpty {
+            seen.count += matching.count(where: reader.isChecked)
         }
 
         seen.upTo = cluster.journal.total
@@ -53,11 +62,11 @@ package final class JournalInspector {
     }
 
     package func verify(_ check: JournalCheck) -> JournalVerdict {
-        driver.world.journalReader.verify(check)
+        reader.verify(check)
     }
 
     /// Throws if no request can match.
     package func check(_ match: JournalMatch) throws(FakeConsulError) {
-        try driver.world.journalReader.check(match)
+        try reader.check(match)
     }
 }
