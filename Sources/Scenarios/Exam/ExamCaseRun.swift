@@ -21,6 +21,8 @@ final class ExamCaseRun {
         var measureDelay: () -> SchedulingDelay = { SchedulingDelay() }
         /// How long the program runs before the first fault.
         var baselineDuration = Duration.seconds(15)
+        /// The number of requests that the exam can evaluate.
+        var journalCapacity = RunningScenario.journalCapacity
         /// Returns true once the exam has been cancelled.
         var isCancelled: () -> Bool = { false }
     }
@@ -57,7 +59,6 @@ final class ExamCaseRun {
     private static let startupTimeout = Duration.seconds(30)
     /// The limit for the time by which a busy machine prolongs the startup, and again the baseline period.
     private static let maxExtension = Duration.seconds(60)
-    private static let journalCapacity = 200_000
     private static let interval = Duration.milliseconds(250)
     /// How long a program has to recover.
     private static let recovery = Duration.seconds(40)
@@ -79,7 +80,8 @@ final class ExamCaseRun {
         agent = testbed.agents(for: nil)[0]
         lastRequest = testbed.journal.newestRequest
         observed = Observations(start: testbed.now, end: testbed.now)
-        testbed.journal.setCapacity(Self.journalCapacity)
+        observed.isSimulated = subject.simulated != nil
+        testbed.journal.setCapacity(subject.journalCapacity)
     }
 
     func begin() {
@@ -551,16 +553,21 @@ final class ExamCaseRun {
         if let problem = run?.problem, !testCase.expectations.isEmpty {
             gaps.append("the expectations were not evaluated: \(problem.reason)")
         }
-        for check in run?.expectationChecks ?? [] where run?.problem == nil {
+        let setupChecks = run?.otherChecks.filter { $0.name == ScenarioRun.Check.setup } ?? []
+        for check in (run?.expectationChecks ?? []) + setupChecks where run?.problem == nil {
             if case .inconclusive(let reason) = check.verdict {
                 gaps.append("\(check.name): \(reason)")
             }
         }
+        let ran = Set(run?.timeline.steps.map(\.step) ?? [])
+        if run?.isIncomplete == false, let step = testCase.steps.indices.first(where: { !ran.contains($0) }) {
+            gaps.append("step \(step + 1) never ran: increase the test case's duration")
+        }
         if !testCase.loads.isEmpty {
             gaps.append("the requests of simulated clients count as the program's: remove the test case's loads")
         }
-        if testbed.journal.newestRequest - lastRequest > UInt64(Self.journalCapacity) {
-            gaps.append("the journal kept only the last \(Self.journalCapacity) requests: give the program less work")
+        if testbed.journal.newestRequest - lastRequest > UInt64(subject.journalCapacity) {
+            gaps.append("the journal kept only \(subject.journalCapacity) requests: give the program less work")
         }
 
         return gaps.isEmpty ? observed.exposure : .inconclusive(gaps.joined(separator: "; "))
@@ -581,6 +588,8 @@ final class ExamCaseRun {
 
         var result = ExamReport.ExamCase(run?.scenario ?? testCase, outcome)
         if result.wasEvaluated, let run {
+            result.hidesRetries = observed.hidesRetries
+            result.failedExpectations = run.expectationChecks.filter(\.verdict.isFailure).map(\.name)
             result.diagram = run.diagram(of: observed)
             result.raftMultiplier = run.agents.count > 1 ? run.raftMultiplier : nil
         }

@@ -47,6 +47,9 @@ public struct ExamReport: Sendable {
         /// The reason why the test case could not run, for example because the program did not start; nil if it ran.
         public private(set) var failure: String?
         private(set) var wasOverloaded = false
+        /// True if the program may have retried at a closed port.
+        var hidesRetries = false
+        var failedExpectations: [String] = []
         var diagram = JSONValue.null
         /// The cluster's `raft_multiplier`; nil for a single agent, or if the test case did not run.
         var raftMultiplier: Int?
@@ -150,11 +153,12 @@ public struct ExamReport: Sendable {
         ]
 
         let detail = counts.filter { $0.count > 0 }.map { "\($0.count) \($0.name)" }.joined(separator: ", ")
+        let limit = testCases.contains(where: \.hidesRetries) ? "; back-off at a closed port is not checked" : ""
         let summary = "\(counted(testCases.count, "test case")), \(detail)"
         return Verdict(
             violation: failed > 0 ? summary : nil,
             gaps: passed < verdicts.count ? [summary] : [],
-            evidence: passed > 0 ? Verdict.Evidence(testCases.count, "test case", detail: detail) : nil,
+            evidence: passed > 0 ? Verdict.Evidence(testCases.count, "test case", detail: detail + limit) : nil,
             otherwise: "no test case applies to the program: select others, or increase -baseline-duration"
         )
     }
@@ -178,8 +182,9 @@ public struct ExamReport: Sendable {
 
     /// Returns the verdict if the findings of an earlier report, given as JSON, are accepted.
     package func verdict(since baseline: String) throws(FakeConsulError) -> Verdict {
-        let undecided = testCases.filter { $0.verdict?.isPass == false && $0.verdict?.isFailure == false }.map(\.name)
-        let worse = try regressions(since: baseline).map(\.name).filter { !undecided.contains($0) }
+        let before = try Self.testCases(of: baseline)
+        let undecided = testCases.filter { $0.mayHideRegression(since: before) }.map(\.name)
+        let worse = testCases.filter { $0.isWorse(than: before) }.map(\.name)
         return Verdict(
             violation: worse.isEmpty ? nil : "regressions in \(worse.joined(separator: ", "))",
             gaps: undecided.isEmpty ? [] : ["\(undecided.joined(separator: ", ")) may hide a regression"],
@@ -194,22 +199,38 @@ public struct ExamReport: Sendable {
     /// - Parameter baseline: an earlier report as JSON.
     public func regressions(since baseline: String) throws(FakeConsulError) -> [ExamCase] {
         let before = try Self.testCases(of: baseline)
-        return testCases.filter { testCase in
-            let old = before.first { $0.text("name") == testCase.name }
-            let oldVerdict = old?.text("verdict") ?? ""
-            let wasDecided = ["passed", "failed"].contains(oldVerdict)
-            guard let verdict = testCase.verdict else { return wasDecided }
-            guard verdict.isPass || verdict.isFailure && oldVerdict == "failed" else { return true }
+        return testCases.filter { $0.isWorse(than: before) || $0.mayHideRegression(since: before) }
+    }
+}
 
-            return wasDecided
-                && testCase.ruleResults.filter(\.isFinding).contains { result in
-                    guard
-                        let known = old?["rule_results"]?.elements.first(where: { $0.text("rule") == result.rule.name })
-                    else { return true }
+/// Comparison with the test cases of a baseline report.
+extension ExamReport.ExamCase {
+    private var isInconclusive: Bool { verdict?.isPass == false && verdict?.isFailure == false }
 
-                    return known.text("verdict") != "failed"
-                        && (result.verdict.isFailure || known["warning"] == JSONValue.null)
-                }
+    private func oldResult(of rule: ExamRule, in baseline: [JSONValue]) -> JSONValue? {
+        baseline.first { $0.text("name") == name }?.list("rule_results").first { $0.text("rule") == rule.name }
+    }
+
+    /// A known failure must not hide that another rule has lost its evidence.
+    fileprivate func mayHideRegression(since baseline: [JSONValue]) -> Bool {
+        let undecided = ruleResults.filter { !$0.verdict.isPass && !$0.verdict.isFailure }
+        return isInconclusive
+            || undecided.contains { oldResult(of: $0.rule, in: baseline)?.text("verdict") == "passed" }
+    }
+
+    fileprivate func isWorse(than baseline: [JSONValue]) -> Bool {
+        let old = baseline.first { $0.text("name") == name } ?? .null
+        let wasDecided = ["passed", "failed"].contains(old.text("verdict"))
+        guard let verdict else { return wasDecided }
+        guard wasDecided, !isInconclusive else { return verdict.isFailure }
+
+        if !Set(failedExpectations).isSubset(of: old.list("failed_expectations").map(\.text)) {
+            return true
+        }
+
+        return ruleResults.filter(\.isFinding).contains { result in
+            guard let known = oldResult(of: result.rule, in: baseline) else { return true }
+            return known.text("verdict") != "failed" && (result.verdict.isFailure || known["warning"] == JSONValue.null)
         }
     }
 }
@@ -302,6 +323,7 @@ extension ExamReport: CustomStringConvertible {
                 "reason": .string(testCase.verdict?.reason ?? testCase.message),
                 "skipped": .bool(testCase.skipReason != nil),
                 "message": .string(testCase.message),
+                "failed_expectations": .array(testCase.failedExpectations.map(JSONValue.string)),
                 "rule_results": .array(ruleResults),
                 "run": testCase.diagram,
             ]

@@ -28,6 +28,11 @@ extension Observations {
         }
     }
 
+    /// True if the program may have retried at a closed port, at any rate.
+    var hidesRetries: Bool {
+        !isSimulated && (wasAgentDown || faults.contains { $0.action.isFailure(.connectionRefused) })
+    }
+
     /// Passes if the program has met every fault or, without faults, has used Consul after its startup.
     var exposure: Verdict {
         guard !requests.isEmpty else { return .inconclusive(Self.noRequests) }
@@ -45,7 +50,7 @@ extension Observations {
         let period = first.period.lowerBound...(faults.map(\.period.upperBound).max() ?? end)
         let detail =
             "\(pending(all, in: period).count) \(period.upperBound < end ? "during" : "since") the fault"
-            + (wasAgentDown ? " (refused socket connections are not visible)" : "")
+            + (hidesRetries ? " (refused connections are not visible, so back-off is not checked)" : "")
         return Verdict(
             violation: nil,
             evidence: faults.allSatisfy(wasMet) ? Verdict.Evidence(all.count, "request", detail: detail) : nil,

@@ -36,16 +36,19 @@ extension Observations {
 
     /// The first lock that the program lost without releasing it, and the time of the loss.
     var lockLoss: (key: String, at: Instant)? {
+        var releasesLocks = false
         for (before, after) in zip(resources, resources.dropFirst()) {
             guard let key = before.found.locks.first(where: { !after.found.locks.contains($0) }) else {
                 continue
             }
 
             let path = Client.path(of: key)
+            // The journal doesn't show what a transaction does. It is a plausible release only if that is routine.
+            releasesLocks = releasesLocks || after.at < faultWindow?.lowerBound ?? end
             let isReleased = requests.contains { request in
                 let releases =
                     request.path == path && (request.query.contains("release=") || request.method == "DELETE")
-                    || request.path.hasPrefix("/v1/session/destroy/") || request.path == "/v1/txn"
+                    || request.path.hasPrefix("/v1/session/destroy/") || releasesLocks && request.path == "/v1/txn"
                 return releases && request.at < after.at && request.at > after.at - .seconds(1)
             }
 
@@ -59,7 +62,14 @@ extension Observations {
 
     /// The time for which the program keeps working after it has lost its lock.
     var lostLock: Measurement? {
-        guard let (key, lost) = lockLoss else { return nil }
+        guard let (key, lost) = lockLoss else {
+            let usesLocks =
+                resources.contains { !$0.found.locks.isEmpty } || requests.contains { $0.query.contains("acquire=") }
+            guard usesLocks, faults.contains(where: { $0.action.isFailure(.sessionGone) }) else { return nil }
+            return Measurement(
+                gap: "the program held no lock when its session was invalidated: make it hold one longer"
+            )
+        }
 
         if faultWindow == nil, requests.contains(where: { $0.path.hasPrefix("/v1/session/renew") && $0.status == 404 })
         {

@@ -108,6 +108,8 @@ extension Observations {
     var updateDelay: Measurement? {
         guard let instanceAddedAt else { return nil }
 
+        guard !isSimulated else { return Measurement(gap: "a simulated client tracks only one service") }
+
         // Without the program's state, the first response that can contain the change has to do.
         let seenAt =
             steadyState == nil
@@ -119,9 +121,10 @@ extension Observations {
         }
 
         let seconds = elapsed(from: instanceAddedAt, to: seenAt)
+        let limit = steadyState == nil ? " (only -state shows whether it applies the change)" : ""
         return Measurement(
             value: seconds,
-            message: "sees a change to another service after \(time(seconds))"
+            message: "sees a change to another service after \(time(seconds))\(limit)"
         )
     }
 

@@ -29,6 +29,8 @@ struct Observations: Sendable {
     var faults: [InjectedFault] = []
     /// True if the program's agent refused connections at some time. Those don't appear in the journal.
     var wasAgentDown = false
+    /// True if simulated clients take the place of a program.
+    var isSimulated = false
     /// True if the program's agent was frozen at some time.
     var wasAgentFrozen = false
     /// The period in which a rival held the program's lock; nil if none did.
@@ -405,6 +407,23 @@ extension Observations {
         return recurring.isEmpty ? uncertain : recurring
     }
 
+    /// Leaves out the queries that a program is right to stop, because it has learned that their subject is gone.
+    private func withoutObsoleteQueries(_ queries: Set<String>) -> Set<String> {
+        guard affectsInstances else { return queries }
+
+        let recurring = baselineRequests.filter { queries.contains($0.queryKey) }
+        let listsServices = recurring.contains { $0.lookup == Lookup(service: nil) }
+        let gone = serviceLostAt != nil && listsServices ? unhealthyPeriods.map { service(of: $0.instance) } : []
+        let obsolete = recurring.filter { request in
+            // Other DNS queries resolve the targets of SRV records.
+            guard let lookup = request.lookup else {
+                return request.method == "DNS" && (request.path.contains(".addr.") || request.path.contains(".node."))
+            }
+            return gone.contains { $0 == lookup.service }
+        }
+        return queries.subtracting(obsolete.map(\.queryKey))
+    }
+
     /// The time from the end of the faults until each of the program's recurring queries has succeeded.
     var recovery: Measurement? {
         guard let faultWindow else { return nil }
@@ -414,7 +433,7 @@ extension Observations {
         let sawErrors =
             during.isEmpty ? faultWindow.upperBound > faultWindow.lowerBound : during.contains(where: \.hasFailed)
 
-        let recurring = recurringQueries(before: faultWindow.lowerBound)
+        let recurring = withoutObsoleteQueries(recurringQueries(before: faultWindow.lowerBound))
         var succeededAt: [String: Instant] = [:]
         for request in requests where !request.hasFailed && succeededAt[request.queryKey] == nil {
             // A blocking query that stays parked throughout counts as successful without a response.

@@ -21,6 +21,9 @@ private enum ExamRunner {
             throw call.usageError("No program to test")
         }
 
+        if knownClient != nil, call.command?.isEmpty == false {
+            throw CommandError("-like: cannot be combined with a program")
+        }
         if knownClient != nil, let flag = programFlags.first(where: { call.values[$0] != nil }) {
             throw CommandError("-\(flag): cannot be combined with -like")
         }

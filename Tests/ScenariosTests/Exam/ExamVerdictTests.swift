@@ -172,6 +172,30 @@ struct ExamVerdictTests {
         expectEqual(result.verdict?.name, verdict, result.message)
     }
 
+    @Test(arguments: ["session-gone", "agent-restart"], [true, false])
+    func transaction_isNotTakenForARelease(testCase: String, stepsDown: Bool) throws {
+        let result = try examine(testCase, showsState: true) { program in
+            program.lead(stepsDown: stepsDown)
+            program.every(.milliseconds(700)) {
+                program.send("PUT", "/v1/txn", #"[{"KV": {"Verb": "set", "Key": "progress"}}]"#)
+            }
+        }
+        expectEqual(result.verdict?.name, stepsDown ? "passed" : "failed", result.message)
+    }
+
+    @Test func programWithoutALockToLose_isInconclusive() throws {
+        let result = try examine("session-gone") { program in
+            program.send("PUT", "/v1/session/create", #"{"TTL": "15s"}"#) { response in
+                let session = response.json.text("ID")
+                program.poll("PUT", "/v1/session/renew/" + session)
+                program.send("PUT", "/v1/kv/lock?acquire=" + session) { _ in
+                    program.testbed.after(.milliseconds(900)) { program.send("PUT", "/v1/kv/lock?release=" + session) }
+                }
+            }
+        }
+        expect(result.verdict?.description ?? "", contains: "INCONCLUSIVE: the program held no lock")
+    }
+
     // MARK: Missing evidence
 
     @Test(arguments: [("passing=1", "passed"), ("passing=false", "inconclusive"), ("stale", "inconclusive")])
@@ -227,6 +251,9 @@ struct ExamVerdictTests {
     @Test(arguments: [
         (#"step { for = "5s"  wire = { match = { path = "/v1/kv/typo" }  action = "reset" } }"#, "inconclusive"),
         (#"step { for = "5s"  wire = { match = { path = "/v1/kv/color" }  action = "reset" } }"#, "passed"),
+        (#"expect { never = "value of typo = red" }"#, "inconclusive"),
+        (#"given { fail = "txn-conflict" }"#, "inconclusive"),
+        (#"duration = "20s"  step { wait = "5m"  crash = "all" }"#, "inconclusive"),
         (#"load "others" { writers = 1  keys = "k/" }"#, "inconclusive"),
         (#"step { at = "1s"  for = "5s"  crash = "all" }  expect { always = "leader elected" }"#, "failed"),
     ])
@@ -244,7 +271,42 @@ struct ExamVerdictTests {
         try expectEqual(program.examine { program.readKey() }.verdict?.name, "inconclusive")
     }
 
+    @Test func testCase_isInconclusive_whenTheJournalOverflows() throws {
+        let program = try ScriptedProgram("no-leader")
+        program.subject.journalCapacity = 40
+        let result = try program.examine { program.readKey() }
+        expect(result.verdict?.description ?? "", contains: "INCONCLUSIVE: the journal kept only 40 requests")
+    }
+
+    @Test func pass_saysThatRetriesAtAClosedPortAreNotChecked() throws {
+        let result = try examine("connection-refused") { $0.readKey() }
+        let report = ExamReport(program: "poller", testCases: [result], duration: .zero)
+        expect(result.message, contains: "back-off is not checked")
+        expectEqual(report.verdict.description, "PASS: 1 test case, 1 passed; back-off at a closed port is not checked")
+    }
+
+    @Test func knownFailure_hidesNoOtherRegression() throws {
+        func report(_ extra: String) throws -> ExamReport {
+            let program = try ScriptedProgram(Scenario(parsing: "servers = 1\n" + extra))
+            let result = try program.examine { program.poll("PUT", "/v1/agent/check/pass/typo") }
+            return ExamReport(program: "poller", testCases: [result], duration: .zero)
+        }
+
+        let baseline = try report("").json
+        let violated = try report(#"expect { journal = { at_most = 1 } }"#)
+        try expectEqual(violated.verdict(since: baseline).name, "failed")
+        try expectEqual(violated.verdict(since: violated.json).name, "passed")
+        try expectEqual(report(#"given { fail = "txn-conflict" }"#).verdict(since: baseline).name, "inconclusive")
+    }
+
     // MARK: False alarms and messages
+
+    @Test(arguments: ["traefik", "haproxy"])
+    func client_mayStopQueryingWhatIsGone(name: String) throws {
+        let load = try Load(name, .like(ClientKind(named: name), service: "web"))
+        let report = try ExamReport(examining: load, in: [Scenario(examCase: "gone")])
+        expect(report.verdict.isPass, "\(report)")
+    }
 
     /// Each deregistration raises the index of plain reads for an empty service, but not that of blocking queries.
     @Test func indexFromAPlainRead_isNotStale() throws {

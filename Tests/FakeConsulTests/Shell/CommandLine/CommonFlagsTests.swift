@@ -73,6 +73,7 @@ struct CommonFlagsTests {
         ("topology -from source.json", #""Node": "alpha""#),
         ("topology source.json", "use -from source.json"),
         ("impact -from source.json -report a.html", "must end with .json"),
+        ("exam -like envoy -only baseline -- false", "-like: cannot be combined with a program"),
         ("exam -seeds 10", "; use -seed,"),
         ("upgrade a -from 1.16", "; use -consul-version"),
         ("replay a -consul-version 2.0", "fake-consul upgrade FILE -to RELEASE"),
