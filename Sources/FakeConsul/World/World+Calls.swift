@@ -47,7 +47,7 @@ extension World {
     private func proceed(with request: Request, id: RequestID, to instance: Instance) {
         let machine = instance.machine
         let links = cluster.links
-        if !links.passesBothWays(between: .outside, and: machine) {
+        if !links.passesBothWays(.other, between: .outside, and: machine) {
             // Like TCP, the caller retries until it times out.
             return scheduleCall(.seconds(1), id, at: instance) { $0.proceed(with: request, id: id, to: instance) }
         }

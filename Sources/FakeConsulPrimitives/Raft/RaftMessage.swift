@@ -13,14 +13,6 @@ package enum RaftMessage<Command: Sendable>: Sendable {
     /// Tells the receiver to start an election immediately.
     case timeoutNow(term: Term)
     case timeoutNowReply(term: Term)
-
-    /// True if the message may need a new connection. Entries use an open connection.
-    package var opensConnection: Bool {
-        switch self {
-        case .requestVote, .installSnapshot, .timeoutNow: true
-        default: false
-        }
-    }
 }
 
 /// Entries, a heartbeat or a new commit index. The sender is the leader.

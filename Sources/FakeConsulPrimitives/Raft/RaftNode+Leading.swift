@@ -247,7 +247,7 @@ extension RaftNode {
         endTransfer(nil)
     }
 
-    mutating func timeoutNowRefused(by target: ServerID, reason: String) {
+    mutating func timeoutNowFailed(to target: ServerID, reason: String) {
         guard transfer == LeadershipTransfer(target: target, hasSentTimeoutNow: true) else { return }
         endTransfer(RaftError("failed to make TimeoutNow RPC to \(target): \(reason)"))
     }

@@ -93,9 +93,9 @@ extension RaftNode {
         effects.append(.send(.appendEntries(request), to: target))
     }
 
-    /// Handles a refused connection to a follower. Backs off, and restarts after the last entry that the follower is
+    /// Handles a failed request to a follower. Backs off, and restarts after the last entry that the follower is
     /// known to hold.
-    mutating func appendRefused(by target: ServerID, isHeartbeat: Bool) {
+    mutating func appendFailed(to target: ServerID, isHeartbeat: Bool) {
         guard let position = position(of: target) else { return }
 
         if isHeartbeat {
@@ -230,7 +230,7 @@ package struct FollowerProgress: Sendable {
     var isPipelining = false
     /// True while the leader is waiting for the reply to a message other than a heartbeat.
     var isAwaitingReply = false
-    /// The number of consecutive times that sending entries failed with a refused connection.
+    /// The number of consecutive times that sending entries has failed.
     var failures = 0
     var heartbeatFailures = 0
     /// The number of consecutive times that the replication timer fired without a reply to the previous message.

@@ -135,7 +135,7 @@ package struct RaftNode<Command: Sendable>: Sendable {
         }
     }
 
-    /// Handles a message whose connection was refused. Messages that are merely lost are not reported.
+    /// Handles a request whose connection was refused, has broken or has timed out.
     ///
     /// - Parameter reason: The error from Go's network library. It becomes part of an error message.
     package mutating func sendFailed(_ message: RaftMessage<Command>, to target: ServerID, reason: String) {
@@ -144,12 +144,12 @@ package struct RaftNode<Command: Sendable>: Sendable {
         switch message {
         case .appendEntries(let request):
             guard request.term == term else { return }
-            appendRefused(by: target, isHeartbeat: request.isHeartbeat)
+            appendFailed(to: target, isHeartbeat: request.isHeartbeat)
         case .installSnapshot(let request):
             guard request.term == term else { return }
-            appendRefused(by: target, isHeartbeat: false)
+            appendFailed(to: target, isHeartbeat: false)
         case .timeoutNow:
-            timeoutNowRefused(by: target, reason: reason)
+            timeoutNowFailed(to: target, reason: reason)
         case .requestVote, .appendReply, .voteReply, .snapshotReply, .timeoutNowReply:
             break
         }

@@ -59,11 +59,36 @@ public enum MachineCondition: String, Hashable, Sendable {
     case frozen
 }
 
+/// The traffic that a partition blocks, like a firewall rule for one port or protocol.
+public enum BlockedTraffic: String, CaseIterable, Hashable, Sendable {
+    /// Port 8300, which carries Raft, RPCs and health streams.
+    case rpc
+    /// Ports 8301 and 8302, over TCP and UDP.
+    case gossip
+    /// All UDP. Gossip falls back to TCP.
+    case udp
+
+    fileprivate func includes(_ traffic: Traffic) -> Bool {
+        switch (self, traffic) {
+        case (.rpc, .rpc), (.gossip, .gossipTCP), (.gossip, .gossipUDP), (.udp, .gossipUDP): true
+        default: false
+        }
+    }
+}
+
+/// The kinds of packets that a firewall can tell apart.
+package enum Traffic: Sendable {
+    case rpc, gossipTCP, gossipUDP
+    /// TCP to any other port, such as that of a service instance or of peerings.
+    case other
+}
+
+/// What happens to one packet.
 package enum LinkOutcome: Equatable, Sendable {
     case delivered(after: Duration)
-    /// No process listens at the target, so the connection is refused immediately.
-    case refused
-    /// The message is lost, and the sender is not notified.
+    /// A firewall answers with a reset or an ICMP error.
+    case rejected
+    /// The packet is lost, and the sender is not notified.
     case lost
 }
 
@@ -78,12 +103,19 @@ package final class Links {
         let apply: @Sendable (inout LinkQuality) -> Void
     }
 
+    private struct Cut: Equatable, Sendable {
+        let links: LinkSet
+        let only: BlockedTraffic?
+        let rejects: Bool
+    }
+
     /// The quality of links that no change applies to.
     package var defaultQuality: LinkQuality { didSet { revision += 1 } }
     /// Incremented whenever the quality of a link changes.
     package private(set) var revision: UInt64 = 0
     private var changes: [Change] = []
-    private var cuts: [LinkSet] = []
+    private var cuts: [Cut] = []
+    private var withoutPower: Set<MachineID> = []
     private var conditions: [MachineID: MachineCondition] = [:]
 
     init(defaultQuality: LinkQuality = .local) {
@@ -111,21 +143,21 @@ package final class Links {
 
     /// Returns up to `limit` links that are cut or have a changed quality, in sorted order.
     package func changed(atMost limit: Int) -> [LinkEnds] {
-        LinkSet.ends(of: cuts + changes.map(\.links), atMost: limit)
+        LinkSet.ends(of: cuts.map(\.links) + changes.map(\.links), atMost: limit)
     }
 
     package var isUniform: Bool { changes.isEmpty }
 
-    /// True if no link is cut or changed.
-    package var isHealthy: Bool { cuts.isEmpty && changes.isEmpty && defaultQuality == .local }
+    /// True if no link is cut or changed, and every machine has power.
+    package var isHealthy: Bool { cuts.isEmpty && withoutPower.isEmpty && changes.isEmpty && defaultQuality == .local }
 
     /// Assigns a zone number to each machine. Machines with identical links to all others share a zone. The first
     /// machine is in zone 0.
     package func zones(of machines: [MachineID]) -> [Int] {
-        let sets = cuts + changes.map(\.links)
+        let sets = cuts.map(\.links) + changes.map(\.links)
         var numbers: [[Int]: Int] = [:]
         return machines.map { machine in
-            let signature = sets.flatMap { $0.signature(of: machine) }
+            let signature = sets.flatMap { $0.signature(of: machine) } + [hasPower(machine) ? 1 : 0]
             if let known = numbers[signature] {
                 return known
             }
@@ -142,79 +174,117 @@ package final class Links {
         set { conditions[machine] = newValue == .running ? nil : newValue }
     }
 
+    package func hasPower(_ machine: MachineID) -> Bool {
+        withoutPower.isEmpty || !withoutPower.contains(machine)
+    }
+
+    /// A machine without power has no kernel that could refuse or reset connections, so it is silent.
+    package func setPower(_ isOn: Bool, of machine: MachineID) {
+        if isOn {
+            withoutPower.remove(machine)
+        } else {
+            withoutPower.insert(machine)
+        }
+    }
+
+    /// Decides what happens to a packet between two kernels. The state of their processes doesn't matter.
     package func outcome(
+        of traffic: Traffic,
         from source: MachineID,
         to target: MachineID,
         using random: inout SeededRandom
     ) -> LinkOutcome {
-        guard !isCut(from: source, to: target), self[source] == .running else { return .lost }
-
-        switch self[target] {
-        case .dead: return isCut(from: target, to: source) ? .lost : .refused
-        case .frozen: return .lost
-        case .running: break
+        if let cut = cut(of: traffic, from: source, to: target) {
+            return cut.rejects ? .rejected : .lost
         }
 
         let quality = quality(from: source, to: target)
-        if random.chance(quality.loss) {
-            return .lost
-        }
-
+        guard hasPower(source), hasPower(target), !random.chance(quality.loss) else { return .lost }
         return .delivered(after: quality.latency + random.duration(upTo: quality.jitter))
     }
 
-    /// Returns true if messages can arrive in this direction, even if only after retries.
-    package func passes(from source: MachineID, to target: MachineID) -> Bool {
-        !isCut(from: source, to: target) && quality(from: source, to: target).loss != .always
-    }
-
-    package func passesBothWays(between a: MachineID, and b: MachineID) -> Bool {
-        passes(from: a, to: b) && passes(from: b, to: a)
-    }
-
-    /// Returns the latency over TCP. Lost packets are retransmitted, with a timeout that doubles each time.
-    func travelTime(
-        from source: MachineID,
-        to target: MachineID,
-        using random: inout SeededRandom
-    ) -> Duration {
-        let quality = quality(from: source, to: target)
-        var time = quality.latency + random.duration(upTo: quality.jitter)
-        var timeout = Self.retransmissionTimeout
-        var retransmissions = 0
-
-        while retransmissions < Self.maxRetransmissions, random.chance(quality.loss) {
-            retransmissions += 1
-            time += timeout
-            timeout *= 2
+    /// Returns true if packets can arrive in this direction, even if only after retries.
+    package func passes(_ traffic: Traffic, from source: MachineID, to target: MachineID) -> Bool {
+        guard hasPower(source), hasPower(target), cut(of: traffic, from: source, to: target) == nil else {
+            return false
         }
 
+        let loss = quality(from: source, to: target).loss
+        return loss.numerator < loss.denominator
+    }
+
+    package func passesBothWays(_ traffic: Traffic, between a: MachineID, and b: MachineID) -> Bool {
+        passes(traffic, from: a, to: b) && passes(traffic, from: b, to: a)
+    }
+
+    /// Returns true if a firewall answers the source's packets with an error.
+    package func rejects(_ traffic: Traffic, from source: MachineID, to target: MachineID) -> Bool {
+        cut(of: traffic, from: source, to: target)?.rejects ?? false
+    }
+
+    /// Returns true if both processes are running and no packet of their RPC connections can be lost.
+    package func isReliable(between a: MachineID, and b: MachineID) -> Bool {
+        func isLossless(from source: MachineID, to target: MachineID) -> Bool {
+            cut(of: .rpc, from: source, to: target) == nil && quality(from: source, to: target).loss.numerator == 0
+        }
+
+        return self[a] == .running && self[b] == .running && isLossless(from: a, to: b) && isLossless(from: b, to: a)
+    }
+
+    package func maxRoundTrip(between a: MachineID, and b: MachineID) -> Duration {
+        let there = quality(from: a, to: b)
+        let back = quality(from: b, to: a)
+        return there.latency + there.jitter + back.latency + back.jitter
+    }
+
+    // MARK: Retransmission
+
+    /// Linux's `TCP_RTO_MIN` of 200 ms, plus two ticks of 4 ms: it rounds up both the timeout and its timer.
+    package static let minRetransmissionTimeout = Duration.milliseconds(208)
+    /// Linux's `TCP_RTO_MAX`.
+    private static let maxRetransmissionTimeout = Duration.seconds(120)
+    /// Linux's `tcp_retries2`.
+    package static let maxRetransmissions = 15
+
+    /// Returns TCP's pause after consecutive losses. The first retransmission is a tail loss probe (RFC 8985), so the
+    /// pause only doubles from the third loss on.
+    package func retransmissionTimeout(from source: MachineID, to target: MachineID, losses: Int) -> Duration {
+        let timeout = Self.minRetransmissionTimeout + maxRoundTrip(between: source, and: target)
+        return min(timeout * (1 << max(0, losses - 2)), Self.maxRetransmissionTimeout)
+    }
+
+    /// Returns the latency of a message that has a TCP connection to itself, including retransmissions.
+    package func travelTime(from source: MachineID, to target: MachineID, using random: inout SeededRandom) -> Duration
+    {
+        let quality = quality(from: source, to: target)
+        var time = quality.latency + random.duration(upTo: quality.jitter)
+        var losses = 0
+        while losses < Self.maxRetransmissions, random.chance(quality.loss) {
+            losses += 1
+            time += retransmissionTimeout(from: source, to: target, losses: losses)
+        }
         return time
     }
 
-    /// TCP's first retransmission timeout, and the maximum number of retries.
-    private static let retransmissionTimeout = Duration.milliseconds(200)
-    private static let maxRetransmissions = 6
+    // MARK: Cuts
 
-    /// Returns true if both processes are running and no message between them can be lost.
-    package func isReliable(between a: MachineID, and b: MachineID) -> Bool {
-        guard self[a] == .running, self[b] == .running else { return false }
-        return [(a, b), (b, a)].allSatisfy { source, target in
-            !isCut(from: source, to: target) && quality(from: source, to: target).loss.numerator == 0
-        }
-    }
-
+    /// Returns true if any traffic is blocked in this direction.
     package func isCut(from source: MachineID, to target: MachineID) -> Bool {
-        cuts.contains { $0.contains(source, target) }
+        cuts.contains { $0.links.contains(source, target) }
     }
 
-    package func cut(_ links: LinkSet) {
-        cuts.append(links)
+    /// Returns the oldest cut that applies, like the first matching rule of a firewall.
+    private func cut(of traffic: Traffic, from source: MachineID, to target: MachineID) -> Cut? {
+        cuts.first { $0.only?.includes(traffic) != false && $0.links.contains(source, target) }
     }
 
-    /// Undoes one `cut` of the same links.
-    package func heal(_ links: LinkSet) {
-        if let index = cuts.firstIndex(of: links) {
+    package func cut(_ links: LinkSet, only: BlockedTraffic? = nil, rejects: Bool = false) {
+        cuts.append(Cut(links: links, only: only, rejects: rejects))
+    }
+
+    /// Undoes one `cut` with the same arguments.
+    package func heal(_ links: LinkSet, only: BlockedTraffic? = nil, rejects: Bool = false) {
+        if let index = cuts.firstIndex(of: Cut(links: links, only: only, rejects: rejects)) {
             cuts.remove(at: index)
         }
     }

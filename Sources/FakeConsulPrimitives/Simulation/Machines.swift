@@ -92,8 +92,9 @@ package final class Machines<Context: AnyObject> {
         }
     }
 
-    /// Sends a message through the network. It arrives at the machine after the delay.
-    package func send(to machine: MachineID, after delay: Duration, _ arrived: @escaping Work) {
+    /// Sends a message through the network. It arrives at the machine after the delay. If `machine` is nil,
+    /// no process needs to be running.
+    package func send(to machine: MachineID?, after delay: Duration, _ arrived: @escaping Work) {
         messageCount += 1
         queue.schedule(at: now + delay, MachineEvent(machine: machine, isMessage: true, work: erased(arrived)))
     }

@@ -160,7 +160,7 @@ extension Cluster {
             }
             return effects.append(.connectToProcess(number, agent: leader.number, address: address, .peering))
         }
-        guard isReachable(target, by: leader) else { return complete(self, connectionRefused) }
+        guard isReachable(target, by: leader, over: .other) else { return complete(self, connectionRefused) }
 
         sendToPeer(target, from: leader, timeout: timeout, prepare) { cluster, outcome in
             switch outcome {

@@ -60,7 +60,7 @@ final class PeeringStreams: LeaderRoutine {
         let agent = leader.agent
         for other in cluster.serverAgents where other !== agent {
             let ended = other.peerings?.openStreams(to: agent) ?? []
-            guard cluster.links.passesBothWays(between: other.machine, and: agent.machine) else {
+            guard cluster.links.passesBothWays(.other, between: other.machine, and: agent.machine) else {
                 continue
             }
 
@@ -180,7 +180,7 @@ final class PeeringStreams: LeaderRoutine {
         guard let stream = streams[id], stream.brokenAt == nil, let remote = remote(of: stream) else { return }
         let peerings = remote.incarnation == stream.remoteIncarnation ? remote.peerings : nil
         let isOpen = peerings.map { $0.streams[stream.remoteID]?.brokenAt == nil } ?? false
-        if !isOpen || !leader.cluster.isReachable(remote, by: leader.agent) {
+        if !isOpen || !leader.cluster.isReachable(remote, by: leader.agent, over: .other) {
             markBroken(id)
         }
     }
@@ -230,7 +230,7 @@ final class PeeringStreams: LeaderRoutine {
         let cluster = leader.cluster
         let agent = leader.agent
         let id = stream.remoteID
-        guard let remote = remote(of: stream), cluster.isReachable(remote, by: agent) else { return }
+        guard let remote = remote(of: stream), cluster.isReachable(remote, by: agent, over: .other) else { return }
 
         cluster.sendToPeer(remote, from: agent, timeout: .seconds(10)) { view in
             view.agent.peerings?.streams[id] = nil

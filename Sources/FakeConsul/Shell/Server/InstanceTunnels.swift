@@ -133,7 +133,7 @@ final class InstanceTunnels {
     }
 
     private func isReachable(_ instance: Instance) -> Bool {
-        world.cluster.links.passesBothWays(between: .outside, and: instance.machine)
+        world.cluster.links.passesBothWays(.other, between: .outside, and: instance.machine)
     }
 
     private func adjust(_ entry: Entry) {

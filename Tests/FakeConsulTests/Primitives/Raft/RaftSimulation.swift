@@ -294,14 +294,14 @@ final class RaftSimulation {
         guard let target = servers.firstIndex(where: { $0.id == target }) else { return }
 
         let message = injectedBug == nil ? message : corrupt(message)
-        switch links.outcome(from: MachineID(source), to: MachineID(target), using: &linkRandom) {
+        switch outcome(from: MachineID(source), to: MachineID(target)) {
         case .delivered(let delay):
             let incarnation = servers[target].incarnation
             queue.schedule(
                 at: now + delay,
                 .arrival(message, from: source, to: target, incarnation: incarnation)
             )
-        case .refused:
+        case .rejected:
             let incarnation = servers[source].incarnation
             queue.schedule(
                 at: now + .microseconds(100),
@@ -311,6 +311,17 @@ final class RaftSimulation {
             if injectedBug == .forgedAcknowledgements {
                 forgeReply(to: message, from: target, to: source)
             }
+        }
+    }
+
+    /// Messages are datagrams here. Unlike TCP, they can be lost and reordered one by one, which tests Raft harder.
+    private func outcome(from source: MachineID, to target: MachineID) -> LinkOutcome {
+        guard links[source] == .running else { return .lost }
+
+        return switch links[target] {
+        case .running: links.outcome(of: .rpc, from: source, to: target, using: &linkRandom)
+        case .dead: links.passesBothWays(.rpc, between: source, and: target) ? .rejected : .lost
+        case .frozen: .lost
         }
     }
 

@@ -14,7 +14,7 @@ struct LinksTests {
 
     @Test mutating func link_delivers_untilSomethingSaysOtherwise() {
         let links = Links()
-        expectEqual(links.outcome(from: a, to: b, using: &random), .delivered(after: .microseconds(200)))
+        expectEqual(links.outcome(of: .rpc, from: a, to: b, using: &random), .delivered(after: .microseconds(200)))
         expect(links.isReliable(between: a, and: b))
     }
 
@@ -24,7 +24,7 @@ struct LinksTests {
         links.change(.oneWay(from: [a], to: [b, c]), id: "f2") { $0.jitter += .milliseconds(3) }
 
         for _ in 0..<50 {
-            guard case .delivered(let delay) = links.outcome(from: a, to: b, using: &random) else {
+            guard case .delivered(let delay) = links.outcome(of: .rpc, from: a, to: b, using: &random) else {
                 Issue.record("not delivered")
                 return
             }
@@ -32,7 +32,7 @@ struct LinksTests {
             expectLessThan(delay, .milliseconds(8))
         }
 
-        expectEqual(links.outcome(from: b, to: a, using: &random), .delivered(after: .microseconds(200)))
+        expectEqual(links.outcome(of: .rpc, from: b, to: a, using: &random), .delivered(after: .microseconds(200)))
         links.undoChange("f1")
         expectEqual(links.quality(from: a, to: b).jitter, .milliseconds(3))
 
@@ -43,7 +43,7 @@ struct LinksTests {
     @Test mutating func link_losesItsShare() {
         let links = Links(defaultQuality: LinkQuality(latency: .zero, loss: Ratio(1, in: 4)))
         var lost = 0
-        for _ in 0..<1_000 where links.outcome(from: a, to: b, using: &random) == .lost {
+        for _ in 0..<1_000 where links.outcome(of: .rpc, from: a, to: b, using: &random) == .lost {
             lost += 1
         }
 
@@ -51,32 +51,33 @@ struct LinksTests {
         expect(!links.isReliable(between: a, and: b))
     }
 
-    @Test mutating func deadMachine_refuses_andFrozenMachineIsSilent() {
+    @Test(arguments: BlockedTraffic.allCases)
+    func firewallRule_blocksOnlyItsTraffic(_ only: BlockedTraffic) {
         let links = Links()
-        links[b] = .dead
-        expectEqual(links.outcome(from: a, to: b, using: &random), .refused)
+        links.cut(.oneWay(from: [a], to: [b]), only: only, rejects: true)
 
-        links[b] = .frozen
-        expectEqual(links.outcome(from: a, to: b, using: &random), .lost)
-        expectEqual(links.outcome(from: b, to: a, using: &random), .lost)
-        expect(!links.isReliable(between: a, and: b))
-
-        links[b] = .running
-        expect(links.isReliable(between: a, and: b))
+        let expected: [BlockedTraffic: [Traffic]] = [
+            .rpc: [.rpc], .gossip: [.gossipTCP, .gossipUDP], .udp: [.gossipUDP],
+        ]
+        let all: [Traffic] = [.rpc, .gossipTCP, .gossipUDP, .other]
+        expectEqual(all.filter { !links.passes($0, from: a, to: b) }, expected[only])
+        expectEqual(all.filter { links.rejects($0, from: a, to: b) }, expected[only])
     }
 
-    @Test mutating func connectionReset_isLost_whenTheReturnLinkIsCut() {
+    @Test mutating func machineWithoutPower_isSilent() {
         let links = Links()
         links[b] = .dead
-        links.cut(.oneWay(from: [b], to: [a]))
-        expectEqual(links.outcome(from: a, to: b, using: &random), .lost)
+        expectNotEqual(links.outcome(of: .rpc, from: a, to: b, using: &random), .lost)
+
+        links.setPower(false, of: b)
+        expectEqual(links.outcome(of: .rpc, from: a, to: b, using: &random), .lost)
     }
 
     @Test mutating func cut_isOneWay_whenThePartitionIs() {
         let links = Links()
         links.cut(.oneWay(from: [a], to: [b]))
-        expectEqual(links.outcome(from: a, to: b, using: &random), .lost)
-        expectNotEqual(links.outcome(from: b, to: a, using: &random), .lost)
+        expectEqual(links.outcome(of: .rpc, from: a, to: b, using: &random), .lost)
+        expectNotEqual(links.outcome(of: .rpc, from: b, to: a, using: &random), .lost)
         expect(!links.isReliable(between: a, and: b))
     }
 
@@ -87,12 +88,12 @@ struct LinksTests {
         links.cut(lonely)
         links.cut(split)
         links.heal(lonely)
-        expectNotEqual(links.outcome(from: a, to: b, using: &random), .lost)
-        expectEqual(links.outcome(from: a, to: c, using: &random), .lost)
+        expectNotEqual(links.outcome(of: .rpc, from: a, to: b, using: &random), .lost)
+        expectEqual(links.outcome(of: .rpc, from: a, to: c, using: &random), .lost)
 
         links.heal(split)
         links.heal(split)
-        expectNotEqual(links.outcome(from: a, to: c, using: &random), .lost)
+        expectNotEqual(links.outcome(of: .rpc, from: a, to: c, using: &random), .lost)
 
         links.cut(split)
         links.healAll()

@@ -31,7 +31,7 @@ extension Cluster {
             ProbeResult(status: $0.status, output: $0.output)
         }
 
-        let isCut = !links.passesBothWays(between: agent.machine, and: instance.machine)
+        let isCut = !links.passesBothWays(.other, between: agent.machine, and: instance.machine)
         if condition == .running, !isCut, !instance.settings.forward.isEmpty {
             request.pass(from: target.location, to: instance.settings.forward)
             return nil

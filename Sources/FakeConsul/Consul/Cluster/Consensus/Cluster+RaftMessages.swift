@@ -2,107 +2,209 @@
 
 /// Messages between Raft nodes. On healthy links, nodes become quiescent instead of exchanging heartbeats.
 extension Cluster {
-    /// Sends a message. The sender is notified of a refused connection, but not of a lost message.
+    /// Sends a request or a reply. The sender of a request is notified if its connection fails.
     func send(_ message: RaftMessage<Command>, to id: ServerID, from agent: Agent, _ server: Server) {
-        guard let number = agentsByServerID[id] else { return }
+        guard let number = agentsByServerID[id], links[agent.machine] != .dead else { return }
 
-        let target = agents[number]
-        // A new TCP connection needs both directions. Entries that are already under way can still arrive.
-        if message.opensConnection, !links.passes(from: target.machine, to: agent.machine) {
-            return
+        let route = Route(source: agent, server: server, target: agents[number], targetID: id)
+        if message.isReply {
+            sendReply(message, along: route)
+        } else if let connection = connection(for: message, along: route) {
+            sendRequest(message, on: connection, along: route)
         }
-        if links[target.machine] == .frozen {
-            return send(message, toFrozen: target, from: agent, server)
-        }
+    }
 
-        switch links.outcome(from: agent.machine, to: target.machine, using: &machines.random) {
-        case .lost:
-            break
-        case .refused:
-            let reason =
-                "dial tcp \(agent.identity.address.withPort(0))->\(target.identity.serverAddress): "
-                + "connect: connection refused"
-            runAfter(
-                links.quality(from: agent.machine, to: target.machine).latency * 2,
-                at: agent
-            ) { cluster in
-                cluster.withRaft(agent) { $0.sendFailed(message, to: id, reason: reason) }
+    private struct Route {
+        let source: Agent
+        let server: Server
+        let target: Agent
+        let targetID: ServerID
+    }
+
+    // MARK: Requests
+
+    /// Returns nil if the request has to wait for a reply.
+    private func connection(for request: RaftMessage<Command>, along route: Route) -> RaftConnection? {
+        let connection = connection(request.purpose, along: route)
+        guard connection.busySince != nil else { return connection }
+
+        switch request.purpose {
+        case .replication:
+            return connection
+        case .election:
+            return dial(.election, along: route)
+        case .heartbeat:
+            // A real leader also keeps contact through empty requests for replication. The heartbeat stands in for one.
+            let other = self.connection(.replication, along: route)
+            if other.busySince == nil {
+                return other
             }
-        case .delivered(let delay):
+
+            connection.nextHeartbeat = request
+            return nil
+        }
+    }
+
+    private func connection(_ purpose: RaftConnection.Purpose, along route: Route) -> RaftConnection {
+        guard let connection = route.server.transport[route.target.number].outgoing[purpose],
+            connection.socket.isUsable
+        else {
+            return dial(purpose, along: route)
+        }
+
+        // A fault may have begun while the previous request was in transit.
+        if let since = connection.busySince, now - since > Links.minRetransmissionTimeout || purpose == .election {
+            scheduleTimeout(of: connection, along: route)
+        }
+        return connection
+    }
+
+    private func dial(_ purpose: RaftConnection.Purpose, along route: Route) -> RaftConnection {
+        let connection = RaftConnection(tcp.connect(from: route.source.machine, to: route.target.machine), for: purpose)
+        connection.socket.onFailure = { $0.fail(connection, $1, along: route) }
+        route.server.transport[route.target.number].outgoing[purpose] = connection
+        return connection
+    }
+
+    private func sendRequest(_ request: RaftMessage<Command>, on connection: RaftConnection, along route: Route) {
+        connection.request = request
+        if connection.busySince == nil {
+            connection.busySince = now
+        }
+
+        let source = route.server.id
+        let target = route.target
+        if links[target.machine] == .frozen {
+            let unread = RaftTransport.UnreadRequest(message: request, source: source, connection: connection)
+            tcp.send(from: connection.socket, .kernel) { $0.buffer(unread, at: target) }
+        } else {
             // The snapshot's state travels with the message. It is boxed, so that other messages stay small.
             var snapshot: Boxed<StateSnapshot>?
-            if case .installSnapshot = message {
-                snapshot = server.snapshotState.map(Boxed.init)
+            if case .installSnapshot = request {
+                snapshot = route.server.snapshotState.map(Boxed.init)
             }
 
-            let source = server.id
-            let incarnation = target.incarnation
-            let deliver = { [snapshot] (cluster: Cluster) in
-                guard target.incarnation == incarnation, let receiver = target.server else { return }
+            tcp.send(from: connection.socket, delivery(of: request, along: route)) { [snapshot] cluster in
+                cluster.receive(request, snapshot, from: source, on: connection, at: target)
+            }
+        }
 
-                if let snapshot {
-                    receiver.incoming = snapshot.wrappedValue
-                }
+        if !tcp.isHealthy(connection.socket) {
+            scheduleTimeout(of: connection, along: route)
+        }
+    }
 
-                cluster.withRaft(target) { $0.receive(message, from: source) }
-                if receiver.incoming != nil {
-                    receiver.incoming = nil
-                }
+    /// Clients only wait for heartbeats that confirm the leader for a consistent read.
+    private func delivery(of message: RaftMessage<Command>, along route: Route) -> TCPSocket.Delivery {
+        guard case .heartbeat = message.purpose else { return .awaited }
+        return route.server.raft.isVerifying || route.target.server?.raft.isVerifying == true ? .awaited : .background
+    }
+
+    private func scheduleTimeout(of connection: RaftConnection, along route: Route) {
+        guard connection.deadline == nil, let since = connection.busySince else { return }
+
+        connection.deadline = machines.runAfter(since + RaftConnection.timeout - now, at: route.source) { cluster in
+            connection.deadline = nil
+            cluster.fail(connection, connection.socket.state == .dialing ? .dialTimeout : .timeout, along: route)
+        }
+    }
+
+    private func fail(_ connection: RaftConnection, _ failure: TCPSocket.Failure, along route: Route) {
+        tcp.close(connection.socket)
+        guard connection.busySince != nil, let request = connection.request else { return }
+
+        endWait(on: connection)
+        guard request.purpose == connection.purpose else { return }
+
+        let port = connection.socket.localPort
+        let reason = failure.message(from: route.source.identity, to: route.target.identity, localPort: port)
+        withRaft(route.source) { $0.sendFailed(request, to: route.targetID, reason: reason) }
+    }
+
+    private func endWait(on connection: RaftConnection) {
+        connection.busySince = nil
+        if let deadline = connection.deadline.take() {
+            machines.cancel(deadline)
+        }
+    }
+
+    // MARK: Replies
+
+    private func sendReply(_ reply: RaftMessage<Command>, along route: Route) {
+        guard let connection = route.server.transport[route.target.number].incoming[reply.purpose],
+            let socket = connection.socket.peer
+        else {
+            return
+        }
+
+        tcp.send(from: socket, delivery(of: reply, along: route)) { cluster in
+            let requester = route.target
+            guard let server = requester.server else { return }
+
+            cluster.endWait(on: connection)
+            if connection.purpose == .election, server.transport[route.source.number].outgoing[.election] !== connection
+            {
+                cluster.tcp.close(connection.socket)
             }
 
-            let arrived =
-                target.faults.diskLatency == .zero ? deliver : { $0.handle(message, at: target, with: deliver) }
-
-            // Clients only wait for heartbeats that confirm the leader for a consistent read.
-            let confirmsLeader = server.raft.isVerifying || target.server?.raft.isVerifying == true
-            if message.isHeartbeat, !confirmsLeader {
-                machines.schedule(at: now + delay, on: target.machine, arrived)
-            } else {
-                machines.send(to: target.machine, after: delay, arrived)
+            cluster.receive(reply, nil, from: route.server.id, on: connection, at: requester)
+            if let heartbeat = connection.nextHeartbeat.take(), server.isLeader {
+                cluster.send(heartbeat, to: route.server.id, from: requester, server)
             }
         }
     }
 
-    // MARK: Frozen receivers
+    // MARK: Receiving
 
     /// The time that a resumed server needs to accept a connection from a leader that it does not know yet. In
     /// measurements, real servers served their old data to stale reads for this long.
     private static let acceptDelay: Range<Duration> = .milliseconds(60)..<(.milliseconds(100))
 
-    /// Sends a message to a frozen server. Its kernel receives the message, and the server reads it when it resumes.
-    private func send(
-        _ message: RaftMessage<Command>,
-        toFrozen target: Agent,
-        from agent: Agent,
-        _ server: Server
-    ) {
-        guard links[agent.machine] == .running,
-            links.passes(from: agent.machine, to: target.machine),
-            let receiver = target.server
-        else {
-            return
-        }
+    /// Keeps a request in the socket of a frozen server, which reads it when it resumes.
+    private func buffer(_ request: RaftTransport.UnreadRequest, at agent: Agent) {
+        guard let server = agent.server else { return }
 
-        let source = server.id
-        let arrival = now + machines.travelTime(from: agent.machine, to: target.machine)
-        machines.schedule(at: arrival) { cluster in
-            guard target.server === receiver, cluster.links[target.machine] != .dead else { return }
-            let wasEmpty = receiver.unreadMessages.isEmpty
-            receiver.unreadMessages.add(message, from: source)
-            guard wasEmpty, !receiver.unreadMessages.isEmpty else { return }
-            cluster.runAfter(.zero, at: target) { cluster in cluster.readSockets(of: target, receiver) }
-        }
+        let wasEmpty = server.transport.unread.isEmpty
+        server.transport.addUnread(request)
+        guard wasEmpty, !server.transport.unread.isEmpty else { return }
+        runAfter(.zero, at: agent) { cluster in cluster.readSockets(of: agent, server) }
     }
 
     private func readSockets(of agent: Agent, _ server: Server) {
         let delay = machines.random.duration(in: Self.acceptDelay)
-        for (message, source) in server.unreadMessages.takeAll() {
-            let deliver = { (cluster: Cluster) in cluster.withRaft(agent) { $0.receive(message, from: source) } }
+        for request in server.transport.takeUnread() {
+            let read = { (cluster: Cluster) in
+                cluster.receive(request.message, nil, from: request.source, on: request.connection, at: agent)
+            }
 
-            if case .appendEntries = message, source != server.lastLeader {
-                runAfter(delay, at: agent) { $0.handle(message, at: agent, with: deliver) }
+            if case .appendEntries = request.message, request.source != server.lastLeader {
+                runAfter(delay, at: agent, read)
             } else {
-                handle(message, at: agent, with: deliver)
+                read(self)
+            }
+        }
+    }
+
+    private func receive(
+        _ message: RaftMessage<Command>,
+        _ snapshot: Boxed<StateSnapshot>?,
+        from source: ServerID,
+        on connection: RaftConnection,
+        at agent: Agent
+    ) {
+        handle(message, at: agent) { cluster in
+            guard let server = agent.server else { return }
+
+            if !message.isReply {
+                server.transport[connection.socket.machine.number].incoming[message.purpose] = connection
+            }
+            if let snapshot {
+                server.incoming = snapshot.wrappedValue
+            }
+
+            cluster.withRaft(agent) { $0.receive(message, from: source) }
+            if server.incoming != nil {
+                server.incoming = nil
             }
         }
     }
@@ -145,6 +247,7 @@ extension Cluster {
             let other = target.server,
             other.id == follower,
             canQuiesce(leader, target),
+            server.transport[target.number].outgoing[.heartbeat]?.busySince == nil,
             server.raft.canQuiesce(with: other.raft),
             !server.raft.isContactCheckDue(at: now),
             !other.raft.isContactCheckDue(at: now)
@@ -203,15 +306,20 @@ extension Cluster {
     }
 }
 
-extension RaftMessage {
-    fileprivate var isHeartbeat: Bool {
+extension RaftMessage<Command> {
+    fileprivate var purpose: RaftConnection.Purpose {
         switch self {
-        case .appendEntries(let request):
-            request.isHeartbeat
-        case .appendReply(let reply):
-            reply.isHeartbeat
-        case .requestVote, .voteReply, .installSnapshot, .snapshotReply, .timeoutNow, .timeoutNowReply:
-            false
+        case .appendEntries(let request): request.isHeartbeat ? .heartbeat : .replication
+        case .appendReply(let reply): reply.isHeartbeat ? .heartbeat : .replication
+        case .installSnapshot, .snapshotReply: .replication
+        case .requestVote, .voteReply, .timeoutNow, .timeoutNowReply: .election
+        }
+    }
+
+    fileprivate var isReply: Bool {
+        switch self {
+        case .appendReply, .snapshotReply, .voteReply, .timeoutNowReply: true
+        case .appendEntries, .installSnapshot, .requestVote, .timeoutNow: false
         }
     }
 }

@@ -87,7 +87,7 @@ extension Cluster {
         else {
             return nil
         }
-        guard peer === agent || isReachable(peer, by: agent) else { return nil }
+        guard peer === agent || respondsInTime(peer, to: agent, at: tick) else { return nil }
 
         let leader = raft.leader.flatMap { agentsByServerID[$0] }.map { agents[$0] }
         let lastIndex = raft.log.lastIndex(by: tick + (leader?.server?.raft.clockOffset ?? .zero))
@@ -96,6 +96,19 @@ extension Cluster {
             lastTerm: raft.log.term(at: lastIndex) ?? raft.log.lastTerm,
             lastIndex: lastIndex
         )
+    }
+
+    /// Returns true if a request for statistics gets its response within half of autopilot's interval
+    /// (`raft-autopilot state.go`).
+    private func respondsInTime(_ peer: Agent, to agent: Agent, at tick: Instant) -> Bool {
+        guard isReachable(peer, by: agent), !rpc.isRetransmitting(from: agent, to: peer) else { return false }
+        guard !links.isUniform else { return true }
+
+        // Health is computed when it is read, which must not affect the rest of the run.
+        var random = random.fork("statistics \(agent.number) \(peer.number) \((tick - machines.startedAt).nanoseconds)")
+        let there = links.travelTime(from: agent.machine, to: peer.machine, using: &random)
+        let back = links.travelTime(from: peer.machine, to: agent.machine, using: &random)
+        return there + back <= AutopilotMonitor.updateInterval / 2
     }
 
     /// Returns the time since a server's last contact with its leader. Between heartbeats the leader sends its commit

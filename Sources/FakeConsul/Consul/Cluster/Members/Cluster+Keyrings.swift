@@ -56,7 +56,7 @@ extension Cluster {
         then completion: @escaping (Cluster, KeyringResponse) -> Void
     ) {
         let members = agents.filter { isMember($0, of: file, seenBy: agent) }
-        let reachable = members.filter { $0 === agent || isReachable($0, by: agent) }
+        let reachable = members.filter { $0 === agent || isReachable($0, by: agent, over: .gossipUDP) }
         var response = KeyringResponse(
             isWAN: file == .wan,
             datacenter: agent.identity.datacenter,

@@ -13,6 +13,7 @@ package final class Cluster {
     /// The links between machines, and the state of each machine's process. After a change that affects agents, call
     /// `topologyChanged`.
     let links: Links
+    let tcp: TCPNetwork
     let effects = EffectQueue()
     let random: RandomStreams
 
@@ -94,7 +95,8 @@ package final class Cluster {
         machines = Machines(startingAt: now, random: random.fork("links"))
         links = machines.links
         coordinates = NetworkCoordinates(links: links)
-        rpc = RPCNetwork(on: machines)
+        tcp = TCPNetwork(on: machines)
+        rpc = RPCNetwork(on: machines, tcp: tcp)
         parked = ParkedQueries(on: machines, journal: journal)
         requests = PendingRequests(on: machines, effects: effects, journal: journal, parked: parked, rpc: rpc)
         membership = ClusterMembership(
@@ -112,6 +114,7 @@ package final class Cluster {
         )
         streams = StreamNetwork(
             on: machines,
+            tcp: tcp,
             membership: membership,
             requests: requests,
             parked: parked,
@@ -134,8 +137,8 @@ package final class Cluster {
     var now: Instant { machines.now }
 
     /// Returns true if `target` is running and messages pass between the two agents in both directions.
-    func isReachable(_ target: Agent, by agent: Agent) -> Bool {
-        links[target.machine] == .running && links.passesBothWays(between: agent.machine, and: target.machine)
+    func isReachable(_ target: Agent, by agent: Agent, over traffic: Traffic = .rpc) -> Bool {
+        links[target.machine] == .running && links.passesBothWays(traffic, between: agent.machine, and: target.machine)
     }
 
     func runAfter(_ delay: Duration, at agent: Agent, _ work: @escaping (Cluster) -> Void) {

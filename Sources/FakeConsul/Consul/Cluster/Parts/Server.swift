@@ -24,8 +24,7 @@ final class Server {
     /// leader.
     var replayEnd = Instant(nanoseconds: .min)
     var disk = DiskQueue()
-    /// The messages from other servers that arrived while the process was frozen.
-    var unreadMessages = UnreadMessages()
+    let transport = RaftTransport()
     /// The number of expired sessions that this server is still trying to destroy.
     var pendingInvalidations = 0
     var transfers: [(Cluster, RaftError?) -> Void] = []

@@ -10,7 +10,9 @@ extension Cluster {
         links[agent.machine] = .dead
         record(.process(agent: agent.number, .dead))
         discardProcessState(agent)
+        tcp.processEnded(on: agent.machine)
         rpc.processEnded(agent)
+        streams.processEnded(agent)
         effects.append(.refuseConnections(agent: agent.number))
         topologyChanged(at: agent)
         agent.onExit.take()?(self)
@@ -153,8 +155,7 @@ extension Cluster {
     /// agent.
     func topologyChanged(at agent: Agent? = nil) {
         checkQuiescence()
-        rpc.linksChanged(at: agent)
-        streams.linksChanged(at: agent)
+        tcp.linksChanged(at: agent?.machine)
         membership.topologyChanged(at: agent, join: joins.begin)
         linkQualitiesChanged()
 

@@ -336,18 +336,22 @@ extension Cluster {
     /// Returns the server that a client agent calls next, or nil if it knows no servers.
     func nextServer(of agent: Agent) -> Agent? {
         if agent.servers.rebalanceAt ?? now <= now {
-            rebalance(&agent.servers, members: membership.memberCount(seenBy: agent))
+            rebalanceServers(of: agent)
         }
         return agent.servers.first.map { agents[$0] }
     }
 
-    private func rebalance(_ servers: inout ServerList, members: Int) {
+    private func rebalanceServers(of agent: Agent) {
+        var servers = agent.servers
+        defer { agent.servers = servers }
+
+        let members = membership.memberCount(seenBy: agent)
         servers.shuffle(using: &random.servers)
         servers.rebalanceAt = now + servers.rebalanceDelay(members: members, using: &random.servers)
 
         // Servers that do not respond to a ping move to the end.
         for _ in servers.order.indices {
-            guard let first = servers.first, links[agents[first].machine] != .running else { break }
+            guard let first = servers.first, !isReachable(agents[first], by: agent) else { break }
             servers.failed(first)
         }
     }

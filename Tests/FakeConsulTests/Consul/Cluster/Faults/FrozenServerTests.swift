@@ -130,7 +130,7 @@ struct FrozenServerTests {
             world.advance(by: .seconds(5))
         }
 
-        expectEqual(follower.server?.unreadMessages.count, 3)
+        expectEqual(follower.server?.transport.unread.count, 3)
         world.undo(pause)
         world.advance(by: .seconds(1))
         expect(leader.isLeader)

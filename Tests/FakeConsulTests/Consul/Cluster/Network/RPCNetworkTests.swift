@@ -62,7 +62,7 @@ struct RPCNetworkTests {
             machines.links.heal(partition)
         }
 
-        network.linksChanged(at: nil)
+        cluster.tcp.linksChanged(at: nil)
     }
 
     @Test func call_getsAResponse() {
@@ -163,7 +163,7 @@ struct RPCNetworkTests {
         call()
         advance(by: .seconds(1))
         machines.links[target.machine] = .dead
-        network.processEnded(target)
+        cluster.tcp.processEnded(on: target.machine)
         advance(by: .milliseconds(2))
         expectEqual(outcomes.texts, ["answer", "rpc error making call: EOF"])
     }

@@ -8,13 +8,9 @@ final class RPCCall {
     enum Stage {
         /// Waiting for the connection, or on the way to the server.
         case request
-        /// Stuck on the way to the server until the link works again.
-        case stuckRequest
         case working
         /// The outcome is on its way back.
         case outcome
-        /// The outcome is stuck on its way back.
-        case stuckOutcome(RequestOutcome)
         /// The caller has the outcome, or no longer waits for one.
         case ended
     }
@@ -26,17 +22,10 @@ final class RPCCall {
     /// The time limit for the response, counted from when the call is sent.
     let timeout: Duration
     var stage = Stage.request
+    var sentAt: Instant?
     var deadline: EventID?
     /// True if the server has received the call but is not processing it.
     var isStalled = false
-
-    /// True if a cut link or a stalled server keeps the call from continuing.
-    var isStuck: Bool {
-        switch stage {
-        case .stuckRequest, .stuckOutcome: true
-        case .request, .working, .outcome, .ended: isStalled
-        }
-    }
 
     init(
         isForClient: Bool,
@@ -57,17 +46,9 @@ final class RPCCall {
 final class RPCConnection {
     let source: Agent
     let target: Agent
-    /// The incarnations of the processes at both ends. The connection closes when either process exits.
-    let sourceIncarnation: Int
-    let targetIncarnation: Int
-    /// The time at which the connection was opened; nil while it is being dialled.
-    var openedAt: Instant?
-    /// False once the connection has failed or ended.
-    var isOpen = true
+    /// The source's end of the connection.
+    let socket: TCPSocket
     var calls: [RPCCall] = []
-    /// The keep-alive timeout that closes the connection. Set while no traffic gets through.
-    var keepAlive: EventID?
-    var silentSince: Instant?
     /// The times at which the pooled streams became idle, the latest last. Kept only if the server closes idle streams.
     private var idleStreams: [Instant] = []
 
@@ -76,14 +57,11 @@ final class RPCConnection {
     /// The time after which a server's pool closes an unused connection. Client agents wait 7 seconds longer.
     private static let maxIdleTime = Duration.seconds(120)
 
-    init(from source: Agent, to target: Agent) {
+    init(from source: Agent, to target: Agent, over socket: TCPSocket) {
         self.source = source
         self.target = target
-        sourceIncarnation = source.incarnation
-        targetIncarnation = target.incarnation
+        self.socket = socket
     }
-
-    var ends: LinkEnds { LinkEnds(source: source.machine, target: target.machine) }
 
     /// The time after which the server closes an idle stream; nil if it never does.
     private var streamTimeout: Duration? {

@@ -14,13 +14,10 @@ protocol StreamNetworkDelegate: AnyObject {
 /// The gRPC streams over which servers send changes to agents' materialized views
 /// (`consul agent/grpc-internal/services/subscribe`). A stream stays with its server until it fails.
 final class StreamNetwork {
-    /// The time without a message after which an agent pings a server, and the timeout of the ping.
-    private static let keepAliveInterval = Duration.seconds(30)
-    private static let keepAliveTimeout = Duration.seconds(10)
-
     unowned var delegate: (any StreamNetworkDelegate)!
 
     private let machines: Machines<Cluster>
+    private let tcp: TCPNetwork
     private let membership: ClusterMembership
     private let requests: PendingRequests
     private let parked: ParkedQueries
@@ -28,12 +25,14 @@ final class StreamNetwork {
 
     init(
         on machines: Machines<Cluster>,
+        tcp: TCPNetwork,
         membership: ClusterMembership,
         requests: PendingRequests,
         parked: ParkedQueries,
         random: RandomStreams
     ) {
         self.machines = machines
+        self.tcp = tcp
         self.membership = membership
         self.requests = requests
         self.parked = parked
@@ -64,22 +63,40 @@ final class StreamNetwork {
             return retry(subscription, after: .noServerAddresses)
         }
 
-        // A failed dial does not make the agent choose another server. Gossip has to remove this one.
-        if links[server.machine] == .dead,
-            links.passesBothWays(between: agent.machine, and: server.machine)
-        {
-            return retry(subscription, after: .streamRefused(by: server.identity, from: agent.identity))
-        }
-
-        let stream = SubscriptionStream(of: subscription, to: server)
+        let socket = server === agent ? nil : socket(from: agent, to: server)
+        let stream = SubscriptionStream(of: subscription, to: server, over: socket)
         subscription.stream = stream
         agent.streamConnections.streams.append(stream)
+        guard let socket else { return accept(stream) }
 
-        if isSilent(server, for: agent) {
-            return startKeepAlive(of: stream, at: agent)
+        sendMessage(of: stream, from: socket) { $0.streams.accept(stream) }
+    }
+
+    private func socket(from agent: Agent, to server: Agent) -> TCPSocket {
+        let sibling = agent.streamConnections.streams.first { $0.server === server && $0.socket?.isUsable == true }
+        if let socket = sibling?.socket {
+            return socket
         }
 
-        sendRequest(of: stream, from: agent)
+        let socket = tcp.connect(from: agent.machine, to: server.machine, keepAlive: .grpc, isEager: true)
+        socket.onFailure = { cluster, failure in
+            let reason = failure.message(from: agent.identity, to: server.identity, localPort: socket.localPort)
+            for stream in agent.streamConnections.streams where stream.socket === socket {
+                cluster.streams.fail(stream, failure, reason: reason)
+            }
+        }
+        return socket
+    }
+
+    private func fail(_ stream: SubscriptionStream, _ failure: TCPSocket.Failure, reason: String) {
+        let error = ConsulError.stream(failure, reason: reason)
+        guard failure == .refused || failure == .dialTimeout, let subscription = stream.subscription else {
+            return received(.failure(error), on: stream)
+        }
+
+        // A failed dial does not make the agent choose another server. Gossip has to remove this one.
+        close(stream)
+        retry(subscription, after: error)
     }
 
     func cancel(_ subscription: Subscription) {
@@ -127,24 +144,12 @@ final class StreamNetwork {
         return [agent.number] + peers.map(\.number)
     }
 
-    private func sendRequest(of stream: SubscriptionStream, from agent: Agent) {
-        stream.isRequestPending = false
-        let server = stream.server
-        if server === agent {
-            return accept(stream)
-        }
-
-        let delay = machines.travelTime(from: agent.machine, to: server.machine)
-        sendMessage(of: stream, to: server, after: delay) { $0.streams.accept(stream) }
-    }
-
     private func received(_ event: Subscription.Event, on stream: SubscriptionStream) {
         guard let subscription = stream.subscription else { return }
 
         let agent = subscription.agent
         switch event {
         case .success:
-            agent.streamConnections.lastReceived[stream.server.number] = now
             subscription.hasReceived = true
             deliver(event, to: subscription)
         case .failure(let error):
@@ -181,8 +186,10 @@ final class StreamNetwork {
         subscription.stream = nil
         subscription.agent.streamConnections.streams.removeAll { $0 === stream }
 
-        if let keepAlive = stream.keepAlive.take() {
-            machines.cancel(keepAlive.event)
+        // gRPC keeps a connection without streams, but doesn't ping it. So it is as good as a new one.
+        let others = subscription.agent.streamConnections.streams
+        if let socket = stream.socket, !others.contains(where: { $0.socket === socket }) {
+            tcp.close(socket)
         }
 
         stopPublishing(to: stream)
@@ -217,7 +224,7 @@ final class StreamNetwork {
 
     /// Returns true if the stream is open at both ends.
     private func isServed(_ stream: SubscriptionStream) -> Bool {
-        stream.subscription != nil && !stream.hasFailed && stream.server.incarnation == stream.serverIncarnation
+        stream.subscription != nil && !stream.hasFailed
     }
 
     private func start(_ stream: SubscriptionStream) {
@@ -300,142 +307,67 @@ final class StreamNetwork {
                 event = .success(update)
             }
         case .failure:
-            stream.deliveredIndex = stream.appliedIndex
-            stream.hasFailed = true
-            stopPublishing(to: stream)
+            stopServing(stream)
         }
 
-        if stream.server === agent {
-            return received(event, on: stream)
-        }
-
-        stream.pendingEvent = event
-        sendPendingEvent(of: stream, to: agent)
-    }
-
-    private func sendPendingEvent(of stream: SubscriptionStream, to agent: Agent) {
-        let server = stream.server
-        guard links[agent.machine] == .running,
-            links.passes(from: server.machine, to: agent.machine),
-            let event = stream.pendingEvent.take()
-        else {
+        guard let socket = stream.socket else { return received(event, on: stream) }
+        guard let serverEnd = socket.peer else { return }
+        guard stream.pendingEvent == nil else {
+            stream.pendingEvent = event
             return
         }
 
-        let arrival = max(
-            now + machines.travelTime(from: server.machine, to: agent.machine),
-            stream.lastArrival ?? now
-        )
-
-        stream.lastArrival = arrival
-        sendMessage(of: stream, to: agent, after: arrival - now) { cluster in
-            cluster.streams.received(event, on: stream)
+        let index = stream.server.server?.lastApplied ?? 0
+        if stream.eventsInTransit == 0, !stream.hasFailed {
+            stream.deliveredIndex = max(index, 1) - 1
         }
+
+        let isHeldUp = serverEnd.losses > 0 || links[agent.machine] == .frozen
+        stream.pendingEvent = isHeldUp ? event : nil
+        stream.eventsInTransit += 1
+        sendMessage(of: stream, from: serverEnd) { [event] cluster in
+            guard stream.subscription != nil else { return }
+            stream.eventsInTransit -= 1
+            stream.deliveredIndex = index
+            cluster.streams.received(isHeldUp ? stream.pendingEvent.take() ?? event : event, on: stream)
+        }
+    }
+
+    private func stopServing(_ stream: SubscriptionStream) {
+        stream.deliveredIndex = stream.appliedIndex
+        stream.hasFailed = true
+        stopPublishing(to: stream)
     }
 
     /// Sends a message on a stream. A paused clock advances until it arrives if the delay is short, or if a client is
     /// waiting for it.
     private func sendMessage(
         of stream: SubscriptionStream,
-        to agent: Agent,
-        after delay: Duration,
+        from socket: TCPSocket,
         _ arrived: @escaping (Cluster) -> Void
     ) {
+        tcp.send(from: socket, .awaited, arrived)
+
         let isAwaited = stream.subscription?.view.map { $0.latest == nil || parked.hasQueries(for: $0) } ?? false
-        if isAwaited || delay <= Cluster.maxClockLead {
-            requests.expectStreamMessage(at: now + delay)
+        if isAwaited || socket.lastArrival - now <= Cluster.maxClockLead {
+            requests.expectStreamMessage(at: socket.lastArrival)
         }
-        machines.send(to: agent.machine, after: delay, arrived)
     }
 
-    // MARK: Changes of links and processes
-
-    /// Checks all streams after a change of links, or those of an agent whose process has changed.
-    func linksChanged(at changed: Agent?) {
-        if let changed, !changed.identity.isServer {
-            for stream in changed.streamConnections.streams {
-                review(stream, of: changed)
-            }
-            return
+    /// Ends the streams of a process that has exited. Its subscribers only learn of that from their connections.
+    func processEnded(_ ended: Agent) {
+        for stream in ended.streamConnections.streams {
+            close(stream)
         }
 
+        guard ended.identity.isServer else { return }
         for agent in agents {
-            for stream in agent.streamConnections.streams {
-                review(stream, of: agent)
+            for stream in agent.streamConnections.streams where stream.server === ended {
+                // A dial may still reach the next process.
+                if stream.socket?.state == .open {
+                    stopServing(stream)
+                }
             }
         }
-    }
-
-    private func review(_ stream: SubscriptionStream, of agent: Agent) {
-        guard links[agent.machine] != .dead else { return close(stream) }
-
-        let server = stream.server
-        guard stream.subscription != nil, server !== agent else { return }
-
-        if links[server.machine] == .dead || server.incarnation != stream.serverIncarnation {
-            send(.failure(.streamEndOfFile), on: stream)
-        }
-
-        if isSilent(server, for: agent) {
-            if stream.keepAlive == nil {
-                startKeepAlive(of: stream, at: agent)
-            }
-            return
-        }
-
-        guard let keepAlive = stream.keepAlive.take() else {
-            return sendPendingEvent(of: stream, to: agent)
-        }
-
-        machines.cancel(keepAlive.event)
-        // TCP retransmits after a pause.
-        let pause = random.streams.duration(
-            upTo: min(
-                now - keepAlive.silentSince,
-                RPCNetwork.maxRetransmissionDelay
-            )
-        )
-
-        machines.schedule(at: now + pause) { cluster in
-            guard stream.subscription != nil, !cluster.streams.isSilent(server, for: agent) else { return }
-            if stream.isRequestPending {
-                cluster.streams.sendRequest(of: stream, from: agent)
-            }
-            cluster.streams.sendPendingEvent(of: stream, to: agent)
-        }
-    }
-
-    private func isSilent(_ server: Agent, for agent: Agent) -> Bool {
-        guard server !== agent else { return false }
-        return links[server.machine] == .frozen || !links.passesBothWays(between: agent.machine, and: server.machine)
-    }
-
-    private func startKeepAlive(of stream: SubscriptionStream, at agent: Agent) {
-        stream.deliveredIndex = stream.appliedIndex
-        let deadline = keepAliveDeadline(of: stream, at: agent)
-        let event = machines.schedule(at: deadline, on: agent.machine) { cluster in
-            cluster.streams.received(.failure(.keepAliveFailed), on: stream)
-        }
-        stream.keepAlive = (event, deadline, now)
-    }
-
-    /// Returns the time at which the connection to an unresponsive server is closed. All streams to a server share one
-    /// connection. It is not pinged while it has no streams, so the first stream triggers a ping immediately.
-    private func keepAliveDeadline(of stream: SubscriptionStream, at agent: Agent) -> Instant {
-        let connections = agent.streamConnections
-        let sibling = connections.streams.first { $0.server === stream.server && $0.keepAlive != nil }
-        if let deadline = sibling?.keepAlive?.deadline {
-            return deadline
-        }
-
-        guard !stream.isRequestPending,
-            let lastReceived = connections.lastReceived[stream.server.number]
-        else {
-            return now + Self.keepAliveTimeout
-        }
-
-        let interval = Self.keepAliveInterval.nanoseconds
-        let pings = (now - lastReceived).nanoseconds / interval + 1
-        return lastReceived + .nanoseconds(pings * interval) + Self.keepAliveTimeout
     }
 }

@@ -44,37 +44,35 @@ final class Subscription {
 /// One attempt of a subscription: a gRPC stream from an agent to a server.
 final class SubscriptionStream {
     unowned let server: Agent
-    let serverIncarnation: Int
+    /// The subscriber's end of the connection; nil if a server subscribes to itself.
+    let socket: TCPSocket?
     /// Nil once the stream is closed.
     var subscription: Subscription?
     /// The server's query that produces the results.
     var query: ParkedQueryID?
     /// The server's own subscription, if the read is for another datacenter.
     var forwarded: Subscription?
-    /// True if the request has not been sent, because the server cannot be reached.
-    var isRequestPending = true
     /// True while a server with a gray failure stalls the request indefinitely.
     var isStalled = false
-    /// The latest event that could not be sent. Each result is complete, so it replaces earlier ones.
+    /// The latest event that waits for a retransmission, or for a frozen subscriber.
+    /// Each result is complete, so it replaces earlier ones.
     var pendingEvent: Subscription.Event?
-    /// True once the server has ended the stream with an error.
+    /// True once the server has ended the stream with an error, or has exited.
     var hasFailed = false
-    /// The arrival time of the latest event. Later events do not overtake it.
-    var lastArrival: Instant?
-    /// The keep-alive timeout that closes the stream. Set while nothing gets through.
-    var keepAlive: (event: EventID, deadline: Instant, silentSince: Instant)?
+    /// The number of events that were sent, but have not arrived.
+    var eventsInTransit = 0
     /// The server's applied index when its events last got through.
     var deliveredIndex: UInt64 = 0
 
-    init(of subscription: Subscription, to server: Agent) {
+    init(of subscription: Subscription, to server: Agent, over socket: TCPSocket?) {
         self.subscription = subscription
         self.server = server
-        serverIncarnation = server.incarnation
+        self.socket = socket
     }
 
     /// The log index up to which the subscriber has the server's changes.
     var appliedIndex: UInt64 {
-        guard subscription != nil, keepAlive == nil, !hasFailed else { return deliveredIndex }
+        guard subscription != nil, eventsInTransit == 0, !hasFailed else { return deliveredIndex }
         return server.server?.lastApplied ?? deliveredIndex
     }
 }
@@ -84,21 +82,12 @@ final class SubscriptionStream {
 struct StreamConnections {
     /// The servers of each datacenter, in the order of preference.
     var servers: [String: ServerList] = [:]
-    /// The open streams, oldest first.
+    /// The open streams, oldest first. Those to the same server share a socket.
     var streams: [SubscriptionStream] = []
-    /// The time of the last message from each server. The keep-alive interval starts at that time.
-    var lastReceived: [Int: Instant] = [:]
 }
 
 /// The errors of streams. gRPC's status `Unavailable` becomes a 503.
 extension ConsulError {
-    static let streamEndOfFile = ConsulError(.serviceUnavailable, "error reading from server: EOF")
-
-    static let keepAliveFailed = ConsulError(
-        .serviceUnavailable,
-        "keepalive ping failed to receive ACK within timeout"
-    )
-
     static let noServerAddresses = ConsulError(
         .serviceUnavailable,
         "resolver error: resolver produced no addresses"
@@ -109,11 +98,14 @@ extension ConsulError {
     /// The server requires the agent to discard its view and resubscribe.
     static let streamReset = ConsulError.internal("stream reset requested")
 
-    static func streamRefused(by server: AgentIdentity, from agent: AgentIdentity) -> ConsulError {
-        let dial = "dial tcp \(agent.address.withPort(0))->\(server.serverAddress): connect: connection refused"
-        return ConsulError(
-            .serviceUnavailable,
-            "connection error: desc = \"transport: Error while dialing: \(dial)\""
-        )
+    /// - Parameter reason: the error of Go's network library.
+    static func stream(_ failure: TCPSocket.Failure, reason: String) -> ConsulError {
+        let message =
+            switch failure {
+            case .refused, .dialTimeout: "connection error: desc = \"transport: Error while dialing: \(reason)\""
+            case .endOfFile, .reset: "error reading from server: " + reason
+            case .timeout: "keepalive ping failed to receive ACK within timeout"
+            }
+        return ConsulError(.serviceUnavailable, message)
     }
 }

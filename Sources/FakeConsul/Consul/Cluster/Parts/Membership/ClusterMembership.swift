@@ -545,7 +545,7 @@ extension Links {
     func carriesGossip(between a: MachineID, and b: MachineID) -> Bool {
         [(a, b), (b, a)].allSatisfy { source, target in
             let quality = quality(from: source, to: target)
-            return passes(from: source, to: target) && quality.latency < .seconds(2)
+            return passes(.gossipTCP, from: source, to: target) && quality.latency < .seconds(2)
                 && quality.loss.numerator <= quality.loss.denominator / 10 * 6
         }
     }

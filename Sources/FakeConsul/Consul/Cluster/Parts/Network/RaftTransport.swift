@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: MIT
+
+/// A connection on which a server sends Raft requests to one peer (`hashicorp/raft net_transport.go`).
+final class RaftConnection {
+    /// Each purpose has its own connection, so that entries don't hold up heartbeats.
+    enum Purpose {
+        case heartbeat, replication, election
+    }
+
+    /// The time within which a request must get its reply (`consul agent/consul/server.go`).
+    static let timeout = Duration.seconds(10)
+
+    let socket: TCPSocket
+    let purpose: Purpose
+    /// The latest request.
+    var request: RaftMessage<Command>?
+    /// The time of the first request since the last reply; nil if there was none.
+    var busySince: Instant?
+    /// The timeout. It is only scheduled while the connection is unhealthy.
+    var deadline: EventID?
+    /// The heartbeat to send when the previous one has its reply.
+    var nextHeartbeat: RaftMessage<Command>?
+
+    init(_ socket: TCPSocket, for purpose: Purpose) {
+        self.socket = socket
+        self.purpose = purpose
+    }
+}
+
+/// A server's Raft connections to and from one peer.
+final class RaftPeer {
+    /// A connection for each purpose.
+    struct Connections {
+        private var heartbeat: RaftConnection?
+        private var replication: RaftConnection?
+        private var election: RaftConnection?
+
+        subscript(purpose: RaftConnection.Purpose) -> RaftConnection? {
+            get {
+                switch purpose {
+                case .heartbeat: heartbeat
+                case .replication: replication
+                case .election: election
+                }
+            }
+            set {
+                switch purpose {
+                case .heartbeat: heartbeat = newValue
+                case .replication: replication = newValue
+                case .election: election = newValue
+                }
+            }
+        }
+    }
+
+    var outgoing = Connections()
+    /// The connections on which the latest requests have arrived. The replies take the same way back.
+    var incoming = Connections()
+}
+
+/// A server's end of the Raft connections.
+final class RaftTransport {
+    /// A request in the socket of a frozen server.
+    struct UnreadRequest {
+        let message: RaftMessage<Command>
+        let source: ServerID
+        let connection: RaftConnection
+    }
+
+    /// hashicorp/raft's `DefaultMaxRPCsInFlight`.
+    private static let maxRequestsInFlight = 2
+
+    /// The peers by agent number.
+    private var peers: [Int: RaftPeer] = [:]
+    /// The requests that have arrived while the process was frozen, in order.
+    private(set) var unread: [UnreadRequest] = []
+
+    subscript(agent: Int) -> RaftPeer {
+        if let peer = peers[agent] {
+            return peer
+        }
+
+        let peer = RaftPeer()
+        peers[agent] = peer
+        return peer
+    }
+
+    /// The list stays short however long the server is frozen, because a new connection repeats what an old one had.
+    func addUnread(_ request: UnreadRequest) {
+        // A snapshot does not fit in a socket's buffer. The leader sends it again.
+        if case .installSnapshot = request.message {
+            return
+        }
+
+        let connection = request.connection
+        unread.removeAll {
+            $0.source == request.source && $0.connection.purpose == connection.purpose && $0.connection !== connection
+        }
+        if unread.count(where: { $0.connection === connection }) < Self.maxRequestsInFlight {
+            unread.append(request)
+        }
+    }
+
+    func takeUnread() -> [UnreadRequest] {
+        unread.takeAll()
+    }
+}
