@@ -47,6 +47,9 @@ extension World {
     private func proceed(with request: Request, id: RequestID, to instance: Instance) {
         let machine = instance.machine
         let links = cluster.links
+        if links.rejects(.other, from: .outside, to: machine) {
+            return cluster.requests.drop(id)
+        }
         if !links.passesBothWays(.other, between: .outside, and: machine) {
             // Like TCP, the caller retries until it times out.
             return scheduleCall(.seconds(1), id, at: instance) { $0.proceed(with: request, id: id, to: instance) }

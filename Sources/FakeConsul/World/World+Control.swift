@@ -118,6 +118,9 @@ extension World {
             state = cluster.register(fault)
         case .randomFaults(let kinds, _):
             state = try startSchedule(kinds, as: fault)
+        case .partition:
+            state = try cluster.inject(fault)
+            updateListeners()
         default:
             state = try cluster.inject(fault)
         }
@@ -142,6 +145,9 @@ extension World {
         guard let fault = cluster.faults[id] else { return }
 
         cluster.undo(id)
+        if case .partition = fault.fault {
+            updateListeners()
+        }
         if let timer = fault.nextEntry {
             cluster.machines.cancel(timer)
         }

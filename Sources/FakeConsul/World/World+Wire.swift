@@ -130,9 +130,12 @@ extension World {
     private var receivers: [Int] { Array(cluster.agents.indices) + cluster.instances.all.map(\.number) }
 
     /// Notifies the shell of the agents whose listeners must close or open.
-    private func updateListeners() {
+    func updateListeners() {
         for agent in receivers {
-            let refuses = cluster.faults.rules.refuses(cluster.name(of: agent), isInstance: agent >= Instance.first)
+            let isInstance = agent >= Instance.first
+            let refuses =
+                cluster.faults.rules.refuses(cluster.name(of: agent), isInstance: isInstance)
+                || isInstance && cluster.links.rejects(.other, from: .outside, to: MachineID(agent))
             if refuses == refusingAgents.contains(agent) {
                 continue
             }
@@ -144,7 +147,7 @@ extension World {
             }
 
             cluster.effects.append(refuses ? .closePort(agent: agent) : .openPort(agent: agent))
-            if agent >= Instance.first {
+            if isInstance {
                 cluster.effects.append(.adjustConnections(instance: agent))
             }
         }

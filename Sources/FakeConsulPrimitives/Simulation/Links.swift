@@ -77,7 +77,7 @@ public enum BlockedTraffic: String, CaseIterable, Hashable, Sendable {
 }
 
 /// The kinds of packets that a firewall can tell apart.
-package enum Traffic: Sendable {
+package enum Traffic: CaseIterable, Sendable {
     case rpc, gossipTCP, gossipUDP
     /// TCP to any other port, such as that of a service instance or of peerings.
     case other
@@ -271,6 +271,15 @@ package final class Links {
     /// Returns true if any traffic is blocked in this direction.
     package func isCut(from source: MachineID, to target: MachineID) -> Bool {
         cuts.contains { $0.links.contains(source, target) }
+    }
+
+    /// Summarizes the cuts in this direction. `only` is empty if one of them blocks all traffic.
+    package func cutOptions(from source: MachineID, to target: MachineID) -> (only: [BlockedTraffic], rejects: Bool) {
+        let blocked = cuts.filter { $0.links.contains(source, target) }.map { $0.only }
+        return (
+            blocked.contains(nil) ? [] : BlockedTraffic.allCases.filter { blocked.contains($0) },
+            Traffic.allCases.contains { rejects($0, from: source, to: target) }
+        )
     }
 
     /// Returns the oldest cut that applies, like the first matching rule of a firewall.

@@ -223,14 +223,17 @@ extension Subcommand {
     }
 
     private static func link(_ link: JSONValue) -> String {
-        let ends = "Link \(link.text("from")) -> \(link.text("to")): "
+        var text = "Link \(link.text("from")) -> \(link.text("to")): "
         if link["cut"] == .bool(true) {
-            return ends + "cut"
+            let cut = link["reject"] == .bool(true) ? "cut, rejecting" : "cut"
+            let only = link.list("only").map(\.text).joined(separator: " and ")
+            guard !only.isEmpty else { return text + cut }
+            text += "\(only) \(cut), "
         }
 
         let jitter = link["jitter"]?.text ?? "0s"
         let loss = link["loss"]?.text ?? "0/1"
-        return ends + "latency \(link.text("latency"))" + (jitter == "0s" ? "" : ", jitter \(jitter)")
+        return text + "latency \(link.text("latency"))" + (jitter == "0s" ? "" : ", jitter \(jitter)")
             + (loss.hasPrefix("0/") ? "" : ", loss \(loss)")
     }
 

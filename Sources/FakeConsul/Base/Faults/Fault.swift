@@ -30,9 +30,13 @@ public enum Fault: Hashable, Sendable {
     /// that is still leaving at that point exits first, and starts a second later.
     case leave(AgentSelector)
     /// Partitions the network between groups of agents. Agents that are not listed form an additional group.
-    case partition([[AgentSelector]])
-    /// Drops all messages from the agents of `from` to those of `to`, but none in the other direction.
-    case oneWay(from: [AgentSelector], to: [AgentSelector])
+    ///
+    /// - `only`: the port or protocol to block; nil for all traffic.
+    /// - `reject`: true if senders get a reset or an ICMP error. Otherwise their packets are dropped silently.
+    case partition([[AgentSelector]], only: BlockedTraffic? = nil, reject: Bool = false)
+    /// Blocks the packets from the agents of `from` to those of `to`, but none in the other direction. The options are
+    /// those of a partition.
+    case oneWay(from: [AgentSelector], to: [AgentSelector], only: BlockedTraffic? = nil, reject: Bool = false)
     /// Adds latency between the selected agents and all others, or only those of `to`, in both directions.
     case slow(AgentSelector, to: AgentSelector? = nil, latency: Duration, jitter: Duration = .zero)
     /// Drops a fraction of the messages between the selected agents and all others, or only those of `to`.
@@ -153,9 +157,9 @@ public enum Fault: Hashable, Sendable {
             FaultTarget(agents: try servers(agents, &resolver))
         case .recover(let agents):
             FaultTarget(agents: try servers(agents, &resolver))
-        case .partition(let groups):
+        case .partition(let groups, _, _):
             try Self.target(ofGroups: groups, &resolver)
-        case .oneWay(let from, let to):
+        case .oneWay(let from, let to, _, _):
             try Self.target(from: from, to: to, &resolver)
         case .slow(let agents, let to, _, _), .lose(let agents, let to, _):
             try links(of: agents, to: to, &resolver)
@@ -174,6 +178,7 @@ public enum Fault: Hashable, Sendable {
     private var appliesToInstances: Bool {
         switch self {
         case .skewClock, .dns, .lag, .fillDisk, .slowDisk, .transferLeadership, .upgrade, .recover: false
+        case .partition(_, let only, _), .oneWay(_, _, let only, _): only == nil
         default: true
         }
     }
@@ -213,8 +218,8 @@ public enum Fault: Hashable, Sendable {
                     $0.loss = ratio
                 }
             }
-        case .partition, .oneWay:
-            .partition
+        case .partition(_, let only, let reject), .oneWay(_, _, let only, let reject):
+            .partition(only: only, rejects: reject)
         case .restart(_, _, _, let graceful, let down):
             graceful || down != nil ? .onAgents { _ in } : .instantaneous
         case .resume, .transferLeadership, .scale, .recover:
@@ -256,7 +261,7 @@ enum FaultEffect {
     case onAgents((inout AgentFaults) -> Void)
     case onLinks(@Sendable (inout LinkQuality) -> Void)
     /// Cuts the links.
-    case partition
+    case partition(only: BlockedTraffic?, rejects: Bool)
     /// The fault is instantaneous. `Control/Cluster+Faults` performs it.
     case instantaneous
     /// The fault acts through wire rules or through other faults. `World+Control` applies it.
@@ -296,6 +301,10 @@ extension Fault: CodecRepresentable {
 
     private static let agents = Field.selector("selector", "")
     private static let to = Field.optional(.selector("to", "Only the links to these agents."))
+    private static let only = Field<BlockedTraffic?>.optional(
+        Field<BlockedTraffic>.choice("only", "Block only rpc (port 8300), gossip (ports 8301 and 8302) or udp.")
+    )
+    private static let reject = Field<Bool>.flag("reject", "Refuse and reset connections instead of dropping packets.")
 
     private static let processCodecs: [Codec<Fault>] = [
         Codec("crash", "Kills agents, like kill -9", agents, make: { .crash($0) }) {
@@ -382,10 +391,12 @@ extension Fault: CodecRepresentable {
             "partition",
             "Cuts the network between groups of agents",
             .groups("groups", "The groups to separate. Unlisted agents form an additional group."),
-            make: { .partition($0) }
+            only,
+            reject,
+            make: { .partition($0, only: $1, reject: $2) }
         ) {
-            if case .partition(let groups) = $0 {
-                groups
+            if case .partition(let groups, let only, let reject) = $0 {
+                (groups, only, reject)
             } else {
                 nil
             }
@@ -395,10 +406,12 @@ extension Fault: CodecRepresentable {
             "Cuts the network between groups of agents",
             .selectors("from", "The senders whose messages are dropped."),
             .selectors("to", "The recipients of the dropped messages."),
-            make: { .oneWay(from: $0, to: $1) }
+            only,
+            reject,
+            make: { .oneWay(from: $0, to: $1, only: $2, reject: $3) }
         ) {
-            if case .oneWay(let from, let to) = $0 {
-                (from, to)
+            if case .oneWay(let from, let to, let only, let reject) = $0 {
+                (from, to, only, reject)
             } else {
                 nil
             }

@@ -228,8 +228,8 @@ extension Cluster {
             if let changed = fault.links {
                 if case .onLinks(let change) = fault.fault.effect {
                     links.change(changed, id: fault.id.description, change)
-                } else {
-                    links.cut(changed)
+                } else if case .partition(let only, let rejects) = fault.fault.effect {
+                    links.cut(changed, only: only, rejects: rejects)
                 }
                 topologyChanged()
             }
@@ -292,8 +292,8 @@ extension Cluster {
 
         if case .onLinks = fault.fault.effect {
             links.undoChange(fault.id.description)
-        } else {
-            links.heal(changed)
+        } else if case .partition(let only, let rejects) = fault.fault.effect {
+            links.heal(changed, only: only, rejects: rejects)
         }
 
         topologyChanged()

@@ -212,8 +212,12 @@ public struct LinkState: Hashable, Sendable, JSONConvertible, JSONWritable {
     public var from: String
     /// The name of the receiving agent.
     public var to: String
-    /// True if all messages are lost.
+    /// True if a partition blocks the link, or the part of its traffic that ``only`` lists.
     public var isCut: Bool
+    /// The blocked ports and protocols. Empty if all traffic is blocked, or none.
+    public var only: [BlockedTraffic]
+    /// True if the sender gets an error for blocked packets.
+    public var rejects: Bool
     /// The minimum latency of a message.
     public var latency: Duration
     /// The maximum additional random latency.
@@ -226,6 +230,8 @@ public struct LinkState: Hashable, Sendable, JSONConvertible, JSONWritable {
             "from": from,
             "to": to,
             "cut": isCut,
+            "only": only.map(\.rawValue),
+            "reject": rejects,
             "latency": latency,
             "jitter": jitter,
             "loss": "\(loss.numerator)/\(loss.denominator)",
@@ -472,10 +478,13 @@ extension Cluster {
 
     private func state(of ends: LinkEnds) -> LinkState {
         let quality = links.quality(from: ends.source, to: ends.target)
+        let options = links.cutOptions(from: ends.source, to: ends.target)
         return LinkState(
             from: name(of: ends.source.number),
             to: name(of: ends.target.number),
             isCut: links.isCut(from: ends.source, to: ends.target),
+            only: options.only,
+            rejects: options.rejects,
             latency: quality.latency,
             jitter: quality.jitter,
             loss: quality.loss

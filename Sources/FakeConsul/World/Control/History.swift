@@ -237,13 +237,15 @@ extension Session {
 extension LinkState {
     /// Describes how the link differs from a healthy one.
     fileprivate func change(from usual: LinkQuality) -> String {
-        if isCut {
-            return "cut"
+        let cut = rejects ? "cut, rejecting" : "cut"
+        if isCut, only.isEmpty {
+            return cut
         }
 
         let delay = latency - usual.latency
         let percent = 100 * Double(loss.numerator) / Double(loss.denominator)
         let summary = [
+            isCut ? "\(only.map(\.rawValue).joined(separator: " and ")) \(cut)" : nil,
             delay > .zero ? "+\(GoDuration.format(delay))" : nil,
             jitter > usual.jitter ? "± \(GoDuration.format(jitter))" : nil,
             percent > 0 ? "\(GoFloat.json(percent))% lost" : nil,

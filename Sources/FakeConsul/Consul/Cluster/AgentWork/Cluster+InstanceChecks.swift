@@ -37,7 +37,7 @@ extension Cluster {
             return nil
         }
 
-        if condition == .dead, !isCut {
+        if condition == .dead && !isCut || links.rejects(.other, from: agent.machine, to: instance.machine) {
             return fail("dial tcp \(target.location): connect: connection refused", time)
         }
 
