@@ -184,11 +184,11 @@ extension World {
     // MARK: Machines
 
     private func destroyMachines(of agents: Set<Int>) {
-        for agent in cluster.agents where agents.contains(agent.number) {
-            cluster.crash(agent)
-        }
-        for instance in cluster.instances.all where agents.contains(instance.agent) {
-            cluster.crash(instance)
+        let instances = cluster.instances.all.filter { agents.contains($0.agent) }
+        let numbers = cluster.agents.indices.filter { agents.contains($0) } + instances.map(\.number)
+        cluster.setPower(false, of: numbers)
+        for number in numbers {
+            cluster.kill(number)
         }
     }
 

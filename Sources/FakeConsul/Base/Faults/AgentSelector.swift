@@ -94,6 +94,15 @@ public struct AgentSelector: Hashable, Sendable {
         return AgentSelector(role, datacenter: datacenter)
     }
 
+    /// The parts of the selector that name machines rather than processes.
+    var wholeMachines: [AgentSelector] {
+        switch role {
+        case .machine, .meta: [self]
+        case .several(let selectors): selectors.flatMap(\.wholeMachines)
+        default: []
+        }
+    }
+
     private static let machinePrefix = "machine:"
     private static let metaPrefix = "meta:"
 

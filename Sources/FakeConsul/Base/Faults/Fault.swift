@@ -8,6 +8,9 @@
 public enum Fault: Hashable, Sendable {
     /// Kills agents: their ports close and open connections are reset. Undoing the fault starts them again with their
     /// data.
+    ///
+    /// Machines that are selected with `.machine` or `.meta` lose power instead: other agents and the callers of their
+    /// service instances get no response at all.
     case crash(AgentSelector)
     /// Stops agents and starts them again, by default like `kill -9`. Client agents can get another address, as if
     /// their machine had been replaced. Without `down`, this also ends a crash, leave or pause that has no lifetime.
@@ -149,7 +152,9 @@ public enum Fault: Hashable, Sendable {
     func target(_ resolver: inout SelectorResolver) throws(FakeConsulError) -> FaultTarget {
         resolver.includesInstances = appliesToInstances
         return switch self {
-        case .crash(let agents), .restart(let agents, _, _, _, _), .pause(let agents), .resume(let agents),
+        case .crash(let agents):
+            FaultTarget(agents: try resolver.agents(agents), withoutPower: try resolver.agents(agents.wholeMachines))
+        case .restart(let agents, _, _, _, _), .pause(let agents), .resume(let agents),
             .leave(let agents), .skewClock(let agents, _, _), .gray(let agents, _), .dns(let agents, _),
             .upgrade(let agents, _, _, _):
             FaultTarget(agents: try resolver.agents(agents))

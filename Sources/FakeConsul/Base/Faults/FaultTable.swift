@@ -158,6 +158,10 @@ final class FaultTable {
         }
     }
 
+    func cutsPower(of number: Int) -> Bool {
+        active.contains { $0.withoutPower.contains(number) }
+    }
+
     func state(of agent: Int) -> AgentFaults {
         AgentFaults(active.filter { $0.affects(agent) }.map(\.fault))
     }
@@ -257,6 +261,8 @@ struct ActiveFault: Sendable {
     private var affected: Set<Int> = []
     /// The links that are cut, slow or lose messages.
     var links: LinkSet?
+    /// The affected agents and instances whose machines have lost power.
+    var withoutPower: Set<Int> = []
     var expiry: EventID?
     /// The timer for the next fault of a random schedule.
     var nextEntry: EventID?
@@ -298,6 +304,7 @@ struct ActiveFault: Sendable {
     fileprivate mutating func release(_ agent: Int) -> Bool {
         guard affected.remove(agent) != nil, let index = agents.firstIndex(of: agent) else { return false }
         agents.remove(at: index)
+        withoutPower.remove(agent)
         return true
     }
 }

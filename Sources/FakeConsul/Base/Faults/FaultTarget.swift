@@ -4,6 +4,8 @@
 struct FaultTarget: Sendable {
     var agents: [Int] = []
     var links: LinkSet?
+    /// The agents and instances whose machines lose power.
+    var withoutPower: [Int] = []
 }
 
 extension AgentDirectory {

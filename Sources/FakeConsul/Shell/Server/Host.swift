@@ -250,13 +250,16 @@ package final class Host {
         return id
     }
 
-    /// Brings the world up to date, and returns true if an agent or a service instance accepts connections.
+    /// Brings the world up to date, and returns false if an agent or a service instance refuses connections.
     func acceptsConnections(to number: Int) -> Bool {
         guard failure == nil else { return false }
 
         run()
         guard let instance = world.cluster.instances[number] else { return !listeners.refusesConnections(to: number) }
-        return world.cluster.links[instance.machine] != .dead && !world.refusingAgents.contains(number)
+
+        let links = world.cluster.links
+        let isClosed = links[instance.machine] == .dead && links.hasPower(instance.machine)
+        return !isClosed && !world.refusingAgents.contains(number)
     }
 }
 

@@ -99,6 +99,7 @@ extension Cluster {
         var fault = new
         fault.setAgents(target.agents)
         fault.links = target.links
+        fault.withoutPower = Set(target.withoutPower).intersection(target.agents)
 
         record(.fault(fault, isOver: false))
         var state = self.state(of: fault)
@@ -123,6 +124,7 @@ extension Cluster {
         let before = conditions(of: affected)
         faults.remove(id)
         retire(fault)
+        setPower(true, of: fault.withoutPower.sorted().filter { !faults.cutsPower(of: $0) })
         applyFaults(affected, before: before)
 
         if case .restart = fault.fault {
@@ -183,6 +185,8 @@ extension Cluster {
                 faults.insert(fault)
             }
 
+            // Switching on all machines at once changes the topology only once.
+            setPower(true, of: fault.agents)
             for number in fault.agents {
                 // systemd sends SIGCONT after SIGTERM.
                 if graceful, links[MachineID(number)] == .frozen {
@@ -234,6 +238,7 @@ extension Cluster {
                 topologyChanged()
             }
 
+            setPower(false, of: fault.withoutPower.sorted())
             applyFaults(fault.agents, before: before)
             if case .upgrade(_, let release, let waits, let down) = fault.fault {
                 RollingUpgrade(fault, to: release, waits: waits, down: down, in: self).begin()
@@ -260,6 +265,7 @@ extension Cluster {
     func endFaults(thatStop number: Int) {
         cancelRestart(of: number)
         release(number, from: { $0.endsProcesses || $0.freezes }, restarting: false)
+        setPower(true, of: [number])
     }
 
     /// Removes an agent from faults that stop its process.

@@ -130,6 +130,7 @@ extension Cluster {
     func start(_ instance: Instance, within time: Duration? = nil) {
         guard links[instance.machine] == .dead, instance.start == nil else { return }
 
+        setPower(true, of: [instance.number])
         instance.exists = true
         instance.listenError = nil
         instance.start = machines.schedule(at: now + (time ?? instance.settings.startsIn)) { cluster in
@@ -177,9 +178,9 @@ extension Cluster {
         guard links[instance.machine] != .dead || start != nil || !instance.exists else { return }
 
         change(instance, to: .dead)
-        machines.drop(instance.machine, in: self)
-        requests.dropWaiting(at: instance.number)
-        effects.append(.refuseConnections(agent: instance.number))
+        if links.hasPower(instance.machine) {
+            resetConnections(to: instance)
+        }
     }
 
     func freeze(_ instance: Instance) {

@@ -71,6 +71,7 @@ extension Cluster {
     func restart(_ agent: Agent, wipingData: Bool = false, hasNewID: Bool = false) {
         guard links[agent.machine] == .dead else { return }
 
+        setPower(true, of: [agent.number])
         var random = self.random.fork("agent \(agent.number)").fork("process \(agent.incarnation + 1)")
         var durable = DurableState()
         if wipingData {
@@ -122,6 +123,34 @@ extension Cluster {
         record(.process(agent: agent.number, .running))
         machines.release(agent.machine)
         topologyChanged(at: agent)
+    }
+
+    /// Switches the machines of agents and service instances on or off. Switch them off before killing their processes,
+    /// which would otherwise close their connections.
+    func setPower(_ isOn: Bool, of numbers: [Int]) {
+        let changed = numbers.filter { links.hasPower(MachineID($0)) != isOn }
+        for number in changed {
+            links.setPower(isOn, of: MachineID(number))
+            guard let instance = instances[number] else { continue }
+
+            if isOn {
+                resetConnections(to: instance)
+            } else if links[instance.machine] == .dead, instance.exists {
+                // The shell needs a listener to ignore connection attempts.
+                effects.append(.acceptConnections(agent: number))
+            }
+        }
+
+        if changed.contains(where: agents.indices.contains) {
+            topologyChanged()
+        }
+    }
+
+    /// Closes the port of an instance without a process, and fails the calls that wait for it.
+    func resetConnections(to instance: Instance) {
+        machines.drop(instance.machine, in: self)
+        requests.dropWaiting(at: instance.number)
+        effects.append(.refuseConnections(agent: instance.number))
     }
 
     /// Discards everything that a process had in memory.
