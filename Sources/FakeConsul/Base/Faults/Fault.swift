@@ -53,7 +53,7 @@ public enum Fault: Hashable, Sendable {
     case recover(AgentSelector)
     /// Sets the clocks of agents ahead by an offset, or back if it is negative, and changes their speed.
     case skewClock(AgentSelector, offset: Duration = .zero, rate: Double = 1)
-    /// Fills the disks of servers, so that they cannot store log entries.
+    /// Fills the disks of agents. They cannot save services and checks, and servers cannot store log entries.
     case fillDisk(AgentSelector)
     /// Adds latency to every disk write of servers, such as log entries and votes.
     case slowDisk(AgentSelector, latency: Duration)
@@ -156,9 +156,9 @@ public enum Fault: Hashable, Sendable {
             FaultTarget(agents: try resolver.agents(agents), withoutPower: try resolver.agents(agents.wholeMachines))
         case .restart(let agents, _, _, _, _), .pause(let agents), .resume(let agents),
             .leave(let agents), .skewClock(let agents, _, _), .gray(let agents, _), .dns(let agents, _),
-            .upgrade(let agents, _, _, _):
+            .upgrade(let agents, _, _, _), .fillDisk(let agents):
             FaultTarget(agents: try resolver.agents(agents))
-        case .lag(let agents, _), .fillDisk(let agents), .slowDisk(let agents, _):
+        case .lag(let agents, _), .slowDisk(let agents, _):
             FaultTarget(agents: try servers(agents, &resolver))
         case .recover(let agents):
             FaultTarget(agents: try servers(agents, &resolver))
@@ -534,7 +534,7 @@ extension Fault: CodecRepresentable {
                 nil
             }
         },
-        Codec("fill_disk", "Fills the disks of servers", agents, make: { .fillDisk($0) }) {
+        Codec("fill_disk", "Fills the disks of agents", agents, make: { .fillDisk($0) }) {
             if case .fillDisk(let agents) = $0 {
                 agents
             } else {

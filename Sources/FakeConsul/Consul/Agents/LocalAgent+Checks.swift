@@ -42,7 +42,8 @@ extension LocalAgent {
             throw .internal(message)
         }
 
-        persist(registration, as: check)
+        // As in Consul, a check that cannot be saved stays registered.
+        try persist(registration, as: check)
     }
 
     mutating func remove(check id: String, keepingFiles: Bool = false) {
@@ -83,7 +84,7 @@ extension LocalAgent {
         runners[runner.run] = runner
         state.update(check: id, status: status, output: runner.lastOutput, at: now)
         emit(.schedule(.check(runner.run), at: now + runner.type.ttl))
-        persist(
+        try persist(
             PersistedCheckState(
                 checkID: id,
                 status: status,

@@ -34,12 +34,12 @@ extension LocalAgent {
 
         do throws(ConsulError) {
             try store(registration, checks, at: now)
+            try persist(registration)
         } catch {
             cleanUp(service: wasKnown ? nil : service.id, checks: newChecks)
             throw error
         }
 
-        persist(registration)
         watchCentralConfig(registration)
 
         if registration.replacesExistingChecks {
@@ -109,7 +109,7 @@ extension LocalAgent {
 
             var stored = check
             try startRunner(for: &stored, definition, at: now)
-            persist(definition, as: stored)
+            try persist(definition, as: stored)
         }
 
         if let stored = state.service(registration.service.id) {
@@ -310,7 +310,7 @@ extension LocalAgent {
             check.status = .critical
             check.type = "maintenance"
 
-            // Consul ignores the error, too. There is none, because the check has no type and its service exists.
+            // Consul ignores the error, too. With a full disk, the check lasts until the agent restarts.
             try? add(CheckRegistration(check: check, token: token, isLocallyDefined: true), at: now)
         } else {
             remove(check: checkID)

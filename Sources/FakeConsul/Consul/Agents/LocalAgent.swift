@@ -34,6 +34,7 @@ package struct LocalAgent: Sendable {
     var centralConfigWatches = SortedMap<CentralConfigWatch>()
     /// The last reported states of TTL checks, which survive restarts.
     var persistedStates = SortedMap<PersistedCheckState>()
+    var isDiskFull = false
     /// The reason why a service or check of the configuration is invalid; nil if all are valid.
     package var definitionError: String?
     private var runCount: UInt64 = 0

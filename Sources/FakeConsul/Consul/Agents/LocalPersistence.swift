@@ -19,8 +19,9 @@ extension LocalAgent {
         return json
     }
 
-    mutating func persist(_ registration: ServiceRegistration) {
+    mutating func persist(_ registration: ServiceRegistration) throws(ConsulError) {
         guard registration.isPersistent else { return }
+        try checkDiskSpace(.services, id: registration.service.id)
 
         var json = Self.writer
         json.object { json in
@@ -34,8 +35,9 @@ extension LocalAgent {
         emit(.file(.write(.services, id: registration.service.id, json.bytes)))
     }
 
-    mutating func persist(_ registration: CheckRegistration, as check: HealthCheck) {
+    mutating func persist(_ registration: CheckRegistration, as check: HealthCheck) throws(ConsulError) {
         guard registration.isPersistent else { return }
+        try checkDiskSpace(.checks, id: check.id)
 
         var json = Self.writer
         json.object { json in
@@ -48,7 +50,15 @@ extension LocalAgent {
         emit(.file(.write(.checks, id: check.id, json.bytes)))
     }
 
-    mutating func persist(_ state: PersistedCheckState) {
+    mutating func persist(_ state: PersistedCheckState) throws(ConsulError) {
+        if isDiskFull, settings.persists {
+            let file = errorPath(.checkState, id: state.checkID) + ".tmp"
+            throw .internal(
+                "failed persisting state for check \(GoQuote.quote(state.checkID)): "
+                    + "failed writing temp file \(GoQuote.quote(file)): \(Self.noSpaceError(file))"
+            )
+        }
+
         if settings.persists {
             persistedStates[state.checkID] = state
         }
@@ -62,6 +72,22 @@ extension LocalAgent {
         ])
 
         emit(.file(.write(.checkState, id: state.checkID, json.bytes)))
+    }
+
+    /// Throws if the disk is full. Consul writes a temporary file first (`consul lib/file/atomic.go`).
+    mutating func checkDiskSpace(_ folder: LocalFile.Folder, id: String) throws(ConsulError) {
+        guard isDiskFull, settings.persists else { return }
+        throw .internal(Self.noSpaceError("\(errorPath(folder, id: id))-\(random.uuid()).tmp"))
+    }
+
+    static func noSpaceError(_ path: String) -> String {
+        "write \(path): no space left on device"
+    }
+
+    /// Returns a file's path for an error message. The default directory is that of Consul's container image.
+    func errorPath(_ folder: LocalFile.Folder, id: String) -> String {
+        let directory = settings.dataDirectory.isEmpty ? "/consul/data" : settings.dataDirectory
+        return directory + (folder == .data ? "/" : "/\(folder.rawValue)/") + folder.fileName(of: id)
     }
 
     mutating func removeFile(_ folder: LocalFile.Folder, id: String) {

@@ -379,6 +379,13 @@ extension Cluster {
             }
         }
 
+        if before.isDiskFull, !state.isDiskFull {
+            for instance in instances.all
+            where instance.agent == agent.number && instance.isRegistered && instance.registrationError != nil {
+                register(instance)
+            }
+        }
+
         if before.gray == .stall(nil) {
             streams.resumeStalledStreams(at: agent)
         }

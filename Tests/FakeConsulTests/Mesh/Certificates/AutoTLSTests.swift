@@ -50,7 +50,7 @@ struct AutoTLSTests {
         let acl = #","acl":{"enabled":true,"default_policy":"deny","tokens":{"initial_management":"\#(root)"}}"#
         let world = try start(server: Self.allowing + acl, client: Self.client + acl)
         expectNil(world["c1"].autoTLSCertificate)
-        world.change { $0.cluster.setToken(.agent, to: root, of: world["c1"]) }
+        try world.change { try $0.cluster.setToken(.agent, to: root, of: world["c1"]) }
         expect(world.wait(.seconds(120)) { world["c1"].autoTLSCertificate != nil })
     }
 

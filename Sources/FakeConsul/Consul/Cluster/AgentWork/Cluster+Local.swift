@@ -390,13 +390,20 @@ extension Agent {
 
 extension Cluster {
     /// Sets one of an agent's own tokens, and saves it if token persistence is enabled.
-    func setToken(_ kind: AgentTokens.Kind, to token: String, of agent: Agent) {
+    func setToken(_ kind: AgentTokens.Kind, to token: String, of agent: Agent) throws(ConsulError) {
         let isNew = agent.tokens.set(kind, to: token)
         if isNew, kind == .user || kind == .agent {
             withLocal(of: agent) { $0.serverCameUp(at: now) }
         }
 
         guard agent.configuration.acl.enableTokenPersistence else { return }
+
+        do throws(ConsulError) {
+            try agent.local.checkDiskSpace(.data, id: AgentTokens.fileName)
+        } catch {
+            withLocal(of: agent) { $0.log(.warn, "failed to persist tokens", ["error": error.message]) }
+            throw .internal("Failed to persist tokens - \(error.message)")
+        }
 
         let file = LocalFile.write(.data, id: AgentTokens.fileName, agent.tokens.file)
         withLocal(of: agent) { $0.emit(.file(file)) }

@@ -405,7 +405,7 @@ extension Cluster {
     /// Returns the format of a server's log; nil on client agents, and with `-dev`, where the log is not on a disk.
     func logFormat(of agent: Agent) -> LogFormat? {
         guard agent.server != nil, exposesDiskMetrics || !agent.configuration.isDevMode else { return nil }
-        return agent.disk.file(LogFormat.markerFile) == nil ? agent.configuration.logFormat : .boltDB
+        return agent.logFormat
     }
 
     func persist(_ effect: RaftEffect<Command>, of agent: Agent, _ server: Server) {

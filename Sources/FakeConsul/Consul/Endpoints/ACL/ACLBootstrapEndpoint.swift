@@ -118,7 +118,7 @@ enum AgentTokenEndpoint: Endpoint {
                 throw .notFound("Token \(GoQuote.quote(target)) is unknown")
             }
 
-            view.cluster.setToken(kind, to: token, of: agent)
+            try view.cluster.setToken(kind, to: token, of: agent)
             let line = AgentLog.Line("agent", "Updated agent's ACL token", ["token": target])
             view.cluster.log(.info, line, of: agent)
             done(.success(.empty))

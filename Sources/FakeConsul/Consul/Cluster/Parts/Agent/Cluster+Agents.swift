@@ -100,6 +100,11 @@ extension AgentIdentity {
     }
 }
 
+extension Agent {
+    /// The format that the Raft log has if it is on a disk.
+    var logFormat: LogFormat { disk.file(LogFormat.markerFile) == nil ? configuration.logFormat : .boltDB }
+}
+
 /// Agents with skewed clocks or full disks.
 extension Cluster {
     func clock(of agent: Agent) -> Instant {
@@ -111,14 +116,17 @@ extension Cluster {
         agent.faults.isClockSkewed ? counted / faults.clockRate(of: agent.number) : counted
     }
 
-    /// Returns the error of a write to a full disk (`hashicorp/raft-boltdb` on Linux).
-    func diskFailure(of agent: Agent) -> String {
-        let directory = agent.configuration.identity.dataDirectory
-        return "write \(directory.isEmpty ? "/consul/data" : directory)/raft/raft.db: no space left on device"
+    /// Returns the error of a log store on a full disk (`hashicorp/raft log_cache.go StoreLogs`).
+    private func diskFailure(of agent: Agent) -> String {
+        // A segment of the WAL is named after its first index and its ID.
+        let file = agent.logFormat == .wal ? "raft/wal/00000000000000000001-0000000000000000.wal" : "raft/raft.db"
+        let error = LocalAgent.noSpaceError(agent.local.errorPath(.data, id: file))
+        return "unable to store logs within log store, err: \(GoQuote.quote(error))"
     }
 
-    /// Applies the agent's faults to its Raft node. Also called when the agent gets a new process.
+    /// Applies the agent's faults to its disk. Also called when the agent gets a new process.
     func applyFaultSettings(_ agent: Agent) {
+        agent.local.isDiskFull = agent.faults.isDiskFull
         agent.server?.raft.diskFailure = agent.faults.isDiskFull ? diskFailure(of: agent) : nil
     }
 }
