@@ -72,6 +72,8 @@
     EACH(agent_restart_hcl, "Library/agent-restart.hcl") \
     EACH(agent_restart_with_locks_hcl, "Library/agent-restart-with-locks.hcl") \
     EACH(anti_entropy_hcl, "Library/anti-entropy.hcl") \
+    EACH(blocked_gossip_port_hcl, "Library/blocked-gossip-port.hcl") \
+    EACH(blocked_rpc_port_hcl, "Library/blocked-rpc-port.hcl") \
     EACH(careful_deployment_hcl, "Library/careful-deployment.hcl") \
     EACH(careless_deployment_hcl, "Library/careless-deployment.hcl") \
     EACH(clock_skew_hcl, "Library/clock-skew.hcl") \

@@ -105,7 +105,10 @@ class Faults:
         self._injected: list[Fault] = []
 
     def crash(self, selector: str, *, lifetime: Duration | None = None) -> Fault:
-        """Kills processes and closes their ports. They restart when the fault is undone."""
+        """Kills processes and closes their ports. They restart when the fault is undone.
+
+        A whole machine (`machine:c1`, `meta:rack=r2`) loses power, so calls to it hang instead.
+        """
         return self._inject("crash", selector=selector, lifetime=lifetime)
 
     def restart(
@@ -147,19 +150,34 @@ class Faults:
         """Makes agents leave the cluster gracefully, as `consul leave` does."""
         return self._inject("leave", selector=selector, lifetime=lifetime)
 
-    def partition(self, *groups: Group, lifetime: Duration | None = None) -> Fault:
+    def partition(
+        self,
+        *groups: Group,
+        only: str | None = None,
+        reject: bool = False,
+        lifetime: Duration | None = None,
+    ) -> Fault:
         """Partitions the network: `partition("leader", ["followers", "clients"])`.
 
-        Agents that are in none of the groups form another group.
+        Agents that are in none of the groups form another group. `only` limits the partition to
+        `"rpc"` (port 8300), `"gossip"` (ports 8301 and 8302) or `"udp"`. With `reject`, connections
+        are refused and reset instead of hanging.
         """
-        return self._inject(
-            "partition", groups=[_group(group) for group in groups], lifetime=lifetime
-        )
+        sides = [_group(group) for group in groups]
+        return self._inject("partition", groups=sides, only=only, reject=reject, lifetime=lifetime)
 
-    def cut(self, *, sender: Group, receiver: Group, lifetime: Duration | None = None) -> Fault:
-        """Drops all messages in one direction."""
+    def cut(
+        self,
+        *,
+        sender: Group,
+        receiver: Group,
+        only: str | None = None,
+        reject: bool = False,
+        lifetime: Duration | None = None,
+    ) -> Fault:
+        """Blocks packets in one direction. The options are those of `partition`."""
         ends: Json = {"from": _group(sender), "to": _group(receiver)}
-        return self._inject("partition", lifetime=lifetime, **ends)
+        return self._inject("partition", only=only, reject=reject, lifetime=lifetime, **ends)
 
     def slow(
         self,
@@ -230,7 +248,7 @@ class Faults:
         )
 
     def fill_disk(self, selector: str, *, lifetime: Duration | None = None) -> Fault:
-        """Fills the disks of servers, so that they can't write log entries."""
+        """Fills the disks of agents, so that they can't save registrations or log entries."""
         return self._inject("fill_disk", selector=selector, lifetime=lifetime)
 
     def slow_disk(
@@ -406,10 +424,11 @@ class Faults:
     ) -> Fault:
         """Injects faults that a seed picks, for at most 24 hours. Returns immediately.
 
-        A kind is `crash`, `restart`, `partition`, `pause`, `slow`, `defaults` for all five, the
-        name of a failure, or a fault such as `{"kind": "crash", "selector": "web-2"}`. By default,
-        the seed is derived from the simulation's. `active()` lists the picked faults with IDs such
-        as `f1.2`, and `undo()` ends them too.
+        A kind is `crash`, `restart`, `partition`, `pause`, `slow`, `defaults` for all five,
+        `firewall`, `fill_disk`, the name of a failure, or a fault such as
+        `{"kind": "crash", "selector": "web-2"}`. By default, the seed is derived from the
+        simulation's. `active()` lists the picked faults with IDs such as `f1.2`, and `undo()` ends
+        them too.
         """
         return self._inject(
             "random_faults", kinds=kinds or ["defaults"], seed=seed, lifetime=lifetime

@@ -113,7 +113,12 @@ private struct FaultGenerator {
         case .drawn(.slow) where hasNetwork:
             let latency = Duration.milliseconds(50 * (1 + random.below(60)))
             return .slow(pickAgent(), latency: latency, jitter: latency / 4)
-        case .drawn(.pause), .drawn(.partition), .drawn(.slow):
+        case .drawn(.firewall) where hasNetwork:
+            let only = random.chance(Ratio(1, in: 4)) ? nil : random.pick(from: BlockedTraffic.allCases)
+            return .partition([[pickAgent()]], only: only, reject: only == nil || random.chance(Ratio(1, in: 2)))
+        case .drawn(.fillDisk):
+            return .fillDisk(pickAgent())
+        case .drawn(.pause), .drawn(.partition), .drawn(.slow), .drawn(.firewall):
             // To the clients of a single agent, the closest thing to a network fault is that it doesn't respond.
             return .pause(pickAgent())
         }

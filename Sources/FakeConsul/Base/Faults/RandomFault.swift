@@ -2,9 +2,10 @@
 
 /// A kind of fault that a random schedule can contain.
 public struct RandomFault: Hashable, Sendable {
-    /// The kinds whose agents and settings are drawn, too. Each is named after its kind of `Fault`.
+    /// The kinds whose agents and settings are drawn, too.
     enum Drawn: String, CaseIterable {
-        case crash, restart, partition, pause, slow
+        case crash, restart, partition, pause, slow, firewall
+        case fillDisk = "fill_disk"
     }
 
     enum Kind: Hashable {
@@ -24,6 +25,10 @@ public struct RandomFault: Hashable, Sendable {
     public static let pause = RandomFault(kind: .drawn(.pause))
     /// Adds 50 ms to 3 s of latency between an agent and all others.
     public static let slow = RandomFault(kind: .drawn(.slow))
+    /// Blocks RPCs, gossip or UDP between an agent and all others, or rejects all of its packets.
+    public static let firewall = RandomFault(kind: .drawn(.firewall))
+    /// Fills the disk of a server or a client agent.
+    public static let fillDisk = RandomFault(kind: .drawn(.fillDisk))
 
     /// Crashes, graceful restarts, partitions, pauses and latency.
     public static let defaults: [RandomFault] = [.crash, .restart, .partition, .pause, .slow]
@@ -92,7 +97,8 @@ extension Fault {
     private static let kindsField = Field<[RandomFault]>(
         "kinds",
         .list(.any),
-        "The kinds to pick from: defaults, crash, restart, partition, pause, slow, names of failures, or whole faults.",
+        "The kinds to pick from: defaults, crash, restart, partition, pause, slow, firewall, fill_disk, "
+            + "names of failures, or whole faults.",
         else: RandomFault.defaults,
         write: { kinds, json in json.document(.array(kinds.map { $0.json })) }
     ) { object in

@@ -24,7 +24,14 @@ extension Operation {
             let authorizer = try view.authorizer(with: permission)
             try validate()
             return { (view) throws(ConsulError) in
-                try change(view, authorizer)
+                do throws(ConsulError) {
+                    try change(view, authorizer)
+                } catch {
+                    // A change that could not be saved is still in memory, and anti-entropy syncs it.
+                    view.cluster.withLocal(of: view.agent) { $0.drainSignals(at: view.now) }
+                    throw error
+                }
+
                 return (.empty, view.cluster.withLocal(of: view.agent) { $0.syncForRequest(at: view.now) })
             }
         }

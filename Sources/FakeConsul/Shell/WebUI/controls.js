@@ -19,9 +19,10 @@ const faultButtons = {
   "Fail requests": { kind: "gray", error: "broken" },
 };
 
-const diskFaultButtons = {
+const agentFaultButtons = {
+  "Block RPC": { kind: "partition", only: "rpc" },
+  "Block gossip": { kind: "partition", only: "gossip" },
   "Fill disk": { kind: "fill_disk" },
-  "Slow disk": { kind: "slow_disk", latency: "500ms" },
 };
 
 function faultsFor({ role }, state) {
@@ -35,9 +36,11 @@ function faultsFor({ role }, state) {
   const faults = { ...faultButtons };
   if (role === "instance") {
     delete faults["Restart gracefully"];
+  } else {
+    Object.assign(faults, agentFaultButtons);
   }
   if (role === "server") {
-    Object.assign(faults, diskFaultButtons);
+    faults["Slow disk"] = { kind: "slow_disk", latency: "500ms" };
   }
   if (role === "server" && state !== "leader") {
     faults["Make leader"] = { kind: "transfer_leadership" };
@@ -48,7 +51,7 @@ function faultsFor({ role }, state) {
 
 function withTarget({ kind, ...fault }, name) {
   if (kind === "partition") {
-    return { kind, groups: [[name]] };
+    return { kind, groups: [[name]], ...fault };
   }
   return kind === "transfer_leadership" ? { kind, to: name } : { kind, selector: name, ...fault };
 }

@@ -176,7 +176,7 @@ export class ClusterMap {
       });
 
       set(group.firstChild, {}, group.getAttribute("aria-label"));
-      set(label, {}, text === "cut" ? "✕" : text.split(/[,;]/)[0]);
+      set(label, {}, text.startsWith("cut") ? "✕" : text.split(/[,;]/)[0]);
     }
 
     showInstances(this.instances, run, at, selected.join(), this.onselect);

@@ -124,13 +124,17 @@ const capitalized = (word) => acronyms[word] ?? word[0].toUpperCase() + word.sli
 const failureMode = (name) => `.${name.replace(/-(\w+)/g, (_, word) => capitalized(word))}`;
 
 const defaultKinds = ["crash", "restart", "partition", "pause", "slow"];
+const drawnKinds = [...defaultKinds, "firewall", "fill_disk"];
 
 // Returns the values of RandomFault that a name stands for.
 function randomFaults(name) {
   if (name === "defaults") {
     return defaultKinds.flatMap(randomFaults);
   }
-  return [defaultKinds.includes(name) ? `.${name}` : `.fault(.fail(${failureMode(name)}))`];
+  if (drawnKinds.includes(name)) {
+    return [`.${camelCase(name)}`];
+  }
+  return [`.fault(.fail(${failureMode(name)}))`];
 }
 
 const agents = (names) => list(names.map(selector));
@@ -140,11 +144,13 @@ export function swift(fault) {
   if (kind === "fail") {
     return failureMode(fault.name);
   }
+
+  const options = { only: fault.only && `.${fault.only}`, reject: fault.reject };
   if (groups) {
-    return `.partition(${list(groups.map(agents))})`;
+    return `.partition(${argumentList({ "": list(groups.map(agents)), ...options })})`;
   }
   if (from) {
-    return `.oneWay(from: ${agents(from)}, to: ${agents(to)})`;
+    return `.oneWay(${argumentList({ from: agents(from), to: agents(to), ...options })})`;
   }
 
   const values = argumentList(customArguments[kind]?.(fault) ?? defaultArguments(fields));

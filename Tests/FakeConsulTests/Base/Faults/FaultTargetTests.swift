@@ -86,8 +86,8 @@ struct FaultTargetTests {
     @Test func serversOnly_whereOnlyTheyHaveALog() throws {
         try expectEqual(target(.lag(.all, by: .entries(3)), at: Self.three).agents, [0, 1, 2])
         expectEqual(
-            errorMessage(.fillDisk(.clients), at: Self.three),
-            "fill_disk: only works on servers, not on c1"
+            errorMessage(.slowDisk(.clients, latency: .seconds(1)), at: Self.three),
+            "slow_disk: only works on servers, not on c1"
         )
     }
 

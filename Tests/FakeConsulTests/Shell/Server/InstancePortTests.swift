@@ -6,7 +6,7 @@ import Testing
 @testable import FakeConsul
 @testable import fake_consul
 
-/// Service instances whose port another program has.
+/// Service instances whose port another program has, or a fault affects.
 @Suite(.live)
 struct InstancePortTests {
     /// Listens at an instance's address.
@@ -41,6 +41,25 @@ struct InstancePortTests {
         try await consul.inject(.scale("web", to: 2))
         try await consul.advance(by: .seconds(30))
         expectEqual(await consul.instances.map(\.health), [.passing, .passing])
+        await consul.stop()
+    }
+
+    @Test func port_isClosed_onlyWhileAKernelOrAFirewallRefuses() async throws {
+        let consul = try await FakeConsul.start(.init(servers: 1, clients: 1, instances: ["web": 1], clock: .manual))
+        func isListening() async -> Bool {
+            await consul.run { $0.host.listeners.http.isListening(ListenerID(agent: Instance.first, number: 0)) }
+        }
+
+        let partition = try await consul.inject(.partition([["web"]], reject: true))
+        expectEqual(await isListening(), false)
+        await partition.undo()
+        expectEqual(await isListening(), true)
+
+        try await consul.inject(.crash("web"))
+        let powerLoss = try await consul.inject(.crash("machine:c1"))
+        expectEqual(await isListening(), true)
+        await powerLoss.undo()
+        expectEqual(await isListening(), false)
         await consul.stop()
     }
 

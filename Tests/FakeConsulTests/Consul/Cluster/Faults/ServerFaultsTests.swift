@@ -114,7 +114,8 @@ struct ServerFaultsTests {
         expectEqual(response?.status, 500)
         expectEqual(
             response?.text,
-            "raft apply failed: write /consul/data/raft/raft.db: no space left on device"
+            #"raft apply failed: unable to store logs within log store, err: "write /consul/data/raft/wal/"#
+                + #"00000000000000000001-0000000000000000.wal: no space left on device""#
         )
         expect(world.wait { world.leader != nil && world.leader !== old })
         expect(world.put("a", "2", at: world.leader?.name ?? ""))
