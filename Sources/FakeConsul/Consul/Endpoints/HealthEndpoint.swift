@@ -128,6 +128,7 @@ enum HealthEndpoint: Endpoint {
             if view.isStreamed {
                 let catalog = view.store.catalog(ofPeer: peer, watch: &view.watch)
                 found.index = max(found.index, catalog.indexes.stream(of: name))
+                view.visibleIndexes = visibleIndexes(kind, of: name, ofPeer: peer, to: authorizer, in: view)
                 found.value = found.value.map(\.streamed).sorted { $0.precedesInStream($1) }
             } else if !meta.isEmpty {
                 found.value.removeAll { !($0.node.value.meta?.satisfies(meta) ?? false) }
@@ -183,6 +184,30 @@ enum HealthEndpoint: Endpoint {
         return Read.Streaming(parameters: parameters, emptyReply: empty) { () throws(ConsulError) in
             _ = try filters(options, meta, isStreamed: true)
         }
+    }
+
+    /// Returns the value for `ReadView.visibleIndexes`. Servers drop the events that a token may not read, but leave
+    /// tags and filters to the agent (`consul agent/grpc-internal/services/subscribe`). A change to the token makes
+    /// the agent resubscribe, which gives it the current index.
+    private static func visibleIndexes(
+        _ kind: ServiceLookup.Kind,
+        of name: String,
+        ofPeer peer: String,
+        to authorizer: Authorizer,
+        in view: ReadView
+    ) -> [UInt64]? {
+        // A wire rule that empties the results must not also delay them.
+        guard !authorizer.isUnrestricted, view.token.first != Authorizer.denyReadsPrefix else { return nil }
+
+        var watch = WatchSet(isRecording: false)
+        let instances = view.store.instances(kind, of: name, ofPeer: peer, watch: &watch).value
+        var indexes = view.store.acl.modifyIndexes(ofToken: view.token)
+        for instance in authorizer.visible(instances).elements {
+            indexes += [instance.node.value.indexes.modify, instance.service.indexes.modify]
+            indexes += instance.checks.map { $0.value.indexes.modify }
+        }
+
+        return indexes
     }
 
     /// Returns the filters for instances. The streaming backend also turns each `?node-meta` into a filter expression,

@@ -50,6 +50,15 @@ struct ACLTables: ACLSource, BinaryRecord {
         tokens[KVKey(secret)].map(named)
     }
 
+    /// Returns the modify indexes of a token, its roles and their policies. An empty secret is the anonymous token.
+    func modifyIndexes(ofToken secret: String) -> [UInt64] {
+        guard let token = token(secret: secret.isEmpty ? ACLToken.anonymousSecret : secret) else { return [] }
+
+        let roles = token.roles.compactMap { role(withID: $0.id) }
+        let policies = (token.policies + roles.flatMap(\.policies)).compactMap { policy(withID: $0.id) }
+        return [token.indexes.modify] + roles.map(\.indexes.modify) + policies.map(\.indexes.modify)
+    }
+
     func bindingRule(id: String) throws(ConsulError) -> ACLBindingRule? {
         bindingRules[try Self.key(id, of: "binding rule")]
     }

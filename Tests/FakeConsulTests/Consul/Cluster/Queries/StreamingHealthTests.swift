@@ -249,6 +249,48 @@ struct StreamingHealthTests {
         expectEqual(try result(of: id, in: world, within: .seconds(5)).status, status)
     }
 
+    @Test(arguments: ["", "&tag=other"])
+    func watcher_wakesOnlyForChangesThatItsTokenMayRead(parameters: String) throws {
+        let world = try TestWorld(json: ACLTestToken.configuration(defaultPolicy: "deny"))
+        func put(_ target: String, _ body: String) throws -> JSONValue {
+            let manager = [("X-Consul-Token", ACLTestToken.secret)]
+            return try JSONParser.parse(
+                world.send("PUT", "/v1/" + target, headers: manager, body: Array(body.utf8)).body
+            )
+        }
+
+        let granted = #"{"Name":"p","Rules":"service \"web\" { policy = \"read\" } node \"a\" { policy = \"read\" }"}"#
+        let policy = try "acl/policy/" + put("acl/policy", granted).text("ID")
+        _ = try put("acl/role", #"{"Name":"r","Policies":[{"Name":"p"}]}"#)
+        let headers = [("X-Consul-Token", try put("acl/token", #"{"Roles":[{"Name":"r"}]}"#).text("SecretID"))]
+        let instance = { (node: String, port: Int) in
+            #"{"Node":"\#(node)","Address":"10.0.0.1","Service":{"Service":"web","Port":\#(port)}}"#
+        }
+        let steps: [(target: String, body: String, wakes: Bool)] = [
+            ("catalog/register", instance("a", 1), true),
+            ("catalog/register", instance("b", 1), false),
+            ("acl/token", "{}", false),
+            ("catalog/register", #"{"Node":"a","Address":"10.0.0.1","Check":{"Name":"c"}}"#, true),
+            ("catalog/deregister", #"{"Node":"b"}"#, false),
+            (policy, granted, true),
+            (policy, #"{"Name":"p"}"#, false),
+            ("catalog/register", instance("a", 2), false),
+            (policy, granted, true),
+            ("catalog/deregister", #"{"Node":"a"}"#, true),
+        ]
+
+        let first = world.submit("GET", path + "?cached" + parameters, headers: headers)
+        var index = try require(result(of: first, in: world, within: .seconds(1)).header("X-Consul-Index"))
+        for step in steps {
+            let id = world.submit("GET", "\(path)?wait=8s&index=\(index)\(parameters)", headers: headers)
+            _ = try put(step.target, step.body)
+            let response = try result(of: id, in: world, within: .seconds(9))
+            let next = try require(response.header("X-Consul-Index"))
+            expectEqual([response.seconds < 1, next != index], [step.wakes, step.wakes], "\(step)")
+            index = next
+        }
+    }
+
     @Test func stream_starts_whenItsServerNoLongerStalls() throws {
         let world = try cluster("dc1=1+1")
         let fault = try world.inject(.gray("s1", .stall(nil)))

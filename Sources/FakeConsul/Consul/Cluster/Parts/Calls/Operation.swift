@@ -161,6 +161,9 @@ struct ReadView {
     var permissions = QueryPermissions()
     /// The watch keys that the read has used so far. The state store's tables add them.
     var watch = WatchSet()
+    /// The modify indexes of the token and of all that it may read on a stream. The subscriber only gets a result if
+    /// they have changed. If nil, it gets every result.
+    var visibleIndexes: [UInt64]?
     let earlierRuns: Int
     let now: Instant
     var knowsLeader = true

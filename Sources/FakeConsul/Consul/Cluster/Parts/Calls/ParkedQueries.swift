@@ -304,6 +304,9 @@ final class ParkedQueries {
             let reply = try read.run(&view)
             watch(view.watch.keys, for: query)
             query.runs += 1
+            guard view.visibleIndexes == nil || view.visibleIndexes != stream.visibleIndexes else { return }
+
+            stream.visibleIndexes = view.visibleIndexes
             delegate.streams.send(.success(Subscription.Update(reply: reply, origin: stream)), on: stream)
         } catch {
             // Older servers don't check the token when it changes. They only make the agent resubscribe.
@@ -386,6 +389,9 @@ final class ParkedQueries {
         for (id, reply) in replies {
             guard let query = queries[id] else { continue }
 
+            if case .subscription(let stream, _) = query.source {
+                stream.visibleIndexes = nil
+            }
             if let reply {
                 finish(query, .abandoned, with: reply)
             } else {

@@ -50,6 +50,8 @@ final class SubscriptionStream {
     var subscription: Subscription?
     /// The server's query that produces the results.
     var query: ParkedQueryID?
+    /// The `ReadView.visibleIndexes` of the last result that was sent.
+    var visibleIndexes: [UInt64]?
     /// The server's own subscription, if the read is for another datacenter.
     var forwarded: Subscription?
     /// True while a server with a gray failure stalls the request indefinitely.
