@@ -340,11 +340,21 @@ def isolate_one(servers):
     before = times()
     for other in others:
         other.process.send_signal(signal.SIGSTOP)
+        os.waitpid(other.process.pid, os.WUNTRACED)
 
+    def register():
+        return alone.request("PUT", "/v1/agent/service/register", '{"Name": "cut"}')
+
+    responses = [register()]
     wait(
         "%s notices that it is alone" % alone.name,
         lambda: (times() > before, "its log says nothing"),
     )
+    # The process discards its copy of the cluster when it rejoins, so it must accept no change.
+    responses.append(register())
+    if not all(status == 500 and "No cluster leader" in text for status, text in responses):
+        raise Failure("an isolated process did not reject registrations: %s" % responses)
+
     for other in others:
         other.process.send_signal(signal.SIGCONT)
 

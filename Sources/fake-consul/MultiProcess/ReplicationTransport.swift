@@ -49,6 +49,19 @@ final class ReplicationTransport: HostReplication {
     var isMonitoring = false
 
     private static let noLeader = Response.text("No cluster leader", .internalServerError)
+    private static let noMajority = Response.text(
+        "No cluster leader: fake-consul accepts no changes without a majority of the server processes",
+        .internalServerError
+    )
+
+    /// The endpoints that change something without a Consul leader.
+    private static let pathsWithoutLeader = ["/v1/agent/", "/v1/event/", "/v1/operator/keyring", "/sim/"]
+    /// The endpoints that only read, despite their method, or that act on the process instead of its world.
+    private static let pathsWithoutLoss = [
+        "/v1/agent/connect/authorize", "/v1/internal/acl/authorize", "/v1/agent/join/", "/v1/agent/leave",
+        "/sim/v1/clock/sleep", "/sim/v1/journal/verify", "/sim/v1/listeners", "/sim/v1/recordings",
+        "/sim/v1/scenarios/", "/sim/v1/schedules",
+    ]
 
     init(_ host: Host, localPeer: PeerHello, timeouts: ReplicationTimeouts) {
         self.host = host
@@ -158,6 +171,11 @@ final class ReplicationTransport: HostReplication {
 
     /// Sends a response. The response to a write is held until enough processes have stored the write.
     func respond(_ id: RequestID, _ response: Response) {
+        // The request may have started before this process lost its peers, or before its server became the leader.
+        if isDetached, response.status == .ok, let request = host.listeners.http.pendingRequest(id) {
+            return host.respond(id, rejection(of: request) ?? response)
+        }
+
         guard usesReplicatedLog, response.status == .ok, let request = host.listeners.http.pendingWrite(id) else {
             return host.respond(id, response)
         }
@@ -179,6 +197,36 @@ final class ReplicationTransport: HostReplication {
         host.loop.schedule(after: core.timeouts.rpcHold) {
             completion.take()?(.failure(FakeConsulError("the processes have no leader")))
         }
+    }
+
+    // MARK: Without a majority
+
+    /// Stops following the replicated log. The world is discarded when this process reaches its peers again.
+    func detach() {
+        mode = .standalone
+        runStandalone()
+    }
+
+    var isDetached: Bool { mode == .standalone }
+
+    func rejection(of request: Request) -> Response? {
+        let matches = { (prefix: String) in request.path.starts(with: prefix.utf8) }
+        guard isDetached,
+            ![.get, .head, .options].contains(request.method),
+            !Self.pathsWithoutLoss.contains(where: matches)
+        else {
+            return nil
+        }
+
+        // The other writes fail as in Consul, unless this is the only server of its datacenter.
+        let canSucceed = Self.pathsWithoutLeader.contains(where: matches) || host.ownAgents.contains { $0.isLeader }
+        return canSucceed ? Self.noMajority : nil
+    }
+
+    /// The same for an event that was proposed before this process lost its peers.
+    private func rejection(of event: ReplicatedEvent) -> Response? {
+        guard case .input(.request(let request, _, _)) = event else { return isDetached ? Self.noMajority : nil }
+        return rejection(of: request)
     }
 
     // MARK: Effects
@@ -213,6 +261,10 @@ final class ReplicationTransport: HostReplication {
                 completion(.success(()))
             }
         case .apply(let event, let time, let index):
+            if let id = event.clientRequestID, let rejection = rejection(of: event) {
+                return host.respond(id, rejection)
+            }
+
             lastEvent = index
             deferredJoins = []
             do {
@@ -246,8 +298,7 @@ final class ReplicationTransport: HostReplication {
         case .tickNow:
             checkProcesses()
         case .detach:
-            mode = .standalone
-            runStandalone()
+            detach()
         case .beginResync:
             rejoinState = (host.ownAgents.map { AgentRecord($0) }, storedEntries)
             mode = .replaying

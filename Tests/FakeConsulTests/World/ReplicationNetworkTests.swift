@@ -43,6 +43,14 @@ struct ReplicationNetworkTests {
         return network
     }
 
+    @Test func unstoredWrite_fails_whenItsProcessRejoins() {
+        let network = start("abc", seed: 1)
+        network.deliver(1, .responseReady(RequestID(slot: 0, serial: .max), at: .max, leader: "a"))
+        network.deliver(1, .hasNewerData)
+        network.deliver(1, .dataPersisted)
+        expect(network.lost.contains(.max))
+    }
+
     @Test(arguments: Effort.seeds(20))
     func processes_agree_andLoseNoAcknowledgedWrite(seed: UInt64) {
         let network = start(seed % 2 == 0 ? "abc" : "abcde", seed: seed)

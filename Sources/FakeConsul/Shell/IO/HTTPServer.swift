@@ -141,6 +141,11 @@ package final class HTTPServer {
         return connection.outstanding == id.serial ? connection : nil
     }
 
+    /// Returns a request that has no response yet.
+    package func pendingRequest(_ id: RequestID) -> Request? {
+        self[id]?.request
+    }
+
     /// Returns a pending request to an agent, if it may change the servers' state. An agent changes its own services
     /// and checks without a server.
     package func pendingWrite(_ id: RequestID) -> Request? {

@@ -26,7 +26,7 @@ extension Host: HTTPService {
             return world.received(request, id: id, at: listener.agent)
         }
 
-        if let rejection = listeners.rejection(of: request, at: listener) {
+        if let rejection = listeners.rejection(of: request, at: listener) ?? replication?.rejection(of: request) {
             listeners.http[id]?.respond(rejection)
             return
         }
@@ -50,6 +50,11 @@ extension Host: HTTPService {
     }
 
     private func receivedControl(_ request: Request, id: RequestID) {
+        if let rejection = replication?.rejection(of: request) {
+            listeners.http[id]?.respond(rejection)
+            return
+        }
+
         guard isJoiningWorld, request.method != .get else {
             return world.receivedControl(request, id: id, access: listeners.controlAccess)
         }

@@ -52,6 +52,10 @@ extension Host {
         if isJoiningWorld {
             throw IOError("the agent is joining another cluster; try again")
         }
+        if replication?.isDetached == true {
+            throw IOError("the agent cannot reach a majority of the server processes; try again")
+        }
+
         world.reload(ownAgent(agent).number, with: new, try storage[agent]?.registrations())
         probeTLS.removeAll()
         listeners.setMaxConnectionsPerClient(new.limits.httpMaxConnectionsPerClient, of: agent)

@@ -11,6 +11,11 @@ package protocol HostReplication: AnyObject {
     var isJoining: Bool { get }
     /// True if this process's events only take effect once they are committed to the replicated log.
     var usesReplicatedLog: Bool { get }
+    /// True while this process cannot reach a majority. Changes to its world would be lost.
+    var isDetached: Bool { get }
+
+    /// Returns the error for a request whose change would be lost, or nil if the world may handle it.
+    func rejection(of request: Request) -> Response?
 
     /// Lets the shared world catch up with the virtual time. Returns the time of the next call, or nil if none is
     /// needed.

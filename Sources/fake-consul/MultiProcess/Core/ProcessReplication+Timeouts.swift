@@ -287,10 +287,12 @@ extension ProcessReplication {
                 } ?? true
             let isStored = isAcknowledged && count > voters.count / 2
 
-            if case .member = phase, !voters.isEmpty, !isStored {
+            if isStored || voters.isEmpty {
+                emit(.release(response.id))
+            } else if case .member = phase {
                 responses.waiting.append(response)
             } else {
-                emit(.release(response.id))
+                emit(.failWithLeaderLost(response.id))
             }
         }
     }

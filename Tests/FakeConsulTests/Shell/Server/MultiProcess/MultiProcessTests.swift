@@ -165,6 +165,26 @@ struct MultiProcessTests {
         try members[2].waitFor("\"b\"", to: "GET /v1/kv/?keys")
     }
 
+    @Test func process_rejectsChanges_whenItHasNoMajority() throws {
+        let member = try Member("c", joining: nil, flags: ["-data-dir=\(TemporaryDirectory().path)"])
+        defer { member.stop() }
+        try expectEqual(member.sendRequest("PUT /v1/agent/service/register", #"{"Name":"old"}"#), "")
+        let services = try member.sendRequest("GET /v1/agent/services")
+        let reloadError = Box<String>()
+        member.process.loop.perform { [member] in
+            member.process.host.transport?.detach()
+            reloadError.put(member.process.reloadConfiguration() ?? "")
+        }
+
+        try expect(require(reloadError.take()), contains: "majority")
+        for path in ["agent/service/register", "agent/service/deregister/old", "agent/token/agent", "event/fire/e"] {
+            try expect(member.sendRequest("PUT /v1/" + path, #"{"Name":"new"}"#), contains: "majority")
+        }
+
+        try expect(member.sendRequest("DELETE /sim/v1/faults", isControl: true), contains: "majority")
+        try expectEqual(member.sendRequest("GET /v1/agent/services"), services)
+    }
+
     @Test func agentWithInstances_staysAlone() throws {
         let server = try Member("s", joining: nil, flags: ["-dev"])
         defer { server.stop() }
