@@ -46,6 +46,49 @@ struct ReplicatedEventTests {
         expectEqual(worlds[0].cluster.trace.hash, worlds[1].cluster.trace.hash)
     }
 
+    @Test(arguments: [false, true])
+    func rejoinedAgent_keepsTheChangesFromAnotherWorld(hasExited: Bool) throws {
+        let world = TestWorld(WorldPlan(agents: [try .development(#"server = false, data_dir = "/d""#)], seed: 1))
+        let agent = world.cluster.agents[0]
+        let join = { ReplicatedEvent.input(.processJoined(process: hello("one"), [AgentRecord(agent)])) }
+        _ = world.submit(TestWorld.request("PUT", "/v1/agent/service/register", #"{"Name":"old"}"#))
+        let first = join()
+
+        _ = world.submit(TestWorld.request("PUT", "/v1/agent/service/deregister/old"))
+        _ = world.submit(TestWorld.request("PUT", "/v1/agent/service/register", #"{"Name":"new"}"#))
+        world.cluster.setToken(.agent, to: "secret", of: agent)
+        world.advance(by: .seconds(60))
+
+        let shared = try apply([first, hasExited ? .input(.processExited(process: "one")) : .time, join()])[1]
+        expectEqual(shared.cluster.agents[0].local.state.allServices.map(\.id), ["new"])
+        expectEqual(shared.cluster.agents[0].tokens.agent, "secret")
+    }
+
+    @Test(arguments: [false, true])
+    func rejoinedServer_keepsItsWrites_whenItsLogIsShorter(hasNewID: Bool) throws {
+        var plan = try AgentPlan.development("")
+        let old = TestWorld(WorldPlan(agents: [plan], seed: 1))
+        for number in 0..<30 {
+            old.write("/v1/kv/\(number)")
+        }
+
+        if hasNewID {
+            plan.identity.nodeID = "22222222-2222-2222-2222-222222222222"
+        }
+        let new = TestWorld(WorldPlan(agents: [plan], seed: 1))
+        for _ in 0..<(hasNewID ? 0 : 2) {
+            new.world.stepDownLeaders(of: new.cluster.agents[...])
+            new.advance(by: .seconds(15))
+        }
+        new.write("/v1/kv/new")
+
+        let joins = [old, new].map {
+            ReplicatedEvent.input(.processJoined(process: hello("one"), [AgentRecord($0.cluster.agents[0])]))
+        }
+        let shared = try apply(joins + [.time, .time], from: TestWorld.startTime - .seconds(1))[1]
+        expect(shared.cluster.agents[0].server?.store.kv.pairs["new"] != nil)
+    }
+
     @Test func burstOfRequests_doesNotSpeedUpTheTime() throws {
         let world = try TestWorld(servers: 3, clients: 1).world
         let time = world.cluster.now

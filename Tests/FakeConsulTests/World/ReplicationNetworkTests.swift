@@ -43,6 +43,16 @@ struct ReplicationNetworkTests {
         return network
     }
 
+    @Test func joinRequest_isIgnored_whenALaterOneWasApplied() {
+        let network = start("abc", seed: 1)
+        let joinID = network.processes[1].core.joinID
+        var earlier = network.processes[1].core.localPeer
+        earlier.joinStartedAt = earlier.launchedAt
+        network.deliver(1, .proposed(.input(.processJoined(process: earlier, []))))
+        network.run(for: .seconds(1))
+        expectEqual(network.processes[1].core.joinID, joinID)
+    }
+
     @Test func unstoredWrite_fails_whenItsProcessRejoins() {
         let network = start("abc", seed: 1)
         network.deliver(1, .responseReady(RequestID(slot: 0, serial: .max), at: .max, leader: "a"))

@@ -64,8 +64,6 @@ struct AgentCheckpoint: BinaryRecord {
     var release = ""
     /// Nil if the agent's process has exited.
     var startedAt: Instant?
-    /// The tokens that were set through the API, encoded as in their file.
-    var tokens: [UInt8] = []
     var keyrings: [KeyringFile: [UInt8]] = [:]
     var events: [UserEvent] = []
     var servers = ServerList()
@@ -88,7 +86,7 @@ struct AgentCheckpoint: BinaryRecord {
     var remoteKeys = RemoteKeyCache()
 
     mutating func fields(_ io: inout some BinaryFields) {
-        io(&record, &startedAt, &tokens)
+        io(&record, &startedAt)
         io(&release, &keyrings, &events)
         io(&servers, &remoteServers)
         io(&definedServices, &definedChecks)

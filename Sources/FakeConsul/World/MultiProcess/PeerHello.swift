@@ -66,10 +66,13 @@ package struct AgentRecord: BinaryRecord {
     /// Records whether the agent owns its node name, or is in a name conflict with another agent.
     private var nameClaim = AgentIdentity.NameClaim.holds
     var data = AgentData()
+    /// The tokens that were set through the API, encoded as in their file.
+    var tokens: [UInt8] = []
 
     mutating func fields(_ io: inout some BinaryFields) {
         io(&configuration, &nodeID, &httpAddress)
         io(&listeners, &nameClaim, &data)
+        io(&tokens)
     }
 
     /// Returns the settings and data to start the agent with, as on the first start of its process.
@@ -99,9 +102,10 @@ extension AgentRecord {
         nameClaim = agent.identity.nameClaim
     }
 
-    /// Captures the state that the agent would find after a restart.
+    /// Captures the state that the agent would find after a restart, and its tokens.
     package init(_ agent: Agent) {
         self.init(withoutDataOf: agent)
         data = AgentData(agent)
+        tokens = agent.tokens.file
     }
 }

@@ -182,7 +182,6 @@ extension Cluster {
             record: AgentRecord(agent),
             release: release,
             startedAt: agent.startedAt,
-            tokens: agent.tokens.file,
             keyrings: agent.keyrings.mapValues(\.file),
             events: agent.events.entries(),
             servers: agent.servers,
@@ -292,7 +291,7 @@ extension Cluster {
         agent.servers = saved.servers
         agent.remoteServers = saved.remoteServers
         resumeRebalancing(at: agent)
-        agent.tokens.load(saved.tokens)
+        agent.tokens.load(saved.record.tokens)
         agent.autoTLSCertificate = saved.autoTLS
         agent.keyrings = saved.keyrings.compactMapValues { Keyring(file: $0) }
 

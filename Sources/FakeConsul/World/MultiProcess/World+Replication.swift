@@ -51,7 +51,10 @@ extension World {
         cluster.membership.federate(process.datacenter, with: process.federation)
         var numbers: [Int] = []
         for record in records {
-            numbers.append(admit(try record.plan(), of: process).number)
+            let agent = admit(try record.plan(), of: process)
+            agent.tokens.load(record.tokens)
+            agent.disk[.data][AgentTokens.fileName] = record.data.files.file(AgentTokens.fileName)
+            numbers.append(agent.number)
         }
 
         processes[process.name] = numbers
@@ -66,7 +69,7 @@ extension World {
         var plan = plan
         let own = (processes[process.name] ?? []).map { cluster.agents[$0] }
         var known = own.first { $0.identity.isSameNode(as: plan.identity) }
-        if let known, canContinue(known, in: process) {
+        if let known, canContinue(known, in: process), known.disk.hasSameRegistrations(as: plan.registrations) {
             if !known.faults.isFrozen {
                 cluster.thaw(known)
             }
@@ -139,6 +142,11 @@ extension World {
             agent.disk.apply(.write(.data, id: PeersFile.recoveryMarkerName, recovery))
         } else {
             agent.server?.adoptNewerData(of: plan, since: readyAt)
+        }
+
+        // Only the agent's own process acknowledges registrations, and it may have done so in another world.
+        for folder in LocalFiles.registrationFolders {
+            agent.disk[folder] = plan.registrations[folder]
         }
 
         agent.configuration = plan.configuration
@@ -314,13 +322,21 @@ extension Agent {
     package var storedEntries: LogIndex { server?.raft.log.lastIndex ?? 0 }
 }
 
+extension LocalFiles {
+    fileprivate static let registrationFolders: [LocalFile.Folder] = [.services, .checks, .checkState]
+
+    fileprivate func hasSameRegistrations(as other: LocalFiles) -> Bool {
+        Self.registrationFolders.allSatisfy { self[$0] == other[$0] }
+    }
+}
+
 extension Server {
-    /// Adopts the data that a process stored during a partition, if it is newer than this copy of its server. Data that
-    /// is older than this world is ignored, because it predates a reset.
+    /// Adopts the data that a process stored in another world, if it is newer than this copy or has another node ID.
+    /// Data that is older than this world is ignored, because it predates a reset.
     fileprivate func adoptNewerData(of plan: AgentPlan, since start: Instant) {
         guard let state = plan.durable,
-            state.raft.log.lastIndex > raft.log.lastIndex,
             let last = state.raft.log.heldEntries.last,
+            last.index > raft.log.lastIndex || last.term > raft.log.lastTerm || ServerID(plan.identity.nodeID) != id,
             last.proposedAt >= start
         else {
             return

@@ -62,8 +62,6 @@ struct TokenMask {
         var saved = saved
         for (index, agent) in saved.agents.enumerated() {
             saved.agents[index].record = masked(agent.record)
-            let tokens = JSONValue.reading(agent.tokens).map { masked($0, isSecret: true).orderedJSON }
-            saved.agents[index].tokens = Array((tokens ?? "").utf8)
         }
 
         for (index, query) in saved.queries.enumerated() {
@@ -77,6 +75,8 @@ struct TokenMask {
         var agent = agent
         agent.configuration = masked(agent.configuration)
         agent.data = masked(agent.data)
+        let tokens = JSONValue.reading(agent.tokens).map { masked($0, isSecret: true).orderedJSON }
+        agent.tokens = Array((tokens ?? "").utf8)
         return agent
     }
 

@@ -177,9 +177,7 @@ extension ProcessReplication {
             }
         case .time:
             replicatedLog.isTimeEventPending = false
-        // A duplicate join request.
-        case .input(.processJoined(let process, _))
-        where replicatedLog.members[process.name]?.hello.joinStartedAt == process.joinStartedAt:
+        case .input(.processJoined(let process, _)) where hasJoined(process):
             return
         case .input:
             break
@@ -196,6 +194,12 @@ extension ProcessReplication {
         if name == localPeer.name {
             handleDeclaredDead()
         }
+    }
+
+    /// Returns true if a join request, or a later one of the same process, has been applied. Its data is outdated then.
+    private func hasJoined(_ process: PeerHello) -> Bool {
+        guard let known = replicatedLog.members[process.name]?.hello else { return false }
+        return known.launchedAt == process.launchedAt && known.joinStartedAt >= process.joinStartedAt
     }
 
     /// Rejoins after the peers have wrongly declared this process dead. During a resync, the rejoin is deferred.
