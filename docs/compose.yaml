@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-# Three Consul servers and an application.
+# Three Consul servers and an application. Clusters with a process for each agent are experimental.
 # The first start builds the image, which takes ten to fifteen minutes on two cores.
 #
 #     docker compose -f docs/compose.yaml up --build --detach --wait

@@ -172,6 +172,14 @@ def wait(what, condition, seconds=20):
         time.sleep(0.05)
 
 
+def check_warning(process):
+    def count():
+        with open(process.log) as log:
+            return log.read().count("are experimental")
+
+    wait("%s warns once that this is experimental" % process.name, lambda: (count() == 1, count()))
+
+
 def same_leader(servers):
     leaders = [server.get("/v1/status/leader") for server in servers]
     return bool(leaders[0]) and len(set(leaders)) == 1, leaders
@@ -554,6 +562,8 @@ def joined_by_hand():
 
     guest.request_until_ok("PUT", "/v1/agent/join/" + server.address)
     wait("a join by hand", together)
+    check_warning(server)
+    check_warning(guest)
     for process in (server, guest):
         process.kill()
 
@@ -619,6 +629,7 @@ def refused(servers, name, number, reason, *flags):
         return reason in text, text[-1000:]
 
     wait("the log of %s says: %s" % (name, reason), explains)
+    check_warning(stranger)
     time.sleep(1)
     if stranger.members() != [name]:
         raise Failure("%s did not stay alone: %s" % (name, stranger.members()))

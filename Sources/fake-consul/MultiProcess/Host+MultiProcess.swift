@@ -50,6 +50,9 @@ extension Host {
         }
 
         self.replication = replication
+        if !join.lan.isEmpty || !join.wan.isEmpty {
+            replication.logExperimentalWarning()
+        }
     }
 
     /// Makes this process's agent leave the cluster before the process exits. Returns false if there are no peers.

@@ -47,6 +47,7 @@ final class ReplicationTransport: HostReplication {
     private var isPerformingEffects = false
     private var timer: (id: EventID, deadline: Instant)?
     var isMonitoring = false
+    private var hasLoggedExperimentalWarning = false
 
     private static let noLeader = Response.text("No cluster leader", .internalServerError)
     private static let noMajority = Response.text(
@@ -290,6 +291,7 @@ final class ReplicationTransport: HostReplication {
                 rejoinState = nil
             }
             serveOwnAgents()
+            logExperimentalWarning()
             for join in deferredJoins.takeAll() {
                 host.perform(join)
             }
@@ -352,6 +354,16 @@ final class ReplicationTransport: HostReplication {
         host.clock.replace(with: clock)
         try host.world.apply(.checkpoint(checkpoint))
         host.performEffects()
+    }
+
+    /// Warns once: at startup if the agent is configured to join others, and otherwise when it first shares a world.
+    func logExperimentalWarning() {
+        guard !hasLoggedExperimentalWarning else { return }
+        hasLoggedExperimentalWarning = true
+        host.writeLog(
+            .warn,
+            "Clusters of several fake-consul processes are experimental. To test the loss of quorum, use -sim-servers"
+        )
     }
 
     private func logSkippedEvent(_ reason: String) {
