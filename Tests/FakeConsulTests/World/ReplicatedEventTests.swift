@@ -89,6 +89,28 @@ struct ReplicatedEventTests {
         expect(shared.cluster.agents[0].server?.store.kv.pairs["new"] != nil)
     }
 
+    @Test(arguments: [("PUT", "clock", #"{"mode":"paused"}"#), ("POST", "clock/advance", #"{"by":"20s"}"#)])
+    func clockRequest_reachesEveryProcess(method: String, path: String, body: String) throws {
+        let worlds = (0..<2).map { _ in TestWorld().world }
+        var proposed: [ReplicatedEvent] = []
+        for world in worlds {
+            world.replicate = { proposed.append(.input($0)) }
+        }
+
+        worlds[0].receivedControl(TestWorld.request(method, "/sim/v1/" + path, body), id: RequestID(slot: 0, serial: 1))
+        let event = try ReplicatedEvent(binaryEncoding: require(proposed.first).tagged(7).binaryEncoding)
+        for world in worlds {
+            try world.apply(event, at: world.now)
+            let senders = world.takeEffects().compactMap { effect -> UInt64? in
+                guard case .control(let id, _, _) = effect else { return nil }
+                return id.joinID
+            }
+            expectEqual(senders, [7])
+        }
+
+        expectEqual(proposed.count, 1)
+    }
+
     @Test func burstOfRequests_doesNotSpeedUpTheTime() throws {
         let world = try TestWorld(servers: 3, clients: 1).world
         let time = world.cluster.now
