@@ -262,18 +262,7 @@ final class ReplicationTransport: HostReplication {
                 completion(.success(()))
             }
         case .apply(let event, let time, let index):
-            if let id = event.clientRequestID, let rejection = rejection(of: event) {
-                return host.respond(id, rejection)
-            }
-
-            lastEvent = index
-            deferredJoins = []
-            do {
-                try host.world.apply(event, at: time)
-            } catch {
-                logSkippedEvent(error.message)
-            }
-            host.performEffects()
+            apply(event, at: time, index: index)
         case .save(let snapshot):
             do {
                 try save(snapshot)
@@ -332,6 +321,21 @@ final class ReplicationTransport: HostReplication {
                 host.respond(waiting.id, Self.noLeader)
             }
         }
+    }
+
+    private func apply(_ event: ReplicatedEvent, at time: Instant, index: LogIndex) {
+        if let id = event.clientRequestID, let rejection = rejection(of: event) {
+            return host.respond(id, rejection)
+        }
+
+        lastEvent = index
+        deferredJoins = []
+        do {
+            try host.world.apply(event, at: time)
+        } catch {
+            logSkippedEvent(error.message)
+        }
+        host.performEffects()
     }
 
     private func save(_ snapshot: ReplicationSnapshot) throws(FormatError) {

@@ -56,7 +56,7 @@ struct ReplicatedEventTests {
 
         _ = world.submit(TestWorld.request("PUT", "/v1/agent/service/deregister/old"))
         _ = world.submit(TestWorld.request("PUT", "/v1/agent/service/register", #"{"Name":"new"}"#))
-        world.cluster.setToken(.agent, to: "secret", of: agent)
+        try world.cluster.setToken(.agent, to: "secret", of: agent)
         world.advance(by: .seconds(60))
 
         let shared = try apply([first, hasExited ? .input(.processExited(process: "one")) : .time, join()])[1]
@@ -91,7 +91,7 @@ struct ReplicatedEventTests {
 
     @Test(arguments: [("PUT", "clock", #"{"mode":"paused"}"#), ("POST", "clock/advance", #"{"by":"20s"}"#)])
     func clockRequest_reachesEveryProcess(method: String, path: String, body: String) throws {
-        let worlds = (0..<2).map { _ in TestWorld().world }
+        let worlds = try (0..<2).map { _ in try TestWorld().world }
         var proposed: [ReplicatedEvent] = []
         for world in worlds {
             world.replicate = { proposed.append(.input($0)) }
