@@ -106,14 +106,14 @@ struct AgentClient {
         let descriptor = try connect()
         defer { close(descriptor) }
         let isForwarded = proxy != nil && tls == nil
-        if proxy != nil && !isForwarded {
-            try openTunnel(descriptor, timeout)
+        if let proxy, !isForwarded {
+            try openTunnel(through: proxy, descriptor, timeout)
         }
 
         let requestTarget = isForwarded ? url(of: target) : prefix + target
         var head = "\(method) \(requestTarget) HTTP/1.1\r\nHost: \(host)\r\nConnection: close\r\n"
-        if isForwarded {
-            head += proxyHeader
+        if let proxy, isForwarded {
+            head += proxy.authorizationLine
         }
 
         for (name, value) in headers {
@@ -136,15 +136,10 @@ struct AgentClient {
         return try exchange.run(Array(head.utf8) + body, over: descriptor, tls)
     }
 
-    private var proxyHeader: String {
-        proxy?.authorization.map { "Proxy-Authorization: \($0)\r\n" } ?? ""
-    }
-
-    private func openTunnel(_ descriptor: Int32, _ timeout: Duration) throws(IOError) {
+    private func openTunnel(through proxy: HTTPProxy, _ descriptor: Int32, _ timeout: Duration) throws(IOError) {
         let target = Self.withPort(address, isSecure: true)
-        let request = "CONNECT \(target) HTTP/1.1\r\nHost: \(target)\r\n\(proxyHeader)\r\n"
         let exchange = try AgentExchange(address, ResponseParser(isHead: true), limit: 0, timeout, nil)
-        let response = try exchange.run(Array(request.utf8), over: descriptor, nil)
+        let response = try exchange.run(proxy.connectRequest(to: target), over: descriptor, nil)
 
         if response.status != 200 {
             throw IOError("proxy CONNECT failed with status \(response.status)")

@@ -69,6 +69,11 @@ package struct ClientURL: Sendable {
 
     var requestTarget: String { (path.isEmpty ? "/" : path) + (query.map { "?" + $0 } ?? "") }
 
+    /// The value of an `Authorization` header for the URL's user; nil without one.
+    var basicAuthorization: String? {
+        userInfo.map { "Basic " + Base64.standard.encode(Array(($0.contains(":") ? $0 : $0 + ":").utf8)) }
+    }
+
     /// The whole URL. The password is masked as in Go's errors.
     package var text: String {
         let user = userInfo.map { info in

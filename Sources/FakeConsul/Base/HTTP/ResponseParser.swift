@@ -35,7 +35,8 @@ package struct ResponseParser {
     private static let maxHeadLength = 1 << 20
     private let isHead: Bool
     private var phase = Phase.head
-    private var buffer: [UInt8] = []
+    /// The bytes that have not been parsed yet.
+    private(set) var buffer: [UInt8] = []
     private var scanned = 0
     private var inputHasEnded = false
     private var sawByte = false

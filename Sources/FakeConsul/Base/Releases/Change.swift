@@ -15,7 +15,7 @@ package enum Change: Int, CaseIterable, Sendable {
     // Services, nodes and checks
     case namedPorts, serviceNameRequired, checksFollowSessions, readableNodesOnly, catalogOfPeers, samenessGroups,
         passingAtServers, hostRewrite, exportedServices, importedServices, aliasInErrors, meshPorts, portAddresses,
-        sidecarChecksKept, zoneNeedsRegion, streamTokenErrors
+        sidecarChecksKept, zoneNeedsRegion, streamTokenErrors, checkServerName
     // KV store, events and transactions
     case keysAsWritten, keysTidied, keyFormat, keyChecks, keysWithoutSlash, eventLimit, chunkedLimits,
         transactionFields, unknownVerbs, transactionNames

@@ -141,13 +141,20 @@ struct CheckThreshold: Equatable, Sendable {
 extension ProbeRequest {
     /// Creates the probe for a check, or returns nil for checks that the shell does not probe.
     ///
-    /// - Parameter agentName: The node's name if checks use the agent's TLS settings, otherwise nil. As in Consul, it
-    ///   is the server name for checks that do not set one.
-    init?(_ type: CheckType, kind: CheckType.Kind, outputMaxSize: Int, agentName: String? = nil) {
+    /// - Parameters:
+    ///   - usesAgentTLS: true if checks use the agent's TLS settings.
+    ///   - defaultServerName: the server name for a check that sets none; empty for the target's host.
+    init?(
+        _ type: CheckType,
+        kind: CheckType.Kind,
+        outputMaxSize: Int,
+        usesAgentTLS: Bool = false,
+        defaultServerName: String = ""
+    ) {
         let tls = ProbeTLS(
             skipsVerification: type.tlsSkipsVerify,
-            serverName: type.tlsServerName.isEmpty ? agentName ?? "" : type.tlsServerName,
-            usesAgentTLS: agentName != nil
+            serverName: type.tlsServerName.isEmpty ? defaultServerName : type.tlsServerName,
+            usesAgentTLS: usesAgentTLS
         )
 
         switch kind {

@@ -111,9 +111,13 @@ package struct RelayRequest: Sendable {
     let headers: HTTPHeaders
     let body: [UInt8]
 
-    /// The request as HTTP/1.1. The headers are sorted by name, as in Go.
-    var bytes: [UInt8] {
-        var lines = ["\(method.name) \(url.requestTarget) HTTP/1.1", "Host: \(host)"]
+    /// Returns the request as HTTP/1.1. The headers are sorted by name, as in Go.
+    ///
+    /// - Parameters:
+    ///   - origin: the scheme and host, if the request goes to a proxy.
+    ///   - proxyLines: the header lines for that proxy.
+    func bytes(origin: String = "", proxyLines: String = "") -> [UInt8] {
+        var lines = ["\(method.name) \(origin)\(url.requestTarget) HTTP/1.1", "Host: \(host)"]
         for field in headers.fields.sorted(by: { $0.name.name.precedesInBytes($1.name.name) }) {
             lines.append("\(field.name.name): \(field.value)")
         }
@@ -123,7 +127,7 @@ package struct RelayRequest: Sendable {
         }
 
         lines.append("Connection: close")
-        return Array((lines.joined(separator: "\r\n") + "\r\n\r\n").utf8) + body
+        return Array((lines.joined(separator: "\r\n") + "\r\n\(proxyLines)\r\n").utf8) + body
     }
 }
 

@@ -3,11 +3,11 @@
 import FakeConsulLibC
 
 /// Opens a connection like Go's `net.Dialer`: looks up the host and tries its addresses in order. If all fail, reports
-/// the first error.
+/// the first error. If the host has IPv4 and IPv6 addresses, the two families race (RFC 6555).
 package final class Dialer: ReadinessHandler {
     private let loop: EventLoop
     private let resolver: Resolver
-    private var network = ""
+    private var network: String { kind == .stream ? "tcp" : "udp" }
     private var target = ""
     private var kind = Sockets.Kind.stream
     private var candidates: ArraySlice<SocketAddress> = []
@@ -15,6 +15,20 @@ package final class Dialer: ReadinessHandler {
     private var descriptor: Int32 = -1
     private var firstFailure: String?
     private var receiver: (connected: (Int32) -> Void, failed: (String) -> Void)?
+    /// Tries the addresses of the other family.
+    private var fallback: Dialer?
+    private var fallbackTimer: EventID?
+    private var attemptTimer: EventID?
+    private var deadline: Instant?
+
+    /// The time that a host's addresses share, so that a silent one leaves time for the next. The last address has no
+    /// limit: the caller has its own timeout.
+    var timeBudget: Duration?
+
+    /// The default of Go's `Dialer.FallbackDelay`.
+    private static let fallbackDelay = Duration.milliseconds(300)
+    /// The minimum in Go's `partialDeadline`.
+    private static let minimumAttemptTime = Duration.seconds(2)
 
     package init(loop: EventLoop, resolver: Resolver) {
         self.loop = loop
@@ -35,7 +49,7 @@ package final class Dialer: ReadinessHandler {
         self.kind = kind
         self.target = target
         receiver = (connected, failed)
-        network = kind == .stream ? "tcp" : "udp"
+        deadline = timeBudget.map { loop.now + $0 }
         firstFailure = nil
         current = nil
         let address: HostPort
@@ -50,12 +64,23 @@ package final class Dialer: ReadinessHandler {
     }
 
     var timeoutMessage: String {
-        "dial \(network)\(current.map { " " + $0.text } ?? ": lookup \(target)"): i/o timeout"
+        firstFailure ?? "dial \(network)\(current.map { " " + $0.text } ?? ": lookup \(target)"): i/o timeout"
     }
 
     package func cancel() {
         receiver = nil
         candidates = []
+        endAttempt()
+        fallback.take()?.cancel()
+        if let timer = fallbackTimer.take() {
+            loop.cancel(timer)
+        }
+    }
+
+    private func endAttempt() {
+        if let timer = attemptTimer.take() {
+            loop.cancel(timer)
+        }
         loop.closeOnce(&descriptor)
     }
 
@@ -66,7 +91,45 @@ package final class Dialer: ReadinessHandler {
         case .failure(let error):
             fail("dial \(network): \(error.message)")
         case .success(let addresses):
-            candidates = addresses[...]
+            let isPrimary = { [kind] (address: SocketAddress) in
+                kind == .datagram || address.family == addresses[0].family
+            }
+            candidates = ArraySlice(addresses.filter(isPrimary))
+            scheduleFallback(to: addresses.filter { !isPrimary($0) })
+            tryNext()
+        }
+    }
+
+    private func scheduleFallback(to addresses: [SocketAddress]) {
+        guard !addresses.isEmpty else { return }
+
+        let other = Dialer(loop: loop, resolver: resolver)
+        other.candidates = addresses[...]
+        other.deadline = deadline
+        other.receiver = ({ [weak self] in self?.succeed(with: $0) }, { [weak self] _ in self?.fallbackFailed() })
+        fallback = other
+        fallbackTimer = loop.schedule(after: Self.fallbackDelay) { [weak self] in
+            self?.fallbackTimer = nil
+            self?.fallback?.tryNext()
+        }
+    }
+
+    private func fallbackFailed() {
+        fallback = nil
+        if descriptor < 0, let firstFailure {
+            fail(firstFailure)
+        }
+    }
+
+    private func limitAttempt() {
+        guard let deadline, !candidates.isEmpty else { return }
+
+        let share = max((deadline - loop.now) / (candidates.count + 1), Self.minimumAttemptTime)
+        attemptTimer = loop.schedule(after: share) { [weak self] in
+            guard let self else { return }
+            attemptTimer = nil
+            firstFailure = timeoutMessage
+            endAttempt()
             tryNext()
         }
     }
@@ -80,7 +143,7 @@ package final class Dialer: ReadinessHandler {
                     return succeed()
                 }
                 if loop.watch(descriptor, self) {
-                    return
+                    return limitAttempt()
                 }
 
                 throw .last
@@ -89,7 +152,12 @@ package final class Dialer: ReadinessHandler {
             }
         }
 
-        fail(firstFailure ?? "dial \(network): lookup \(target): no such host")
+        guard let fallback else { return fail(firstFailure ?? "dial \(network): lookup \(target): no such host") }
+
+        if let timer = fallbackTimer.take() {
+            loop.cancel(timer)
+            fallback.tryNext()
+        }
     }
 
     package func ready(_ readiness: Readiness) {
@@ -111,13 +179,19 @@ package final class Dialer: ReadinessHandler {
         if firstFailure == nil {
             firstFailure = "dial \(network) \(address): connect: \(error.message)"
         }
-        loop.closeOnce(&descriptor)
+        endAttempt()
     }
 
     private func succeed() {
         let connected = descriptor
         descriptor = -1
-        receiver.take()?.connected(connected)
+        succeed(with: connected)
+    }
+
+    private func succeed(with connected: Int32) {
+        let receiver = receiver
+        cancel()
+        receiver?.connected(connected)
     }
 
     private func fail(_ message: String) {
@@ -143,7 +217,13 @@ package final class Resolver: @unchecked Sendable {
     package func resolve(_ host: String, port: UInt16, _ completion: @escaping (Addresses) -> Void) {
         // Without a host, Go dials the local machine.
         if let address = SocketAddress(ip: host.isEmpty ? "127.0.0.1" : host, port: port) {
-            return completion(.success([address]))
+            let fallback = host == "::" ? SocketAddress(ip: "0.0.0.0", port: port) : nil
+            return completion(.success([address, fallback].compactMap { $0 }))
+        }
+
+        // The C library accepts forms such as `127.1`, but Go doesn't.
+        if host.utf8.allSatisfy({ $0.isASCIIDigit || $0 == UInt8(ascii: ".") }) {
+            return completion(.failure(IOError("lookup \(host): no such host")))
         }
 
         lastLookupID += 1
@@ -244,10 +324,27 @@ package struct HostPort {
 
         let digits = text.hasPrefix("-") || text.hasPrefix("+") ? text.utf8.dropFirst() : text.utf8[...]
         guard !digits.isEmpty, digits.allSatisfy(\.isASCIIDigit) else {
-            throw IOError("lookup \(network)/\(text): unknown port")
+            return try port(named: text, network)
         }
         guard let port = UInt16(text) else { throw Self.failure(text, "invalid port") }
         return port
+    }
+
+    /// Looks up a service name, such as `http`, in `/etc/services`.
+    private static func port(named name: String, _ network: String) throws(IOError) -> UInt16 {
+        var hints = addrinfo()
+        hints.ai_family = AF_INET
+        hints.ai_protocol = network == "udp" ? Int32(IPPROTO_UDP) : Int32(IPPROTO_TCP)
+        var found: UnsafeMutablePointer<addrinfo>?
+        guard name.utf8.first?.isASCIILetter == true,
+            getaddrinfo(nil, name.lowercased(), &hints, &found) == 0,
+            let address = found?.pointee.ai_addr
+        else {
+            throw IOError("lookup \(network)/\(name): unknown port")
+        }
+
+        defer { freeaddrinfo(found) }
+        return UInt16(bigEndian: UnsafeRawPointer(address).loadUnaligned(as: sockaddr_in.self).sin_port)
     }
 
     private static func failure(_ address: String, _ message: String) -> IOError {

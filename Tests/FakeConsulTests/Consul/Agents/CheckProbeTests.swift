@@ -55,4 +55,21 @@ struct CheckProbeTests {
         expectNil(late)
         expectEqual(probes.count, 0)
     }
+
+    @Test(arguments: [("1.16.2", "agent"), ("1.16.3", "")])
+    func agentTLS_verifiesTheAgentsName_onlyInOldReleases(release: String, name: String) throws {
+        let settings = #""enable_agent_tls_for_checks":true,"server_name":"agent""#
+        let consul = try TestWorld(json: #"{\#(settings),"simulation":{"consul_version":"\#(release)"}}"#)
+        var probe: ProbeRequest?
+        consul.onEffect = {
+            if case .probe(_, let request) = $0 {
+                probe = request
+            }
+        }
+
+        let check = #"{"Name":"c","H2PING":"h:1","Interval":"1s"}"#
+        _ = consul.send("PUT", "/v1/agent/check/register", body: Array(check.utf8))
+        consul.advance(by: .seconds(1))
+        expectEqual(probe?.kind, .h2Ping(address: "h:1", tls: ProbeTLS(serverName: name, usesAgentTLS: true)))
+    }
 }

@@ -338,12 +338,13 @@ extension Cluster {
 
         let settings = agent.configuration
         let ownName = settings.server.serverName.isEmpty ? agent.identity.nodeName : settings.server.serverName
-        let agentName = settings.agent.enableAgentTLSForChecks ? ownName : nil
+        let usesAgentTLS = settings.agent.enableAgentTLSForChecks
         let wanted = ProbeRequest(
             type,
             kind: runner.kind,
             outputMaxSize: runner.outputMaxSize,
-            agentName: agentName
+            usesAgentTLS: usesAgentTLS,
+            defaultServerName: usesAgentTLS && !agent.identity.release.has(.checkServerName) ? ownName : ""
         )
 
         guard var request = wanted else {

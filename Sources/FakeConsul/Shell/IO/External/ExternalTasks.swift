@@ -30,6 +30,8 @@ package final class ExternalTasks {
     private let loop: EventLoop
     private let resolver: Resolver
     private let tls: ProbeTLSContexts
+    /// Returns the value of an environment variable. Tests replace it.
+    var environment: (String) -> String? = { Environment[$0] }
     private(set) var running: [ID: any ExternalTask] = [:]
 
     package init(loop: EventLoop, tls: ProbeTLSContexts = ProbeTLSContexts()) {
@@ -46,7 +48,7 @@ package final class ExternalTasks {
     ) {
         running[id]?.cancel()
         let dialer = Dialer(loop: loop, resolver: resolver)
-        let run = TaskRun<Result>(loop: loop, timeout: timeout, dialer: dialer, tls: tls) {
+        let run = TaskRun<Result>(loop: loop, timeout: timeout, dialer: dialer, tls: tls, environment: environment) {
             [weak self] result, isLast in
             // A task may end during `start`. Report its result later, because the core may still be busy.
             self?.loop.later { [weak self] in
@@ -145,6 +147,7 @@ final class TaskRun<Result> {
     let loop: EventLoop
     let timeout: Duration
     let dialer: Dialer
+    let environment: (String) -> String?
     private(set) var stream: SocketStream?
     private let tls: ProbeTLSContexts
     private var completion: ((_ result: Result, _ isLast: Bool) -> Void)?
@@ -155,16 +158,21 @@ final class TaskRun<Result> {
         timeout: Duration,
         dialer: Dialer,
         tls: ProbeTLSContexts,
+        environment: @escaping (String) -> String?,
         _ completion: @escaping (_ result: Result, _ isLast: Bool) -> Void
     ) {
         self.loop = loop
         self.timeout = timeout
         self.dialer = dialer
         self.tls = tls
+        self.environment = environment
         self.completion = completion
     }
 
     var hasEnded: Bool { completion == nil }
+
+    /// Go's error message if the timeout expires while connecting, or later.
+    var timeoutMessage: String { stream == nil ? dialer.timeoutMessage : "context deadline exceeded" }
 
     /// Starts the timeout. Calls `action` if the task has not ended by then.
     func startTimeout(_ action: @escaping () -> Void) {
@@ -176,12 +184,14 @@ final class TaskRun<Result> {
     /// - Parameters:
     ///   - settings: nil for no TLS.
     ///   - protocols: the protocols to offer (ALPN).
+    ///   - handshake: opens a tunnel through a proxy; nil for a direct connection.
     ///   - failed: receives Go's error message if the connection fails.
     func connect(
         _ kind: Sockets.Kind = .stream,
         to address: String,
         _ settings: ProbeTLS? = nil,
         protocols: [String] = [],
+        through handshake: ProxyHandshake? = nil,
         sending first: [UInt8]? = nil,
         failed: @escaping (String) -> Void,
         _ onEvent: @escaping (SocketStream.Event) -> Void
@@ -208,7 +218,26 @@ final class TaskRun<Result> {
             }
         }
 
-        dialer.dial(kind, address, connected, failed: failed)
+        guard var handshake else { return dialer.dial(kind, address, connected, failed: failed) }
+
+        connect(
+            to: handshake.proxy.address,
+            sending: handshake.request(to: address),
+            failed: { failed(handshake.dialError($0)) }
+        ) { [self] event in
+            switch handshake.handle(event) {
+            case .established(let received)?:
+                guard let descriptor = stream.take()?.detach() else { return }
+                connected(descriptor)
+                if !received.isEmpty {
+                    stream?.received(received)
+                }
+            case .failed(let message)?:
+                failed(message)
+            case nil:
+                break
+            }
+        }
     }
 
     func report(_ part: Result) {

@@ -15,6 +15,8 @@ final class GRPCProbe: ExternalTask {
     private var isConnected: Bool { run.stream?.isReady ?? false }
 
     private static let maxResponseSize = 4096
+    /// gRPC's `minConnectTimeout`.
+    private static let dialTimeout = Duration.seconds(20)
 
     init(_ target: String, _ tls: ProbeTLS?, _ run: TaskRun<ProbeResult>) {
         self.target = target
@@ -26,12 +28,22 @@ final class GRPCProbe: ExternalTask {
     }
 
     func start() {
+        let proxy: HTTPProxy?
+        do throws(IOError) {
+            // gRPC uses `HTTPS_PROXY` even without TLS.
+            proxy = try HTTPProxy.configured(for: address, usesTLS: true, run.environment)
+        } catch {
+            return failConnection("transport: Error while dialing: \(error.message)")
+        }
+
+        run.dialer.timeBudget = Self.dialTimeout
         run.startTimeout { [self] in fail(GRPCHealth.deadlineExceeded) }
         let request = GRPCHealth.request(service: service, authority: address)
         run.connect(
             to: address,
             tls,
             protocols: ["h2"],
+            through: proxy.map { ProxyHandshake($0, as: .grpc) },
             sending: HTTP2Frame.clientPreface + request,
             failed: { [self] in failConnection("transport: Error while dialing: \($0)") }
         ) { [weak self] in self?.handleEvent($0) }
@@ -139,12 +151,14 @@ final class GRPCProbe: ExternalTask {
 
 /// The request and the response of gRPC's health service (grpc.health.v1), and gRPC's error messages.
 enum GRPCHealth {
+    static let userAgent = "grpc-go/1.56.3"
+
     static func request(service: String, authority: String) -> [UInt8] {
         // `POST` and `http` are in the static table. The other fields are literals that are not added to the dynamic
         // table.
         let fields =
             [0x83, 0x86] + field(4, "/grpc.health.v1.Health/Check") + field(1, authority)
-            + field(31, "application/grpc") + field("te", "trailers") + field("user-agent", "grpc-go/1.56.3")
+            + field(31, "application/grpc") + field("te", "trailers") + field("user-agent", userAgent)
         var message: [UInt8] = []
 
         if !service.isEmpty {

@@ -107,9 +107,8 @@ final class H2PingProbe: ExternalTask {
     }
 
     func start() {
-        run.startTimeout { [self] in
-            fail(isConnected ? "context deadline exceeded" : run.dialer.timeoutMessage)
-        }
+        run.startTimeout { [self] in fail(run.timeoutMessage) }
+        run.dialer.timeBudget = run.timeout
         let ping = HTTP2Frame(type: HTTP2Frame.ping, payload: Self.echo).bytes
         run.connect(to: address, tls, protocols: ["h2"], sending: HTTP2Frame.clientPreface + ping, failed: fail) {
             [weak self] in

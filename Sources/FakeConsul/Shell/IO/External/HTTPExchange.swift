@@ -23,9 +23,13 @@ final class HTTPExchange<Result> {
     private let onEvent: (Event) -> Void
     private var parser = ResponseParser(isHead: false)
     private var redirects = 0
+    /// The `Location` of a redirect that exceeded the limit. Go reports it instead of the URL.
+    private var rejectedLocation: String?
 
     /// Go's client gives up at the tenth redirect.
     private static var maxRedirects: Int { 10 }
+    /// The timeout of the dialer in Go's default transport.
+    private static var dialTimeout: Duration { .seconds(30) }
 
     /// - Parameter tls: the settings for `https` URLs.
     init(_ run: TaskRun<Result>, tls: ProbeTLS?, followsRedirects: Bool, onEvent: @escaping (Event) -> Void) {
@@ -43,29 +47,51 @@ final class HTTPExchange<Result> {
     /// Returns an error message with the method and the URL in front, as in Go's `url.Error`.
     func requestError(_ message: String) -> String {
         guard let request else { return message }
-        return "\(request.verb) \(GoQuote.quote(request.url.text)): \(message)"
+        return "\(request.verb) \(GoQuote.quote(rejectedLocation ?? request.url.text)): \(message)"
     }
 
     func send(_ request: HTTPProbeRequest) {
         self.request = request
-        if redirects >= Self.maxRedirects {
-            return fail("stopped after \(Self.maxRedirects) redirects")
-        }
         if let message = request.validationError {
             return fail(message)
         }
 
-        send(request.bytes, to: request.url, isHead: request.method == "HEAD")
+        send(request.bytes, to: request.url, host: request.host, isHead: request.method == "HEAD")
     }
 
     func send(_ request: RelayRequest) {
-        send(request.bytes, to: request.url, isHead: request.method == .head)
+        send(request.bytes, to: request.url, host: request.host, isHead: request.method == .head)
     }
 
-    private func send(_ bytes: [UInt8], to url: ClientURL, isHead: Bool) {
+    /// - Parameter bytes: returns the request with a prefix for its target, and with further header lines.
+    private func send(_ bytes: (String, String) -> [UInt8], to url: ClientURL, host: String, isHead: Bool) {
         parser = ResponseParser(isHead: isHead)
-        let tls = url.scheme == "https" ? tls : nil
-        run.connect(to: url.dialAddress, tls, sending: bytes, failed: fail) { [weak self] in self?.handle($0) }
+        run.dialer.timeBudget = Self.dialTimeout
+        let usesTLS = url.scheme == "https"
+        let handshake: ProxyHandshake?
+        do throws(IOError) {
+            let proxy = try HTTPProxy.configured(for: url.dialAddress, usesTLS: usesTLS, run.environment)
+            handshake = proxy.map { ProxyHandshake($0, as: .http) }
+        } catch {
+            return fail(error.message)
+        }
+
+        // Plain HTTP needs no tunnel: the proxy gets the request itself, with the whole URL.
+        if let handshake, !usesTLS {
+            return run.connect(
+                to: handshake.proxy.address,
+                sending: bytes("http://" + host, handshake.proxy.authorizationLine),
+                failed: { [self] in fail(handshake.dialError($0)) }
+            ) { [weak self] in self?.handle($0) }
+        }
+
+        run.connect(
+            to: url.dialAddress,
+            usesTLS ? tls : nil,
+            through: handshake,
+            sending: bytes("", ""),
+            failed: fail
+        ) { [weak self] in self?.handle($0) }
     }
 
     private func handle(_ event: SocketStream.Event) {
@@ -107,6 +133,11 @@ final class HTTPExchange<Result> {
 
             run.closeConnection()
             redirects += 1
+            guard redirects < Self.maxRedirects else {
+                rejectedLocation = head.headers[.location]
+                return fail("stopped after \(Self.maxRedirects) redirects")
+            }
+
             send(next)
         } catch {
             let location = GoQuote.quote(head.headers[.location] ?? "")

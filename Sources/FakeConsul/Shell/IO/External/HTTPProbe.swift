@@ -85,6 +85,8 @@ struct HTTPProbeRequest {
     var method: String
     var headers: [HTTPProbeHeader]
     var body: [UInt8]
+    /// The URL that redirected to this request.
+    var referrer: ClientURL?
 
     /// Go's error message if it would not send the request, or nil.
     var validationError: String? {
@@ -112,32 +114,37 @@ struct HTTPProbeRequest {
     /// True if Go's client requests compression by itself. Only then does it decompress the response.
     var requestsGzip: Bool { value("Accept-Encoding") == nil && value("Range") == nil && method != "HEAD" }
 
-    var bytes: [UInt8] {
-        var lines = ["\(method) \(url.requestTarget) HTTP/1.1", "Host: \(value("Host") ?? url.host)"]
+    /// The value of the `Host` header.
+    var host: String { value("Host") ?? (url.host.hasSuffix(":") ? String(url.host.dropLast()) : url.host) }
+
+    /// Returns the request as HTTP/1.1.
+    ///
+    /// - Parameters:
+    ///   - origin: the scheme and host, if the request goes to a proxy.
+    ///   - proxyLines: the header lines for that proxy.
+    func bytes(origin: String = "", proxyLines: String = "") -> [UInt8] {
+        var lines = ["\(method) \(origin)\(url.requestTarget) HTTP/1.1", "Host: \(host)"]
         lines.append("User-Agent: \(value("User-Agent") ?? "Consul Health Check")")
 
         if !body.isEmpty || ["POST", "PUT", "PATCH"].contains(method) {
             lines.append("Content-Length: \(body.count)")
         }
 
-        for header in headers.sorted(by: { $0.name < $1.name }) where !Self.isWrittenSeparately(header.name) {
+        for header in allHeaders.sorted(by: { $0.name < $1.name }) where !Self.separateNames.contains(header.name) {
             for value in header.values {
-                lines.append("\(header.name): \(value)")
+                lines.append("\(header.name): \(value.trimmingASCIISpaces())")
             }
         }
 
-        if value("Accept") == nil {
-            lines.append("Accept: text/plain, text/*, */*")
-        }
-        if value("Authorization") == nil, let user = url.userInfo {
-            lines.append("Authorization: Basic \(Base64.standard.encode(Array(user.utf8)))")
-        }
         if requestsGzip {
             lines.append("Accept-Encoding: gzip")
         }
 
-        lines.append("Connection: close")
-        return Array((lines.joined(separator: "\r\n") + "\r\n\r\n").utf8) + body
+        if value("Connection")?.equalsIgnoringASCIICase("close") != true {
+            lines.append("Connection: close")
+        }
+
+        return Array((lines.joined(separator: "\r\n") + "\r\n\(proxyLines)\r\n").utf8) + body
     }
 
     /// Returns the request that follows a redirect, or nil if Go would not follow it.
@@ -158,26 +165,43 @@ struct HTTPProbeRequest {
             next.headers.removeAll { Self.isSecret($0.name) }
         }
 
-        next.headers.removeAll {
-            $0.name.equalsIgnoringASCIICase("Referer") || $0.name.equalsIgnoringASCIICase("Host")
+        if try !ClientURL(parsing: location).scheme.isEmpty {
+            next.headers.removeAll { $0.name == "Host" }
         }
-        next.headers.append(HTTPProbeHeader(name: "Referer", values: [url.text]))
+
+        next.referrer = url.scheme == "https" && next.url.scheme == "http" ? nil : url
         return next
     }
 
-    private func value(_ name: String) -> String? {
-        headers.first { $0.name.equalsIgnoringASCIICase(name) }?.values.first.flatMap { $0.isEmpty ? nil : $0 }
+    /// The check's headers, and the defaults for those that it doesn't set.
+    private var allHeaders: [HTTPProbeHeader] {
+        let defaults: [(String, String?)] = [
+            ("Accept", "text/plain, text/*, */*"),
+            ("Authorization", url.basicAuthorization),
+            ("Referer", referrer.map { "\($0.scheme)://\($0.host)\($0.requestTarget)" }),
+        ]
+
+        var all = headers
+        for case (let name, let text?) in defaults where value(name) == nil {
+            all.removeAll { $0.name == name }
+            all.append(HTTPProbeHeader(name: name, values: [text]))
+        }
+
+        return all
     }
 
-    private static func isWrittenSeparately(_ name: String) -> Bool {
-        ["Host", "User-Agent", "Content-Length", "Transfer-Encoding", "Trailer", "Connection"].contains {
-            $0.equalsIgnoringASCIICase(name)
-        }
+    /// The name is case-sensitive, because Consul passes a check's headers to Go without normalizing their names.
+    private func value(_ name: String) -> String? {
+        headers.first { $0.name == name }?.values.first.flatMap { $0.isEmpty ? nil : $0 }
     }
+
+    /// The headers that Go derives from other parts of the request.
+    private static let separateNames = ["Host", "User-Agent", "Content-Length", "Transfer-Encoding", "Trailer"]
 
     /// Returns true if Go does not send the header to another host after a redirect.
     private static func isSecret(_ name: String) -> Bool {
-        ["Authorization", "Www-Authenticate", "Cookie", "Cookie2"].contains {
+        ["Authorization", "Www-Authenticate", "Cookie", "Cookie2", "Proxy-Authorization", "Proxy-Authenticate"].contains
+        {
             $0.equalsIgnoringASCIICase(name)
         }
     }

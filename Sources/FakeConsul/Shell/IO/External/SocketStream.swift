@@ -102,6 +102,13 @@ package final class SocketStream: ReadinessHandler {
         loop.closeOnce(&descriptor)
     }
 
+    /// Stops using the connection, and returns its descriptor. The caller takes ownership of it.
+    func detach() -> Int32 {
+        loop.unwatch(descriptor)
+        defer { descriptor = -1 }
+        return descriptor
+    }
+
     /// Makes `close` send a RST.
     func resetsOnClose() {
         Sockets.resetOnClose(descriptor)
@@ -189,7 +196,8 @@ package final class SocketStream: ReadinessHandler {
         loop.later { [weak self] in self?.receive() }
     }
 
-    private func received(_ bytes: [UInt8]) {
+    /// Handles bytes that were read from the socket.
+    func received(_ bytes: [UInt8]) {
         guard let session else { return onEvent(.received(bytes)) }
 
         let wasEstablished = session.isEstablished

@@ -13,9 +13,8 @@ final class TCPProbe: ExternalTask {
     }
 
     func start() {
-        run.startTimeout { [self] in
-            fail(run.stream == nil ? run.dialer.timeoutMessage : "tls: DialWithDialer timed out")
-        }
+        run.startTimeout { [self] in fail(run.timeoutMessage) }
+        run.dialer.timeBudget = run.timeout
         run.connect(to: address, tls, failed: fail) { [weak self] in self?.handleEvent($0) }
     }
 

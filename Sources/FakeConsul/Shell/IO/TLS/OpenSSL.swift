@@ -55,6 +55,7 @@ final class OpenSSL: @unchecked Sendable {
     let controlContext, controlSession: @convention(c) (Handle?, Int32, Int, UnsafeMutableRawPointer?) -> Int
     let setCipherList, verifyIP: @convention(c) (Handle?, UnsafePointer<CChar>?) -> Int32
     let verifyName: @convention(c) (Handle?, UnsafePointer<CChar>?, Int) -> Int32
+    let setNameFlags: @convention(c) (Handle?, UInt32) -> Void
     let read, readBuffer: @convention(c) (Handle?, UnsafeMutableRawPointer?, Int32) -> Int32
     let write, writeBuffer: @convention(c) (Handle?, UnsafeRawPointer?, Int32) -> Int32
     let setBuffers: @convention(c) (Handle?, Handle?, Handle?) -> Void
@@ -126,6 +127,7 @@ final class OpenSSL: @unchecked Sendable {
         setProtocols = try symbols.find("SSL_set_alpn_protos")
         verificationRules = try symbols.find("SSL_get0_param")
         verifyName = try symbols.find("X509_VERIFY_PARAM_set1_host")
+        setNameFlags = try symbols.find("X509_VERIFY_PARAM_set_hostflags")
         verifyIP = try symbols.find("X509_VERIFY_PARAM_set1_ip_asc")
         verificationResult = try symbols.find("SSL_get_verify_result")
         peerCertificate = try symbols.find("SSL_get1_peer_certificate", or: "SSL_get_peer_certificate")
@@ -149,6 +151,8 @@ final class OpenSSL: @unchecked Sendable {
 
     /// Constants from OpenSSL's headers. They are the same in 1.1 and 3.
     enum Number {
+        static let noPartialWildcards: UInt32 = 0x4
+        static let neverCheckSubject: UInt32 = 0x20
         static let noRenegotiation: UInt64 = 1 << 30
         static let noCompression: UInt64 = 1 << 17
         static let noTickets: UInt64 = 1 << 14

@@ -27,6 +27,9 @@ package final class ProbeTLSContexts {
     ) throws(IOError) -> TLSSession {
         let context = try context(for: settings)
         let name = settings.serverName.isEmpty ? host : settings.serverName
+        guard !name.isEmpty || settings.skipsVerification else {
+            throw IOError("tls: either ServerName or InsecureSkipVerify must be specified in the tls.Config")
+        }
         guard let session = TLSSession.connecting(context, to: name, protocols: protocols) else {
             throw IOError("tls: out of memory")
         }

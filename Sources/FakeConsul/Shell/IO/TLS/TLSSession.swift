@@ -95,8 +95,10 @@ package final class TLSSession {
             return
         }
 
-        _ = library.verifyName(rules, serverName, serverName.utf8.count)
-        var name = Array(serverName.utf8CString)
+        let host = serverName.count > 1 && serverName.hasSuffix(".") ? String(serverName.dropLast()) : serverName
+        library.setNameFlags(rules, OpenSSL.Number.neverCheckSubject | OpenSSL.Number.noPartialWildcards)
+        _ = library.verifyName(rules, host, host.utf8.count)
+        var name = Array(host.utf8CString)
         _ = library.controlSession(handle, OpenSSL.Number.setServerName, 0, &name)
     }
 

@@ -25,7 +25,7 @@ struct HTTPProbeRequestTests {
     }
 
     @Test func bytes_areGos() throws {
-        let text = String(decoding: try request("http://u:p@web:81/x?y").bytes, as: UTF8.self)
+        let text = String(decoding: try request("http://u:p@web:81/x?y").bytes(), as: UTF8.self)
         expect(
             text,
             hasPrefix: "POST /x?y HTTP/1.1\r\nHost: web:81\r\nUser-Agent: Consul Health Check\r\n"
@@ -57,8 +57,26 @@ struct HTTPProbeRequestTests {
     @Test func secrets_stayWithTheirHost() throws {
         let secret = [HTTPProbeHeader(name: "authorization", values: ["x"])]
         let away = try require(redirected(request("http://web/", secret), 302, to: "http://other/"))
-        expectEqual(away.headers.map(\.name), ["Referer"])
+        expectEqual(away.headers.map(\.name), [])
         let below = try require(redirected(request("http://web/", secret), 302, to: "http://a.web/"))
-        expectEqual(below.headers.map(\.name), ["authorization", "Referer"])
+        expectEqual(below.headers.map(\.name), ["authorization"])
+    }
+
+    @Test func redirect_keepsTheHostHeader_onlyIfItIsRelative() throws {
+        let first = try request("https://u:p@web/a", [HTTPProbeHeader(name: "Host", values: ["site"])])
+        let relative = try require(redirected(first, 302, to: "/b"))
+        expectEqual(relative.host, "site")
+        expect(String(decoding: relative.bytes(), as: UTF8.self), contains: "Referer: https://web/a\r\n")
+
+        let insecure = try require(redirected(first, 302, to: "http://other/"))
+        expectEqual(insecure.host, "other")
+        expectNil(insecure.referrer)
+    }
+
+    @Test func headerNames_areCaseSensitive() throws {
+        let bytes = try request("http://u@web:/", [HTTPProbeHeader(name: "host", values: [" site "])]).bytes()
+        let text = String(decoding: bytes, as: UTF8.self)
+        expect(text, contains: "\r\nHost: web\r\n")
+        expect(text, contains: "\r\nAuthorization: Basic dTo=\r\nhost: site\r\n")
     }
 }

@@ -97,7 +97,7 @@ struct HTTPProbeRunTests {
             result,
             ProbeResult(
                 status: .critical,
-                output: "Get \"http://127.0.0.1:\(bench.port)/loop\": stopped after 10 redirects"
+                output: "Get \"/loop\": stopped after 10 redirects"
             )
         )
     }

@@ -11,7 +11,7 @@ final class ProbeBench: HTTPService, EventLoop.Participant {
     /// The requests that the service received, as `METHOD path body` and the headers.
     private(set) var asked: [Request] = []
     private var server: HTTPServer?
-    private let tasks: ExternalTasks
+    let tasks: ExternalTasks
     private var result: ProbeResult?
     private var response: Response?
     /// The running task times out as soon as this returns true.
@@ -19,6 +19,7 @@ final class ProbeBench: HTTPService, EventLoop.Participant {
 
     init(tls: TLSAcceptor? = nil, contexts: ProbeTLSContexts = ProbeTLSContexts()) throws {
         tasks = ExternalTasks(loop: loop, tls: contexts)
+        tasks.environment = { _ in nil }
         let server = HTTPServer(loop: loop, service: self)
         let options = HTTPServer.ListenOptions(tls: tls)
         port = try server.listen(to: .tcp(ip: "127.0.0.1", port: 0), as: ListenerID(1), options)
@@ -108,6 +109,8 @@ final class ProbeBench: HTTPService, EventLoop.Participant {
         asked.append(request)
         let message = request.rawPath.split(separator: "/").map(String.init)
         switch message.first {
+        case _ where request.method.name == "CONNECT":
+            server?[id]?.respond(Response(status: HTTPStatus(403)))
         case "status":
             let code = Int(message.last ?? "") ?? 0
             server?[id]?.respond(Response(status: HTTPStatus(code), body: Array("status \(code)".utf8)))

@@ -30,12 +30,26 @@ struct SocketProbeTests {
         ("::1:80", "dial tcp: address ::1:80: too many colons in address"),
         ("[::1:80", "dial tcp: address [::1:80: missing ']' in address"),
         ("127.0.0.1:99999", "dial tcp: address 99999: invalid port"),
+        ("127.1:1", "dial tcp: lookup 127.1: no such host"),
         ("127.0.0.1:web", "dial tcp: lookup tcp/web: unknown port"),
     ])
     func tcp_isCritical_withGosMessage(_ address: String, _ message: String) throws {
         let bench = try ProbeBench()
         let result = bench.result(of: ProbeRequest(kind: .tcp(address: address)))
         expectEqual(result, ProbeResult(status: .critical, output: message))
+    }
+
+    @Test func tcp_fallsBackToTheOtherAddressFamily() throws {
+        let bench = try ProbeBench()
+        expectEqual(bench.result(of: ProbeRequest(kind: .tcp(address: "[::]:\(bench.port)")))?.status, .passing)
+
+        let failure = try require(ProbeBench().result(of: ProbeRequest(kind: .tcp(address: "[::]:1"))))
+        expect(failure.output, hasPrefix: "dial tcp [::]:1: ")
+    }
+
+    @Test(.enabled(if: Machine.environment.status("/etc/services") == .file))
+    func port_canBeAServiceName() throws {
+        try expectEqual(HostPort("web:http", network: "tcp").port, 80)
     }
 
     @Test func udp_passes_whenAnythingComesBack() throws {

@@ -92,4 +92,9 @@ struct TLSProbeTests {
         let message = "authentication handshake failed: remote error: tls: no application protocol"
         expectEqual(grpc?.output.contains(message), true)
     }
+
+    @Test func serverName_mayEndWithADot_butMustNotBeEmpty() throws {
+        try expectEqual(https(bench(), ProbeTLS(serverName: "localhost.", usesAgentTLS: true))?.status, .passing)
+        try expect(require(https(bench(), agentTLS, host: "")).output, contains: "either ServerName or")
+    }
 }

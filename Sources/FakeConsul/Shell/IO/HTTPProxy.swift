@@ -1,12 +1,20 @@
 // SPDX-License-Identifier: MIT
 
-import FakeConsul
-
-struct HTTPProxy {
+/// A forward proxy from `HTTP_PROXY` or `HTTPS_PROXY`.
+package struct HTTPProxy {
     /// `host:port`.
-    let address: String
+    package let address: String
     /// The value of the header `Proxy-Authorization`; nil without a user.
     let authorization: String?
+
+    /// The `Proxy-Authorization` line with its line break; empty without a user.
+    package var authorizationLine: String { authorization.map { "Proxy-Authorization: \($0)\r\n" } ?? "" }
+
+    /// Returns the request for a tunnel to `host:port`.
+    package func connectRequest(to target: String, userAgent: String = "Go-http-client/1.1") -> [UInt8] {
+        let head = "CONNECT \(target) HTTP/1.1\r\nHost: \(target)\r\nUser-Agent: \(userAgent)\r\n"
+        return Array((head + authorizationLine + "\r\n").utf8)
+    }
 
     /// Returns the proxy that the environment specifies for an address, or nil for none. Follows Go's
     /// `http.ProxyFromEnvironment`: `NO_PROXY` and loopback addresses are exempt.
@@ -14,7 +22,7 @@ struct HTTPProxy {
     /// - Parameters:
     ///   - target: `host:port`.
     ///   - variable: returns the value of an environment variable; nil if it is empty.
-    static func configured(
+    package static func configured(
         for target: String,
         usesTLS: Bool,
         _ variable: (String) -> String?
@@ -52,9 +60,7 @@ struct HTTPProxy {
         }
 
         address = url.dialAddress
-        authorization = url.userInfo.map {
-            "Basic " + Base64.standard.encode(Array(($0.contains(":") ? $0 : $0 + ":").utf8))
-        }
+        authorization = url.basicAuthorization
     }
 
     /// Returns true if `NO_PROXY` matches the host by address, network, domain or parent domain.
