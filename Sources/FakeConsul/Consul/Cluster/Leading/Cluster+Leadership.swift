@@ -218,7 +218,10 @@ extension Leadership: Leader {
         cluster.agents.compactMap { member in
             guard member.identity.datacenter == identity.datacenter else { return nil }
             let status = cluster.membership.status(of: member, seenBy: agent)
-            return status == .none ? nil : (member.identity, status)
+            guard status == .none else { return (member.identity, status) }
+
+            // A lone server that restarts becomes the leader before it has joined its own gossip pool.
+            return member === agent ? (member.identity, .alive) : nil
         }
     }
 

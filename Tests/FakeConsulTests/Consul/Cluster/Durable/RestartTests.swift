@@ -170,4 +170,14 @@ struct RestartTests {
         expect(consul.disk.records.isEmpty)
         expectNil(consul.disk.snapshot)
     }
+
+    @Test func restartedServer_reportsItsNewAddress_immediately() throws {
+        var plan = try AgentPlan.forTests(flags: ["-dev"], json: "{}")
+        plan.identity.address = "127.0.0.2"
+        plan.durable = try consul.disk.read()
+        let again = TestWorld(WorldPlan(agents: [plan], seed: 1), disk: consul.disk, now: consul.now + .seconds(1))
+        for path in ["status/leader", "status/peers", "operator/raft/configuration"] {
+            expect(text(again.send("GET", "/v1/" + path)), contains: "127.0.0.2:8300")
+        }
+    }
 }
