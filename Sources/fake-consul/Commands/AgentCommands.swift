@@ -119,7 +119,7 @@ enum AgentCommand {
 
         return try AgentProcess(
             configuration,
-            warnings: warnings,
+            warnings: warnings + Machine.bindWarnings(for: configuration),
             scenarios: .library,
             configurationPaths: flags.configurationPaths,
             randomFaultsDuration: flags.randomFaultsDuration,

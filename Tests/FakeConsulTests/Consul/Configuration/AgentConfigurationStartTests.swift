@@ -41,4 +41,21 @@ struct AgentConfigurationStartTests {
     func invalidSetting_isRejectedWithConsulsError_afterTheBanner(_ flags: [String], _ message: String?) throws {
         try expectEqual(load(flags).configuration.startupError, message)
     }
+
+    @Test(arguments: [
+        ("-bind=192.0.2.1", "RPC layer: listen tcp 192.0.2.1:8300"),
+        ("-serf-lan-bind=192.0.2.1", "LAN Serf: listen tcp 192.0.2.1:8301"),
+        ("-serf-wan-bind=192.0.2.1", "WAN Serf: listen tcp 192.0.2.1:8302"),
+        ("-grpc-port=8300", "gRPC server: listen tcp 127.0.0.1:8300"),
+    ])
+    func addressThatCannotBeBound_causesAWarning(_ flag: String, _ message: String) throws {
+        let warnings = Machine.bindWarnings(for: try load(["-dev", "-http-port=0", flag]).configuration)
+        try expect(require(warnings.first), contains: "reject this configuration: Failed to start \(message): bind: ")
+    }
+
+    @Test(arguments: ["internal_rpc", "defaults", "https"], ["verify_incoming", "verify_outgoing"])
+    func tlsBetweenAgents_causesAWarning(_ stanza: String, _ key: String) throws {
+        let warnings = try load(["-dev", "-hcl", "tls { \(stanza) { \(key) = true } }"]).warnings
+        expectEqual(warnings, stanza == "https" ? [] : [ConfigurationReport.noEffect + "tls.internal_rpc." + key])
+    }
 }

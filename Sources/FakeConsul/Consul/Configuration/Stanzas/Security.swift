@@ -138,6 +138,14 @@ extension AgentConfiguration {
 
             let inherited = Listener(reading: stanza.stanza("defaults"), inheriting: Listener())
             self.internalRPC = Listener(reading: stanza.stanza("internal_rpc"), inheriting: inherited)
+            // These keys do have an effect on HTTPS, so their declarations cannot mark them as ignored.
+            if self.internalRPC.verifyIncoming {
+                stanza.report.withoutEffect.append("tls.internal_rpc.verify_incoming")
+            }
+            if self.internalRPC.verifyOutgoing {
+                stanza.report.withoutEffect.append("tls.internal_rpc.verify_outgoing")
+            }
+
             self.internalRPC.verifyOutgoing = self.internalRPC.verifyOutgoing || self.internalRPC.verifyServerHostname
             self.https = Listener(reading: stanza.stanza("https"), inheriting: inherited)
             var forGRPC = inherited

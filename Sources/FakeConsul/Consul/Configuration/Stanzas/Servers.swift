@@ -19,7 +19,7 @@ extension AgentConfiguration {
         .bool("server", \.server.isEnabled),
         .bool("bootstrap", \.server.bootstrap),
         .int("bootstrap_expect", \.server.bootstrapExpect),
-        .string("server_name", \.server.serverName),
+        .string("server_name", \.server.serverName, .noSockets),
         .duration("server_rejoin_age_max", \.server.rejoinAgeMax, atLeast: .seconds(6 * 3600)),
         .custom(
             "rpc",
