@@ -177,7 +177,9 @@ extension ProbeRequest {
         let probe = HTTPProbe(
             url: url,
             method: method,
-            headers: headers.map { HTTPProbeHeader(name: $0.name, values: $0.values) },
+            headers: headers.map {
+                HTTPProbeHeader(name: HTTPHeader(canonicalizing: $0.name.utf8).name, values: $0.values)
+            },
             body: body,
             tls: ProbeTLS(skipsVerification: !verifiesCertificate)
         )

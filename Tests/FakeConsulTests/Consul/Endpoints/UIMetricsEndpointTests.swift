@@ -34,7 +34,7 @@ struct UIMetricsEndpointTests {
         expect(world.isWaiting(id))
         expectEqual(passed.request.url.text, "http://prom:9090/base/api/v1/query?query=up%7B%7D")
         expectEqual(
-            String(decoding: passed.request.bytes, as: UTF8.self),
+            String(decoding: passed.request.bytes(), as: UTF8.self),
             "GET /base/api/v1/query?query=up%7B%7D HTTP/1.1\r\nHost: localhost\r\nAccept: text/*\r\n"
                 + "Authorization: Basic eDp5\r\nX-Forwarded-For: 10.1.1.1, 127.0.0.1\r\nConnection: close\r\n\r\n"
         )

@@ -85,13 +85,20 @@ enum TLSErrorMessages {
 
     /// Returns Go's message for a certificate that does not have the expected name.
     private static func wrongNameMessage(_ session: TLSSession) -> String {
-        let names = session.peerCertificate.flatMap { try? Certificate(der: $0) }?.alternativeNames
+        let certificate = session.peerCertificate.flatMap { try? Certificate(der: $0) }
+        let names = certificate?.alternativeNames
         let wanted = session.serverName
         let isIP = IPAddress(wanted) != nil
         let valid = isIP ? names?.ipAddresses.map(\.description) ?? [] : names?.dnsNames ?? []
 
         if !valid.isEmpty {
             return "certificate is valid for \(valid.joined(separator: ", ")), not \(wanted)"
+        }
+
+        if names?.ipAddresses.isEmpty == true, certificate?.subject.commonName.equalsIgnoringASCIICase(wanted) == true,
+            !isIP
+        {
+            return "certificate relies on legacy Common Name field, use SANs instead"
         }
 
         return isIP

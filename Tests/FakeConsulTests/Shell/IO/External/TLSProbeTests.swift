@@ -97,4 +97,13 @@ struct TLSProbeTests {
         try expectEqual(https(bench(), ProbeTLS(serverName: "localhost.", usesAgentTLS: true))?.status, .passing)
         try expect(require(https(bench(), agentTLS, host: "")).output, contains: "either ServerName or")
     }
+
+    @Test func commonName_isNotAcceptedAsTheServerName() throws {
+        let settings = TLSFixtures.settings("no-san", ca: "no-san")
+        let bench = try ProbeBench(
+            tls: TLSAcceptor(settings, timeout: .unlimited),
+            contexts: ProbeTLSContexts { settings }
+        )
+        try expect(require(https(bench, agentTLS, host: "localhost")).output, hasSuffix: "use SANs instead")
+    }
 }
