@@ -115,7 +115,7 @@ struct Reader {
     }
 }
 
-/// Finds the end of a response by its `Content-Length` header.
+/// Finds the end of a response by its `Content-Length` header, or by the size of its only chunk.
 struct AnswerReader {
     private var head: [UInt8] = []
     private var bodyLeft: Int?
@@ -126,8 +126,8 @@ struct AnswerReader {
             bodyLeft = left - bytes.count
         } else {
             head.append(contentsOf: bytes)
-            guard let end = endOfHead() else { return false }
-            bodyLeft = contentLength(end) - (head.count - end)
+            guard let end = endOfHead(), let length = contentLength(end) ?? chunkedLength(end) else { return false }
+            bodyLeft = length - (head.count - end)
         }
 
         guard bodyLeft == 0 else { return false }
@@ -146,7 +146,17 @@ struct AnswerReader {
         return nil
     }
 
-    private func contentLength(_ end: Int) -> Int {
+    /// Returns the size of the encoded body, or nil until the chunk's size has arrived.
+    private func chunkedLength(_ end: Int) -> Int? {
+        guard let lineEnd = head[end...].firstIndex(of: 13),
+            let size = Int(String(decoding: head[end..<lineEnd], as: UTF8.self), radix: 16)
+        else {
+            return nil
+        }
+        return lineEnd - end + "\r\n".utf8.count + size + "\r\n0\r\n\r\n".utf8.count
+    }
+
+    private func contentLength(_ end: Int) -> Int? {
         let name = Array("content-length: ".utf8)
         var index = 0
         while index + name.count < end {
@@ -157,6 +167,6 @@ struct AnswerReader {
             index += 1
         }
 
-        return 0
+        return nil
     }
 }

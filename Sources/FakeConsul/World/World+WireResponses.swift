@@ -77,7 +77,11 @@ extension World {
                 return cluster.effects.append(.respond(id, response))
             }
             var head = response
-            head.headers[.contentLength] = String(response.body.count)
+            if response.hasKnownLength {
+                head.headers[.contentLength] = String(response.body.count)
+            } else {
+                head.headers[.transferEncoding] = "chunked"
+            }
             head.body = []
             cluster.effects.append(.begin(id, head))
             continueDrip(response, of: interception, id, from: 0, bytes: bytes, every: every)

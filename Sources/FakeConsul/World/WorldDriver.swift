@@ -239,7 +239,8 @@ package final class DirectRequests {
     }
 
     private func begin(_ id: RequestID, _ head: Response, of world: World) {
-        if head.headers[.contentLength] != nil {
+        // A slow response has one of these headers, and an endless stream has neither.
+        if head.headers[.contentLength] != nil || head.headers[.transferEncoding] != nil {
             waiting[id]?.partial = head
         } else if let waiter = waiting[id], waiter.onChunk != nil {
             // Only chunks follow, and possibly the end of the connection.

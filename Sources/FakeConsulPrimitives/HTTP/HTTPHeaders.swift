@@ -105,6 +105,7 @@ package struct HTTPHeader: Sendable {
     package static let connection = HTTPHeader("Connection")
     package static let contentEncoding = HTTPHeader("Content-Encoding")
     package static let contentLength = HTTPHeader("Content-Length")
+    package static let transferEncoding = HTTPHeader("Transfer-Encoding")
     package static let contentSecurityPolicy = HTTPHeader("Content-Security-Policy")
     package static let contentType = HTTPHeader("Content-Type")
     package static let contentTypeOptions = HTTPHeader("X-Content-Type-Options")

@@ -12,20 +12,25 @@ package struct ResponseWriter {
     }
 
     /// Appends a whole response to `output`. Returns whether the connection stays open.
-    package func write(_ response: Response, into output: inout [UInt8]) -> Bool {
+    ///
+    /// - Parameter limit: the number of body bytes after which the response is cut off.
+    package func write(_ response: Response, cutAfter limit: Int = .max, into output: inout [UInt8]) -> Bool {
         let length = response.body.count
         // Reserve only for an empty buffer: reserving the exact size each time would copy the queued responses.
         if output.isEmpty {
-            output.reserveCapacity(length + 256)
+            output.reserveCapacity(length + 512)
         }
 
-        let hasLength = response.headers[.contentLength] != nil || allowsBody(response.status)
-        let keepsAlive = writeHead(
-            response,
-            isDelimited: hasLength || !allowsBody(response.status),
-            into: &output
-        )
+        if !response.hasKnownLength && allowsBody(response.status) {
+            let keepsAlive = begin(response, into: &output)
+            writePiece(response.body, cutAfter: limit, into: &output)
+            if limit >= length {
+                end(into: &output)
+            }
+            return keepsAlive
+        }
 
+        let keepsAlive = writeHead(response, isDelimited: true, into: &output)
         if allowsBody(response.status) && response.headers[.contentLength] == nil && (!isHead || length > 0) {
             output.append("Content-Length: ")
             output.append(decimal: length)
@@ -34,7 +39,7 @@ package struct ResponseWriter {
 
         output.append("\r\n")
         if !isHead && allowsBody(response.status) {
-            output.append(contentsOf: response.body)
+            output.append(contentsOf: response.body.prefix(limit))
         }
 
         return keepsAlive
@@ -44,8 +49,10 @@ package struct ResponseWriter {
     /// client speaks HTTP/1.0. Returns whether the connection stays open after the body.
     package func begin(_ response: Response, into output: inout [UInt8]) -> Bool {
         let hasLength = response.headers[.contentLength] != nil
-        let keepsAlive = writeHead(response, isDelimited: hasLength, into: &output)
-        if isChunked && !hasLength {
+        var head = response
+        head.headers[.transferEncoding] = nil
+        let keepsAlive = writeHead(head, isDelimited: hasLength, into: &output)
+        if isChunked && !hasLength && !isHead {
             output.append("Transfer-Encoding: chunked\r\n")
         }
 
@@ -53,7 +60,12 @@ package struct ResponseWriter {
         return keepsAlive
     }
 
-    package func writePiece(_ bytes: [UInt8], hasLength: Bool = false, into output: inout [UInt8]) {
+    package func writePiece(
+        _ bytes: [UInt8],
+        hasLength: Bool = false,
+        cutAfter limit: Int = .max,
+        into output: inout [UInt8]
+    ) {
         guard !bytes.isEmpty, !isHead else { return }
 
         if isChunked && !hasLength {
@@ -61,8 +73,8 @@ package struct ResponseWriter {
             output.append("\r\n")
         }
 
-        output.append(contentsOf: bytes)
-        if isChunked && !hasLength {
+        output.append(contentsOf: bytes.prefix(limit))
+        if isChunked && !hasLength && limit >= bytes.count {
             output.append("\r\n")
         }
     }

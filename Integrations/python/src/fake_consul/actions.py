@@ -122,7 +122,7 @@ def set_headers(headers: dict[str, str]) -> Action:
 
 
 def truncate_body(after_bytes: int | None = None) -> Action:
-    """Truncates the body, by default in the middle. `Content-Length` matches the shorter body."""
+    """Truncates the body, by default in the middle. The response is still valid HTTP."""
     return _action("truncate_body", after_bytes=after_bytes)
 
 

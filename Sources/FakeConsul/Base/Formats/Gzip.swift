@@ -17,9 +17,20 @@ package enum Gzip {
             file += block
         } while !rest.isEmpty
 
-        file += CRC32.checksum(bytes).littleEndianBytes
-        file += UInt32(truncatingIfNeeded: bytes.count).littleEndianBytes
+        file += trailer(for: bytes)
         return file
+    }
+
+    /// Returns a compressed gzip file, or nil if it would be larger than the limit.
+    static func compress(_ bytes: [UInt8], limit: Int) -> [UInt8]? {
+        guard let block = Deflater.compress(bytes, limit: limit - header.count - trailerSize) else { return nil }
+        return header + block + trailer(for: bytes)
+    }
+
+    private static let trailerSize = 8
+
+    private static func trailer(for bytes: [UInt8]) -> [UInt8] {
+        CRC32.checksum(bytes).littleEndianBytes + UInt32(truncatingIfNeeded: bytes.count).littleEndianBytes
     }
 
     /// Decompresses and concatenates all members. Throws Go's errors, and an error if the output would exceed the

@@ -39,7 +39,7 @@ public enum WireAction: Hashable, Sendable {
     case dropHeaders([String])
     /// Adds or replaces headers.
     case setHeaders([WireHeader])
-    /// Truncates the body after a number of bytes, by default in the middle. `Content-Length` matches the shorter body.
+    /// Truncates the body after a number of bytes, by default in the middle. The response is still valid HTTP.
     case truncateBody(afterBytes: Int? = nil)
     /// Truncates the compressed body for clients that accept gzip. Other clients get the complete response.
     case cutGzip

@@ -248,8 +248,8 @@ enum WireRewrite {
         for rewrite in rewrites {
             rewrite(&response, request)
         }
-        if !rewrites.isEmpty {
-            response.headers[.contentLength] = nil
+        if !rewrites.isEmpty && response.headers[.contentLength] != nil {
+            response.headers[.contentLength] = String(response.body.count)
         }
     }
 

@@ -25,6 +25,7 @@ extension BuiltInFile {
 
         // A different version of fake-consul may later run at the same address.
         response.headers.add(.cacheControl, "no-cache")
+        response.headers.add(.contentLength, String(content.count))
         response.body = content
         return response
     }

@@ -78,6 +78,7 @@ enum KVEndpoint: Endpoint {
         var reply = Reply(body: .bytes(pair.value, contentType: contentType), index: pair.modifyIndex)
         reply.headers.add(.contentTypeOptions, "nosniff")
         reply.headers.add(.contentSecurityPolicy, "sandbox")
+        reply.headers.add(.contentLength, String(pair.value.count))
         return reply
     }
 

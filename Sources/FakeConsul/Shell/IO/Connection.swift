@@ -395,8 +395,7 @@ final class Connection: ReadinessHandler {
         case .emptyReply:
             finish(keepAlive: false)
         case .truncated(let count), .resetWithin(let count):
-            _ = writer.write(response, into: &output)
-            output.removeLast(min(output.count, max(0, response.body.count - max(0, count))))
+            _ = writer.write(response, cutAfter: max(0, count), into: &output)
             finish(keepAlive: false)
             if case .resetWithin = mode {
                 closeMode = .reset

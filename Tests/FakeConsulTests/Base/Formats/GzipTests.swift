@@ -152,4 +152,14 @@ struct GzipTests {
             }
         }
     }
+
+    @Test func compressedFile_hasTheSameBytes_unlessItExceedsTheLimit() throws {
+        let noise = Self.noise(300)
+        let repeats = (0...300).flatMap { noise.prefix($0) }
+        for bytes in [[], [7], noise, repeats] {
+            let file = try require(Gzip.compress(bytes, limit: 2048))
+            try expectEqual(Gzip.decompress(file, limit: 1 << 20), bytes)
+            expectNil(Gzip.compress(bytes, limit: file.count - 1))
+        }
+    }
 }

@@ -120,6 +120,18 @@ struct ResponseWriterTests {
         writer.end(into: &output)
         expect(String(decoding: output, as: UTF8.self), hasSuffix: "\r\n\r\nhello")
     }
+
+    @Test func body_isChunked_whenItExceedsGosBuffer() {
+        let text = String(repeating: "x", count: 2049)
+        let large = Response(body: Array(text.utf8))
+        expect(write(Response(body: Array(text.utf8.dropLast()))).text, contains: "Content-Length: 2048\r\n")
+        expect(write(large).text, hasSuffix: "GMT\r\nTransfer-Encoding: chunked\r\n\r\n801\r\n\(text)\r\n0\r\n\r\n")
+        expect(write(large, MessageFraming(method: .head)).text, hasSuffix: "GMT\r\n\r\n")
+
+        let old = write(large, MessageFraming(isHTTP11: false, wantsHTTP10KeepAlive: true))
+        expect(old.text, hasSuffix: "GMT\r\n\r\n" + text)
+        expect(!old.stays)
+    }
 }
 
 extension String {

@@ -49,7 +49,8 @@ struct WireFaultTests {
     @Test func resetWithin_comesAfterItsBytes() async throws {
         let text = try await response(.reset(afterBytes: 3))
         expect(text, hasPrefix: "HTTP/1.1 200 OK\r\n")
-        expect(text, hasSuffix: "Content-Length: 7\r\n\r\na v")
+        expect(text, contains: "Content-Length: 7\r\n")
+        expect(text, hasSuffix: "\r\n\r\na v")
     }
 
     @Test func garbage_isNoHTTP() async throws {
@@ -152,6 +153,32 @@ struct WireFaultTests {
 
         try await expect(consul.send("GET", "/v1/status/leader").text, contains: "8300\"")
         await expectEqual(consul.faults.map(\.applied), [1])
+
+        await consul.stop()
+    }
+
+    @Test func largeResponse_isFramedAsInConsul_alsoWithFaults() async throws {
+        let consul = try await FakeConsul.start(.init(seed: 1))
+        let value = String(repeating: "x", count: 5000)
+        try await consul.kv.put("a", value)
+        func read(_ query: String = "", _ headers: String = "") throws -> String {
+            let client = try client(of: consul)
+            try client.send("GET /v1/kv/a\(query) HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\(headers)\r\n")
+            return client.readToEnd()
+        }
+
+        try expect(read(), contains: "Transfer-Encoding: chunked\r\n")
+        try expect(read("?raw"), contains: "Content-Length: 5000\r\n")
+        try expect(read("", "Accept-Encoding: gzip\r\n"), contains: "Content-Length: ")
+        try expect(!read("?raw", "Accept-Encoding: gzip\r\n").contains("Content-Length: 5000"))
+
+        try await consul.withFault(WireRule("", .all, .reset(afterBytes: 1))) {
+            try expect(read(), hasSuffix: "\r\n[")
+        }
+        try await consul.withFault(WireRule("", .all, .drip(bytes: 10_000, every: .seconds(1)))) {
+            try expect(read(), hasSuffix: "\r\n0\r\n\r\n")
+            try await expectEqual(consul.kv.get("a")?.value.count, value.count)
+        }
 
         await consul.stop()
     }

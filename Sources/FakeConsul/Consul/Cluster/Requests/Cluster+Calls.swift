@@ -253,6 +253,9 @@ extension Cluster {
         guard let response else { return finish(Reply(.badGateway), for: replyTarget) }
         var reply = Reply(response.status, body: .bytes(response.body, contentType: nil))
         reply.headers = response.headers.forwardable
+        if response.headers[.contentLength] != nil {
+            reply.headers.add(.contentLength, String(response.body.count))
+        }
         finish(reply, for: replyTarget)
     }
 

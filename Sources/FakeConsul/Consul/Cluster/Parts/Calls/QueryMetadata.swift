@@ -77,6 +77,7 @@ enum QueryMetadata {
 
         if !reply.preface.isEmpty {
             response.body.insert(contentsOf: reply.preface.utf8, at: 0)
+            response.headers[.contentLength] = nil
         }
         if format.gzip && response.body.count >= AcceptEncoding.minimumSize {
             compress(&response)
@@ -142,7 +143,9 @@ enum QueryMetadata {
     }
 
     private static func compress(_ response: inout Response) {
-        response.body = Gzip.store(response.body)
+        // Compression takes time, and only matters to clients if it keeps the response from being chunked.
+        response.body = Gzip.compress(response.body, limit: Response.maxBufferedSize) ?? Gzip.store(response.body)
+        response.headers[.contentLength] = nil
         response.headers.add(.contentEncoding, "gzip")
     }
 }
