@@ -148,7 +148,7 @@ extension RaftServer {
     /// The struct as Go prints it with `%+v`.
     package var goText: String { "{Suffrage:\(suffrage.rawValue) ID:\(id) Address:\(address)}" }
 
-    fileprivate var goDescription: String { "{\(suffrage.rawValue) \(id) \(address)}" }
+    package var goDescription: String { "{\(suffrage.rawValue) \(id) \(address)}" }
 }
 
 /// The two configurations that a server knows: the latest in its log, which is in effect, and the latest committed one.

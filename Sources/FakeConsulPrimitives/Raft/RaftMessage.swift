@@ -211,4 +211,7 @@ package enum RaftEffect<Command: Sendable>: Sendable {
 
     /// Call `unquiesce(with:)` on that server's node immediately, with this node's ID. See `RaftNode.quiesce(with:)`.
     case endQuiescence(with: ServerID)
+
+    /// Log the event. Only emitted if `RaftNode.reportsEvents` is set.
+    indirect case report(RaftEvent)
 }

@@ -23,6 +23,9 @@ extension RaftNode {
         setLeader(nil)
         if membership.latest.hasVote(id) {
             becomeCandidate(byTransfer: false)
+        } else if !hasAbortedElection {
+            hasAbortedElection = true
+            report(.electionAborted)
         }
     }
 
@@ -142,6 +145,7 @@ extension RaftNode {
         guard votes.count >= membership.latest.quorum else { return }
         guard isPreVoting else { return becomeLeader() }
 
+        report(.preVoteWon)
         isPreVoting = false
         setTerm(term + 1, votedFor: id)
         requestVotes()
@@ -170,11 +174,13 @@ extension RaftNode {
         let members = membership.latest
         // A server outside the configuration cannot disrupt the cluster, regardless of its term.
         if !members.servers.isEmpty, !members.contains(candidate) {
+            report(.voteRejected(request, from: candidate, .notInConfiguration))
             return false
         }
 
         // Neither can a candidate while this node still knows another leader. The term does not change.
         if let leader, leader != candidate, !request.isTransfer {
+            report(.voteRejected(request, from: candidate, .hasLeader(leader)))
             return false
         }
         if request.term < term {
@@ -186,6 +192,7 @@ extension RaftNode {
 
         // A former voter may keep starting elections. Adopting its term lets the cluster elect another leader.
         if !members.servers.isEmpty, !members.hasVote(candidate) {
+            report(.voteRejected(request, from: candidate, .notVoter))
             return false
         }
         if !request.isPreVote, let votedFor {
@@ -194,9 +201,11 @@ extension RaftNode {
 
         if request.lastTerm != log.lastTerm {
             if request.lastTerm < log.lastTerm {
+                report(.voteRejected(request, from: candidate, .lastTermIsGreater(log.lastTerm)))
                 return false
             }
         } else if request.lastIndex < log.lastIndex {
+            report(.voteRejected(request, from: candidate, .lastIndexIsGreater(log.lastIndex)))
             return false
         }
 
@@ -240,6 +249,7 @@ extension RaftNode {
 
         role = .follower
         votes = []
+        hasAbortedElection = false
         disarm(.electionTimeout)
         effects.append(.became(.follower, term: term))
         arm(.heartbeatTimeout, after: randomTimeout(timings.heartbeatTimeout))

@@ -12,7 +12,11 @@ extension RaftNode {
 
         setLeader(sender)
 
-        guard agrees(at: request.previousIndex, term: request.previousTerm), store(request.entries) else {
+        guard agrees(at: request.previousIndex, term: request.previousTerm) else {
+            reportMismatch(with: request)
+            return reply(to: request, from: sender, isAccepted: false, index: request.previousIndex)
+        }
+        guard store(request.entries) else {
             return reply(to: request, from: sender, isAccepted: false, index: request.previousIndex)
         }
 
@@ -38,7 +42,8 @@ extension RaftNode {
     private mutating func store(_ entries: [LogEntry<Command>]) -> Bool {
         guard let new = entries.firstIndex(where: { isNew($0) }) else { return true }
 
-        if diskFailure != nil {
+        if let diskFailure {
+            report(.appendFailed(reason: diskFailure))
             return false
         }
 
@@ -46,6 +51,7 @@ extension RaftNode {
         guard first > commitIndex else { return false }
 
         if first <= log.lastIndex {
+            report(.suffixCleared(first...log.lastIndex))
             log.truncate(from: first)
             membership.truncated(from: first)
             effects.append(.truncate(from: first))
@@ -181,7 +187,7 @@ extension RaftNode {
 
     mutating func sendSnapshot(to position: Int) {
         guard let meta = log.snapshot else { return }
-        followers[position].isPipelining = false
+        stopPipelining(position)
         followers[position].next = min(followers[position].next, meta.index + 1)
         let request = InstallSnapshot(term: term, sequence: sequence, mark: meta)
         effects.append(.send(.installSnapshot(request), to: followers[position].id))
@@ -211,6 +217,7 @@ extension RaftNode {
         // A late or duplicate snapshot would reset the state to an earlier one.
         if request.mark.index > commitIndex {
             install(request.mark)
+            report(.snapshotInstalled)
         }
 
         reply(true)

@@ -17,7 +17,8 @@ extension RaftNode {
         setLeader(id)
         syncFollowers()
 
-        if diskFailure != nil {
+        if let diskFailure {
+            report(.commitFailed(reason: diskFailure))
             return stepDown()
         }
 
@@ -29,6 +30,7 @@ extension RaftNode {
     mutating func syncFollowers() {
         let members = membership.latest
         for follower in followers where !members.contains(follower.id) {
+            report(.peerRemoved(follower.id))
             dropFollower(follower.id)
         }
 
@@ -36,6 +38,7 @@ extension RaftNode {
             if let position = position(of: server.id) {
                 followers[position].hasVote = server.suffrage == .voter
             } else {
+                report(.peerAdded(server.id))
                 followers.append(FollowerProgress(server, next: log.lastIndex + 1, at: now))
                 arm(.heartbeat(to: server.id), after: randomTimeout(timings.heartbeatInterval))
             }
@@ -68,6 +71,7 @@ extension RaftNode {
             effects.append(.endQuiescence(with: follower))
         }
 
+        stopPipelining(position)
         followers.remove(at: position)
     }
 
@@ -122,6 +126,7 @@ extension RaftNode {
     mutating func leaderLeaseFired() {
         guard isLeader else { return }
 
+        reportSilentFollowers()
         var contacted = membership.latest.hasVote(id) ? 1 : 0
         var longest = Duration.zero
         for follower in followers where follower.hasVote {
@@ -131,7 +136,11 @@ extension RaftNode {
             longest = max(longest, silence)
         }
 
-        guard contacted >= membership.latest.quorum else { return stepDown() }
+        guard contacted >= membership.latest.quorum else {
+            report(.quorumLost)
+            return stepDown()
+        }
+
         // Check again when the oldest of these contacts expires, but not in a tight loop.
         let delay = max(timings.leaderLeaseTimeout - longest, .milliseconds(10))
         armLeaseIfNeeded(after: delay)

@@ -75,6 +75,7 @@ extension RaftNode {
     /// Steps down and throws if the log cannot be written, like hashicorp/raft's `dispatchLogs`.
     mutating func checkDisk() throws(RaftError) {
         guard let diskFailure else { return }
+        report(.commitFailed(reason: diskFailure))
         stepDown()
         throw RaftError(diskFailure)
     }
@@ -138,6 +139,7 @@ extension RaftNode {
         try checkDisk()
         let index = log.lastIndex + 1
         log.append(LogEntry(index: index, term: term, proposedAt: now, kind: .configuration(next)))
+        report(.configurationChanged(change))
         effects.append(.persistEntries(index...index))
 
         // Removed members get the change, too, so that they stop starting elections.

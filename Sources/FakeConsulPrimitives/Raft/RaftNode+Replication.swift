@@ -74,6 +74,8 @@ extension RaftNode {
 
     mutating func heartbeatFired(to target: ServerID) {
         guard isLeader else { return }
+        // The lease timer doesn't run while a quorum is quiescent.
+        reportSilentFollowers()
         sendHeartbeat(to: target)
         arm(.heartbeat(to: target), after: randomTimeout(timings.heartbeatInterval))
     }
@@ -114,7 +116,7 @@ extension RaftNode {
                 followers[position].next = followers[position].match + 1
             }
 
-            followers[position].isPipelining = false
+            stopPipelining(position)
             disarm(.replication(to: target))
             armReplicationIfNeeded(position)
         }
@@ -159,6 +161,7 @@ extension RaftNode {
         guard isLeader else { return nil }
 
         if replyTerm > term {
+            report(.newerTerm(at: sender))
             stepDown(verificationsFailWith: .notLeader)
             return nil
         }
@@ -172,6 +175,10 @@ extension RaftNode {
     /// Handles a follower's confirmation that its log agrees up to the index.
     private mutating func accepted(_ position: Int, upTo index: LogIndex) {
         let target = followers[position].id
+        if !followers[position].isPipelining {
+            report(.pipelineStarted(target))
+        }
+
         followers[position].isAwaitingReply = false
         followers[position].isPipelining = true
         followers[position].failures = 0
@@ -197,10 +204,17 @@ extension RaftNode {
             return
         }
 
-        followers[position].isPipelining = false
+        stopPipelining(position)
         followers[position].missedReplies = 0
         followers[position].next = max(min(reply.index, reply.lastIndex + 1), follower.match + 1)
+        report(.entriesRejected(by: follower.id, next: followers[position].next))
         replicate(to: position)
+    }
+
+    mutating func stopPipelining(_ position: Int) {
+        guard followers[position].isPipelining else { return }
+        followers[position].isPipelining = false
+        report(.pipelineAborted(followers[position].id))
     }
 
     /// Resumes replication to a follower that responds again. The messages sent in the meantime are lost, so there is
@@ -227,16 +241,18 @@ package struct FollowerProgress: Sendable {
     var knownCommit: LogIndex = 0
 
     /// True if entries are sent without waiting for earlier replies. Otherwise, one message is sent at a time.
-    var isPipelining = false
+    package var isPipelining = false
     /// True while the leader is waiting for the reply to a message other than a heartbeat.
     var isAwaitingReply = false
     /// The number of consecutive times that sending entries has failed.
     var failures = 0
-    var heartbeatFailures = 0
+    package var heartbeatFailures = 0
     /// The number of consecutive times that the replication timer fired without a reply to the previous message.
     var missedReplies = 0
 
     package var lastContact: Instant
+    /// The earliest time for the next `RaftEvent.noContact`.
+    var nextReport: Instant?
     /// The highest sequence number that the follower has accepted.
     var acknowledged: UInt64 = 0
     /// True while heartbeats are implied; see `RaftNode.quiesce(with:)`.

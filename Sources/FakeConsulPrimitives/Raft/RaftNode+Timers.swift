@@ -92,7 +92,7 @@ package struct RaftTimings: Sendable {
     var heartbeatInterval: Duration { heartbeatTimeout / 10 }
 
     /// Returns the delay after consecutive failures: 10 ms, doubling from the third failure on, up to `cap`.
-    static func backoff(after failures: Int, atMost cap: Duration = .milliseconds(10 << 10)) -> Duration {
+    package static func backoff(after failures: Int, atMost cap: Duration = .milliseconds(10 << 10)) -> Duration {
         guard failures > 0 else { return .zero }
         return min(.milliseconds(10 << max(0, min(failures, 12) - 2)), cap)
     }

@@ -29,6 +29,10 @@ package struct RaftNode<Command: Sendable>: Sendable {
     package let id: ServerID
     package var timings: RaftTimings
     package var preVote = PreVote.unsupported
+    /// True if the node emits `RaftEffect.report`.
+    package var reportsEvents = false
+    /// True if `RaftEvent.electionAborted` was reported since the node became a follower.
+    var hasAbortedElection = false
 
     // Durable. Every change also emits an effect to store it.
     package var term: Term

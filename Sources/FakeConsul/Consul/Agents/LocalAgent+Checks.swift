@@ -239,6 +239,10 @@ extension LocalAgent {
     mutating func probed(_ run: CheckRun, status: HealthStatus, output: String, at now: Instant) {
         guard var runner = runners[run] else { return }
 
+        if runner.kind == .tcp, status == .critical {
+            log(.warn, "Check TCP connection failed", ["check": run.checkID, "error": output])
+        }
+
         let new = runner.threshold.receive(status)
         runners[run] = runner
         report(new, of: runner, status)

@@ -107,10 +107,13 @@ extension LocalAgent {
     }
 
     private mutating func logAntiEntropy(_ message: String, _ error: String) {
+        guard settings.isObserved else { return }
         emit(.log(.error, AgentLog.Line("agent.anti_entropy", message, ["error": error])))
     }
 
     private mutating func report(_ write: LocalWrite, _ outcome: LocalWrite.Outcome) {
+        guard settings.isObserved else { return }
+
         let messages = Self.logMessages(for: write.target)
         switch outcome {
         case .done:

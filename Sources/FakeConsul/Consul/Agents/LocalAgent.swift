@@ -66,6 +66,7 @@ package struct LocalAgent: Sendable {
         _ message: String,
         _ values: KeyValuePairs<String, String> = [:]
     ) {
+        guard settings.isObserved else { return }
         emit(.log(level, AgentLog.Line("agent", message, values)))
     }
 

@@ -16,12 +16,15 @@ struct LocalSettings: Sendable {
     var persists: Bool { !dataDirectory.isEmpty || isInSimulatedCluster }
     /// True if proxies take settings from configuration entries (`enable_central_service_config`).
     var usesCentralConfig = true
+    /// See `AgentConfiguration.isObserved`.
+    var isObserved = true
 }
 
 extension LocalSettings {
     init(_ configuration: AgentConfiguration) {
         release = configuration.simulation.release
         checks = configuration.checks
+        isObserved = configuration.isObserved
         antiEntropyInterval = configuration.agent.antiEntropyInterval
         sidecarPorts = configuration.ports.sidecar
         exposedPorts = configuration.ports.expose

@@ -111,7 +111,7 @@ extension DNSResponder {
         read.cacheKey = "dns \(datacenter) \(name)"
         // The cache key does not include the client.
         let cacheLookup = DNSLookup.preparedQuery(nameOrID: name, datacenter: datacenter, client: "")
-        let caller = caller(for: pending)
+        let caller = caller(of: lookup, for: pending)
         if pending.agent.cache.agedReply(to: read, by: caller, at: cluster.now) != nil,
             let cached = lookupCache.result(of: cacheLookup, at: pending.agent)
         {
@@ -122,8 +122,8 @@ extension DNSResponder {
         dispatch(read, for: cacheLookup, of: pending, completed) { lookupResult }
     }
 
-    private func caller(for pending: PendingDNSRequest) -> Caller {
-        Caller.internalCaller(pending.agent, id: pending.id, purpose: "dns", at: cluster.now)
+    private func caller(of lookup: DNSLookup, for pending: PendingDNSRequest) -> Caller {
+        Caller.internalCaller(pending.agent, id: pending.id, purpose: lookup.method, at: cluster.now)
     }
 
     private func options(
@@ -151,7 +151,7 @@ extension DNSResponder {
     ) {
         let agent = pending.agent
         let settings = pending.settings
-        let replyTarget = ReplyTarget(caller: caller(for: pending)) { [weak self] _, outcome in
+        let replyTarget = ReplyTarget(caller: caller(of: lookup, for: pending)) { [weak self] _, outcome in
             guard let self else { return }
 
             switch outcome {
@@ -338,6 +338,20 @@ enum DNSLookupError: Error {
             error.message.contains(ConsulError.noPathToDatacenter.message) || error.message.contains("Query not found")
                 ? .nameError
                 : .serverFailure
+        }
+    }
+}
+
+extension DNSLookup {
+    /// The RPC with which Consul performs the lookup.
+    fileprivate var method: String {
+        switch self {
+        case .node: "Catalog.NodeServices"
+        case .service, .name: "Health.ServiceNodes"
+        case .virtualIP: "Catalog.VirtualIPForService"
+        case .preparedQuery: "PreparedQuery.Execute"
+        case .nodeAt: "Catalog.ListNodes"
+        case .serviceAt: "Catalog.ServiceNodes"
         }
     }
 }

@@ -16,6 +16,7 @@ extension DNSResponder {
                 self?.finish(pending, bytes)
             }
         } then: { [weak self] in
+            self?.logRecursionFailure(of: pending)
             self?.respond(to: pending, with: DNSAnswerer.recursionFailure(to: pending.request))
         }
     }
@@ -37,9 +38,23 @@ extension DNSResponder {
                 guard let bytes, let reply = Self.reply(bytes, to: id) else { return next(false) }
                 completed(.records(reply.answers))
             }
-        } then: {
+        } then: { [weak self] in
+            let message = "all resolvers failed for name"
+            self?.cluster.log(.error, AgentLog.Line("agent.dns", message, ["name": name.text]), of: pending.agent)
             completed(.notFound)
         }
+    }
+
+    private func logRecursionFailure(of pending: PendingDNSRequest) {
+        guard pending.agent.configuration.isObserved, let question = pending.question else { return }
+
+        let values: KeyValuePairs = [
+            "question": "{\(question.name.text) \(question.type.rawValue) \(question.questionClass)}",
+            "client": pending.client,
+            "client_network": pending.isTCP ? "tcp" : "udp",
+        ]
+        let line = AgentLog.Line("agent.dns", "all resolvers failed for question from client", values)
+        cluster.log(.error, line, of: pending.agent)
     }
 
     private static func reply(_ bytes: [UInt8], to id: UInt16) -> DNSMessage? {

@@ -181,7 +181,9 @@ enum HealthEndpoint: Endpoint {
         parameters += meta.map { "meta=\($0.key):\($0.value)" }.sorted()
 
         let empty = reply(ACLFilterResult(elements: [], isFiltered: false), passing, index: 0)
-        return Read.Streaming(parameters: parameters, emptyReply: empty) { () throws(ConsulError) in
+        let topic = kind == .connect ? "ServiceHealthConnect" : "ServiceHealth"
+        return Read.Streaming(topic: topic, service: name, parameters: parameters, emptyReply: empty) {
+            () throws(ConsulError) in
             _ = try filters(options, meta, isStreamed: true)
         }
     }

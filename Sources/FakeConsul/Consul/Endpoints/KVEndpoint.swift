@@ -221,7 +221,19 @@ enum KVEndpoint: Endpoint {
             try view.authorizer().vet(verb, pair.key)
             // The leader checks the lock-delay before it proposes the entry, because replicas could disagree on whether
             // it has expired.
-            if case .lock = verb, view.store.kv.lockDelays.end(for: pair.key, at: view.now) != nil {
+            if case .lock = verb, let end = view.store.kv.lockDelays.end(for: pair.key, at: view.now) {
+                view.cluster.log(
+                    .warn,
+                    AgentLog.Line(
+                        "agent.server.kvs",
+                        "Rejecting lock of key due to lock-delay",
+                        [
+                            "key": String(decoding: pair.key.bytes, as: UTF8.self),
+                            "expire_time": Timestamp.goString(nanoseconds: end.nanoseconds),
+                        ]
+                    ),
+                    of: view.agent
+                )
                 return .reply(.bool(false))
             }
 

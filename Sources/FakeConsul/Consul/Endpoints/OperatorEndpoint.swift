@@ -223,7 +223,7 @@ enum OperatorUsageEndpoint: Endpoint {
                         return .empty
                     }
 
-                    view.cluster.request(.read(read), from: view.agent, "usage") { _, outcome in
+                    view.cluster.request(.read(read), from: view.agent, "Operator.Usage") { _, outcome in
                         if case .success = outcome {
                             found[datacenter] = usage
                         }

@@ -130,7 +130,7 @@ private struct KeyringQuery {
                 }
             }
 
-            view.cluster.request(.read(read), from: view.agent, "keyring") { _, result in
+            view.cluster.request(.read(read), from: view.agent, "Internal.KeyringOperation") { _, result in
                 outcome = outcome.flatMap { found in result.map { _ in found + theirs } }
                 if case .failure = outcome {
                     next(true)

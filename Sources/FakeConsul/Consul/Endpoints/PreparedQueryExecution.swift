@@ -128,7 +128,7 @@ extension ReadView {
                 return .empty
             }
 
-            cluster.request(.read(read), from: agent, "prepared query") { _, outcome in
+            cluster.request(.read(read), from: agent, "PreparedQuery.ExecuteRemote") { _, outcome in
                 if case .success = outcome, let found {
                     result = found
                 }

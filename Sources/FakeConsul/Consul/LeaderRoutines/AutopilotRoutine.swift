@@ -72,8 +72,13 @@ final class AutopilotRoutine: LeaderRoutine {
     private func reconcile() {
         nextReconciliation = nil
         leader.checkHealth()
+        if !leader.health.state.servers.contains(where: { $0.role == .leader }) {
+            let message = "Failed to reconcile current state with the desired state"
+            leader.log(.error, AgentLog.Line("agent.server.autopilot", message))
+        }
 
         for id in leader.health.promotions(configuration, at: leader.now) {
+            leader.log(.info, line("Promoting server", about: id))
             promote(id)
         }
 
@@ -93,8 +98,15 @@ final class AutopilotRoutine: LeaderRoutine {
         }
 
         for id in removals.failed {
+            leader.log(.info, line("Attempting removal of failed server node", about: id))
             leader.forceLeave(id)
         }
+    }
+
+    private func line(_ message: String, about id: ServerID) -> AgentLog.Line {
+        let name = leader.knownServers.first { $0.id == id }?.name ?? ""
+        let address = leader.group.server(id)?.address ?? ""
+        return AgentLog.Line("agent.server.autopilot", message, ["id": id.name, "name": name, "address": address])
     }
 
     /// The delay before a retry while another change of the group is in progress.
@@ -121,7 +133,10 @@ final class AutopilotRoutine: LeaderRoutine {
         let displaced = group.servers.filter { $0.address == address && $0.id != id }
         let voters = group.servers.count { $0.suffrage == .voter }
         if displaced.count(where: { $0.suffrage == .voter }) > voters - group.quorum {
-            return leader.log(.error, AgentLog.Line("agent.server", Self.instabilityMessage))
+            let values: KeyValuePairs = [
+                "member": member.nodeName, "partition": "default", "error": Self.instabilityMessage,
+            ]
+            return leader.log(.error, AgentLog.Line("agent.server", "failed to reconcile member", values))
         }
 
         if let first = displaced.first {

@@ -77,7 +77,7 @@ protocol Leader: AnyObject {
 
     // MARK: Logs and metrics
 
-    func log(_ level: LogLevel, _ line: AgentLog.Line)
+    func log(_ level: LogLevel, _ line: @autoclosure () -> AgentLog.Line)
     func measure(_ event: Metric.Event, since start: Instant)
 }
 

@@ -45,7 +45,7 @@ extension Leadership: PrimaryMesh {
             from: agent,
             of: agent.primaryDatacenter,
             as: tokens.replication,
-            "federation states",
+            "FederationState.List",
             countsAsQuery: false
         ) { (read) throws(ConsulError) in
             try read.authorizer().require(.read, .operator)
@@ -57,7 +57,7 @@ extension Leadership: PrimaryMesh {
 
     func write(_ state: FederationState, _ completed: @escaping Completion<Void>) {
         write(
-            toPrimary: "federation state",
+            toPrimary: "FederationState.Apply",
             { (view) throws(ConsulError) in
                 try view.authorizer().require(.write, .operator)
                 return .propose(.federation([.set(state)])) { _ in .empty }

@@ -184,7 +184,7 @@ extension Cluster {
         _ prepare: @escaping Write.Preparation,
         complete: @escaping ClusterCompletion<SharedReply>
     ) {
-        let caller = requests.internalCaller(leader, purpose: "peering")
+        let caller = requests.internalCaller(leader, purpose: "Peering.Write")
         let write = Write(datacenter: target.identity.datacenter, token: "", prepare: prepare)
         call(
             target,

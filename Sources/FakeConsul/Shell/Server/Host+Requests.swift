@@ -81,7 +81,7 @@ extension Host: HTTPService {
     }
 
     func handshakeFailed(with client: String, _ reason: String, at listener: ListenerID) {
-        let line = AgentLog.Line("agent.http", "TLS handshake error", ["from": client, "error": reason])
+        let line = AgentLog.Line("agent.http", "TLS handshake error from \(client): \(reason)")
         world.cluster.log(.warn, line, of: ownAgent(listener.agent))
     }
 }

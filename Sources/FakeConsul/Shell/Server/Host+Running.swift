@@ -40,7 +40,12 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
             settleRequests(at: now)
         }
         performPendingWork()
-        return nextEvent.flatMap { clock.virtual.realDeadline(of: $0) }
+
+        var next = nextEvent
+        if let due = world.cluster.periodicCalls.next {
+            next = min(due, next ?? due)
+        }
+        return next.flatMap { clock.virtual.realDeadline(of: $0) }
     }
 
     /// Runs the simulated clients of a shared world. The world's own time advances through the replicated log.

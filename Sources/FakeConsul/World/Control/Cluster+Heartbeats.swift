@@ -58,7 +58,7 @@ extension Cluster {
         case .check(let id):
             withLocal(of: client.agent) { $0.renew(check: id, at: now) }
         case .session(let id):
-            write(from: client.agent, as: "", "heartbeat") { view in
+            write(from: client.agent, as: "", "Session.Renew") { view in
                 if let session = view.store.sessions[id] {
                     view.renewedSessions.append(session)
                 }

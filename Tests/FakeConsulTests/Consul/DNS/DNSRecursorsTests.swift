@@ -56,6 +56,7 @@ struct DNSRecursorsTests {
         let bytes = try require(world.takeDNSAnswer() ?? nil)
         let answer = try DNSDecoder.decode(bytes)
         expectEqual(answer.code, .serverFailure)
+        expect(world.cluster.agents[0].hasLogged("[ERROR] agent.dns: all resolvers failed for question from client"))
         expectEqual(answer.flags, [.response, .recursionDesired, .recursionAvailable])
     }
 

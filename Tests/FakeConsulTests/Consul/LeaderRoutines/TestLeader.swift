@@ -91,8 +91,8 @@ final class TestLeader: MeshLeader {
         propose(.session(.delete(id: id)))
     }
 
-    func log(_ level: LogLevel, _ line: AgentLog.Line) {
-        logged.append(line.message)
+    func log(_ level: LogLevel, _ line: @autoclosure () -> AgentLog.Line) {
+        logged.append(line().message)
     }
 
     func measure(_ event: Metric.Event, since start: Instant) {}

@@ -251,6 +251,8 @@ extension RaftEffect {
             "transferred: \(error?.message ?? "ok")"
         case .endQuiescence(let other):
             "end rest \(other)"
+        case .report(let event):
+            "report \(event)"
         }
     }
 }

@@ -240,7 +240,7 @@ final class RaftSimulation {
             if let other = servers.firstIndex(where: { $0.id == other }) {
                 act(other) { node in node.unquiesce(with: id) }
             }
-        case .became, .leaderChanged, .leaderVerified, .leaderNotVerified, .leadershipTransferEnded:
+        case .became, .leaderChanged, .leaderVerified, .leaderNotVerified, .leadershipTransferEnded, .report:
             break
         }
     }

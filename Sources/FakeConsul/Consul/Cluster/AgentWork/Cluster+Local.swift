@@ -225,7 +225,7 @@ extension Cluster {
         read(
             from: agent,
             as: token,
-            "full sync",
+            "Catalog.NodeServiceList",
             maxStale: Self.fullSyncMaxStale
         ) { (read) throws(ConsulError) in
             let catalog = read.store.catalog
@@ -251,7 +251,7 @@ extension Cluster {
     /// Reads a node's checks for an alias check. Waits for a change if there is none since `minIndex`.
     func readAlias(_ run: CheckRun, node: String, as token: String, minIndex: UInt64, of agent: Agent) {
         let serviceID = agent.local.runners[run]?.type.aliasService ?? ""
-        let purpose = "alias \(run.checkID) \(run.number)"
+        let purpose = "Health.NodeChecks \(run.checkID) \(run.number)"
         read(from: agent, as: token, purpose, minIndex: minIndex, maxWait: Self.aliasMaxWait) {
             (read) throws(ConsulError) in
             let catalog = read.store.catalog
@@ -317,7 +317,12 @@ extension Cluster {
         minIndex: UInt64,
         of agent: Agent
     ) {
-        read(from: agent, as: token, "service config \(run.checkID) \(run.number)", minIndex: minIndex) {
+        read(
+            from: agent,
+            as: token,
+            "ConfigEntry.ResolveServiceConfig \(run.checkID) \(run.number)",
+            minIndex: minIndex
+        ) {
             (read) throws(ConsulError) in
             try read.authorizer().require(.read, .service(configQuery.service))
             do throws(FormatError) {

@@ -135,6 +135,7 @@ extension Cluster {
             case .leaderChanged(let leader):
                 record(.followed(agent: agent.number, leader: leader.flatMap { agentsByServerID[$0] }))
                 server.lastLeader = leader ?? server.lastLeader
+                watchPeriodicCalls()
                 agent.metrics.set(.following, leader != nil && leader != server.id, at: now)
                 agent.metrics.set(.replicating, leader != nil, at: now)
             case .leadershipTransferEnded(let error):
@@ -161,6 +162,8 @@ extension Cluster {
                 send(message, to: target, from: agent, server)
             case .endQuiescence(let other):
                 endQuiescence(with: other, of: server)
+            case .report(let event):
+                logRaftEvent(event, of: agent, server)
             }
         }
 
@@ -318,6 +321,8 @@ extension Cluster {
 
         server.snapshotState = server.store.snapshot
         countSnapshot(of: agent)
+        logRaft(.info, "starting snapshot up to", ["index": String(server.lastApplied)], of: agent)
+        logRaft(.info, "snapshot complete up to", ["index": String(server.lastApplied)], of: agent)
 
         for effect in server.raft.takeEffects() {
             persist(effect, of: agent, server)

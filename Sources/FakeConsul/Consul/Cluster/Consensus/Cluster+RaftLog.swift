@@ -3,6 +3,8 @@
 /// The log lines of Raft nodes, as `hashicorp/raft` writes them. Scripts wait for some of them.
 extension Cluster {
     func logRaftStart(of agent: Agent, _ server: Server) {
+        guard agent.configuration.isObserved else { return }
+
         let membership = server.raft.membership
         let servers = membership.latest.servers.map(\.goText).joined(separator: " ")
         logRaft(
@@ -49,13 +51,15 @@ extension Cluster {
         }
     }
 
-    private func logRaft(
+    func logRaft(
         _ level: LogLevel,
         _ message: String,
-        _ values: KeyValuePairs<String, String> = [:],
+        _ values: @autoclosure () -> KeyValuePairs<String, String> = [:],
         of agent: Agent
     ) {
-        var line = AgentLog.Line("agent.server.raft", message, values)
+        guard agent.configuration.isObserved else { return }
+
+        var line = AgentLog.Line("agent.server.raft", message, values())
         line.hasBareValues = true
         log(level, line, of: agent)
     }

@@ -60,6 +60,7 @@ extension Cluster {
     }
 
     private func dial(_ purpose: RaftConnection.Purpose, along route: Route) -> RaftConnection {
+        logRaftDial(to: route.target, of: route.source)
         let connection = RaftConnection(tcp.connect(from: route.source.machine, to: route.target.machine), for: purpose)
         connection.socket.onFailure = { $0.fail(connection, $1, along: route) }
         route.server.transport[route.target.number].outgoing[purpose] = connection
@@ -114,6 +115,7 @@ extension Cluster {
         guard connection.busySince != nil, let request = connection.request else { return }
 
         endWait(on: connection)
+        logRaftFailure(failure, on: connection, to: route.targetID, of: route.source)
         guard request.purpose == connection.purpose else { return }
 
         let port = connection.socket.localPort
@@ -131,11 +133,8 @@ extension Cluster {
     // MARK: Replies
 
     private func sendReply(_ reply: RaftMessage<Command>, along route: Route) {
-        guard let connection = route.server.transport[route.target.number].incoming[reply.purpose],
-            let socket = connection.socket.peer
-        else {
-            return
-        }
+        guard let connection = route.server.transport[route.target.number].incoming[reply.purpose] else { return }
+        guard let socket = connection.socket.peer else { return logLateReply(on: connection, of: route.source) }
 
         tcp.send(from: socket, delivery(of: reply, along: route)) { cluster in
             let requester = route.target

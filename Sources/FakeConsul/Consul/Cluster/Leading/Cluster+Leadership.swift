@@ -4,7 +4,7 @@
 extension Cluster {
     func changedRole(of agent: Agent, _ server: Server, to role: RaftRole) {
         if server.leadership != nil {
-            log(.info, AgentLog.Line("agent.server", "cluster leadership lost"), of: agent)
+            logLostLeadership(of: agent)
         }
 
         endLeadership(of: server)
@@ -26,10 +26,33 @@ extension Cluster {
                 server.proposals[index] = { cluster, outcome in
                     if case .success = outcome {
                         cluster.established(agent, server)
+                    } else {
+                        let values: KeyValuePairs = ["error": "leadership lost while committing log"]
+                        cluster.log(
+                            .error,
+                            AgentLog.Line("agent.server", "failed to wait for barrier", values),
+                            of: agent
+                        )
                     }
                 }
             }
         }
+    }
+
+    /// Some of Consul's leader routines log their cancellation as a failure.
+    private func logLostLeadership(of agent: Agent) {
+        guard agent.configuration.isObserved else { return }
+
+        let watch: KeyValuePairs = [
+            "controller": "consul.io/reaper-controller",
+            "managed_type": "internal.v1.Tombstone",
+            "error": "rpc error: code = Canceled desc = context canceled",
+        ]
+        log(.warn, AgentLog.Line("agent.server.controller-runtime", "error received from watch", watch), of: agent)
+
+        let message = "error performing anti-entropy sync of federation state"
+        log(.error, AgentLog.Line("agent.server", message, ["error": "context canceled"]), of: agent)
+        log(.info, AgentLog.Line("agent.server", "cluster leadership lost"), of: agent)
     }
 
     /// Announces a new leader to the agents of its datacenter. Each of them soon starts a full sync.
@@ -60,13 +83,8 @@ extension Cluster {
     }
 
     private func handleNewLeader(of leader: Agent, _ agent: Agent) {
-        let line = AgentLog.Line(
-            "agent.\(agent.kind)",
-            "New leader elected",
-            ["payload": leader.identity.nodeName]
-        )
-
-        log(.info, line, of: agent)
+        let name = leader.identity.nodeName
+        log(.info, AgentLog.Line("agent.\(agent.kind)", "New leader elected", ["payload": name]), of: agent)
         withLocal(of: agent) { $0.serverCameUp(at: now) }
     }
 
@@ -206,8 +224,8 @@ extension Leadership: Leader {
         cluster.invalidate(session: id, on: agent, server)
     }
 
-    func log(_ level: LogLevel, _ line: AgentLog.Line) {
-        cluster.log(level, line, of: agent)
+    func log(_ level: LogLevel, _ line: @autoclosure () -> AgentLog.Line) {
+        cluster.log(level, line(), of: agent)
     }
 
     func measure(_ event: Metric.Event, since start: Instant) {
@@ -250,7 +268,7 @@ extension Leadership: PrimaryDatacenter {
         beyond index: UInt64,
         _ completed: @escaping Completion<(entries: [ConfigEntry], index: UInt64)>
     ) {
-        let purpose = "config replication \(agent.number) \(index)"
+        let purpose = "ConfigEntry.ListAll \(agent.number) \(index)"
         let completed = ifStillLeading(completed)
         cluster.read(
             from: agent,

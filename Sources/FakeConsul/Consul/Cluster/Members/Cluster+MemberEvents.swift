@@ -147,6 +147,7 @@ extension Cluster: MembershipDelegate {
         record(.saw(agent: observer.number, member: subject.number, status))
         // A leaving server still responds, so it stays in the list.
         guard subject.identity.isServer, subject !== observer, status != .leaving else { return }
+        watchPeriodicCalls()
 
         if subject.identity.datacenter == observer.identity.datacenter {
             guard observer.server == nil else { return }

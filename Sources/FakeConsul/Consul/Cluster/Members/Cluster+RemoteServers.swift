@@ -81,7 +81,7 @@ extension Cluster {
             return completed(self, number)
         }
 
-        let caller = requests.internalCaller(agent, purpose: "ping")
+        let caller = requests.internalCaller(agent, purpose: "Status.Ping")
         rpc.call(
             target,
             from: agent,

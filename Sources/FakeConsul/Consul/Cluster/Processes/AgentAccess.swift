@@ -26,8 +26,8 @@ final class AgentAccess: RunningAgent {
         cluster.machines.cancel(event)
     }
 
-    func log(_ level: LogLevel, _ line: AgentLog.Line) {
-        cluster.log(level, line, of: agent)
+    func log(_ level: LogLevel, _ line: @autoclosure () -> AgentLog.Line) {
+        cluster.log(level, line(), of: agent)
     }
 
     func readKey(
@@ -58,9 +58,14 @@ final class AgentAccess: RunningAgent {
         cluster.write(
             from: agent,
             as: token,
-            "coordinate",
+            "Coordinate.Update",
             { (view) throws(ConsulError) in try view.take(update) },
-            completed: { completed($1) }
+            completed: { [agent] cluster, outcome in
+                if case .failure(let error) = outcome {
+                    cluster.logCoordinateError(error, of: agent)
+                }
+                completed(outcome)
+            }
         )
     }
 

@@ -187,6 +187,7 @@ extension Cluster {
         tcp.linksChanged(at: agent?.machine)
         membership.topologyChanged(at: agent, join: joins.begin)
         linkQualitiesChanged()
+        watchPeriodicCalls()
 
         if agent == nil, !instances.isEmpty {
             effects.append(.adjustConnections(instance: nil))

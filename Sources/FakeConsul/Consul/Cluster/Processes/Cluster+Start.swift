@@ -148,6 +148,8 @@ extension Cluster {
 
     /// Logs the agent's listen addresses, as far as the configuration determines them.
     private func logListeners(of agent: Agent) {
+        guard agent.configuration.isObserved else { return }
+
         let addresses = agent.configuration.addresses
         // The system chooses the port later if it is 0.
         func known(_ all: [ConfiguredAddress]) -> [ConfiguredAddress] {
@@ -220,6 +222,7 @@ extension Cluster {
         )
 
         raft.preVote = plan.configuration.preVote
+        raft.reportsEvents = plan.configuration.isObserved
         let server = Server(
             raft: raft,
             isDurable: isDurable,

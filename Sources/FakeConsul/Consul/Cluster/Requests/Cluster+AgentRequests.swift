@@ -74,7 +74,7 @@ extension Cluster {
     ) {
         var result = CommandResult.done
         let metric = command.endpointMetric
-        write(from: agent, as: token, "write", metric: metric) { (view) throws(ConsulError) in
+        write(from: agent, as: token, command.method, metric: metric) { (view) throws(ConsulError) in
             try view.authorizer().vet(command, against: view.store.catalog)
             return .propose(command) {
                 result = $0
@@ -144,6 +144,17 @@ extension Cluster {
         return [(a, b), (b, a)].allSatisfy { source, target in
             let quality = links.quality(from: source.machine, to: target.machine)
             return quality.latency + quality.jitter <= .milliseconds(1)
+        }
+    }
+}
+
+extension Command {
+    /// The RPC with which an agent sends one of its own writes.
+    fileprivate var method: String {
+        switch self {
+        case .kv: "KVS.Apply"
+        case .deregister: "Catalog.Deregister"
+        default: "Catalog.Register"
         }
     }
 }

@@ -84,6 +84,7 @@ extension Cluster {
         guard let target = agentsByServerID[leader].map({ agents[$0] }),
             membership.canLookUp(target, from: agent)
         else {
+            logUntrackedLeader(leader, of: agent)
             return handleFailure(request, .leaderNotTracked)
         }
 
@@ -92,7 +93,10 @@ extension Cluster {
 
     private func forwardToServer(_ request: ForwardedRequest) {
         let agent = request.agent
-        guard let target = nextServer(of: agent) else { return handleFailure(request, .noKnownServers) }
+        guard let target = nextServer(of: agent) else {
+            logNoServers(of: agent)
+            return handleFailure(request, .noKnownServers)
+        }
         guard agent.limits.allowsCall(at: now) else {
             agent.metrics.count(.clientRPCExceeded, at: now)
             return finish(.failure(.rpcRateExceeded), for: request.replyTarget)
@@ -107,15 +111,18 @@ extension Cluster {
     private func forwardToDatacenter(_ datacenter: String, _ request: ForwardedRequest) {
         let agent = request.agent
         guard let servers = agent.remoteServers[datacenter], !servers.isEmpty else {
+            logRemoteFailure(of: request, .noPathToDatacenter)
             return finish(.failure(.noPathToDatacenter), for: request.replyTarget)
         }
         guard let first = servers.first else {
+            logRemoteFailure(of: request, .datacenterNotReachable)
             return finish(.failure(.datacenterNotReachable), for: request.replyTarget)
         }
 
         agent.metrics.count(.rpcCrossDatacenter, [datacenter], at: now)
         forward(request, to: agents[first]) { cluster, error in
             agent.remoteServers[datacenter]?.failed(first)
+            cluster.logRemoteFailure(of: request, error, at: cluster.agents[first])
             cluster.finish(.failure(error), for: request.replyTarget)
         }
     }
@@ -209,7 +216,11 @@ extension Cluster {
         }
 
         request.lastError = error
-        if retryIfAllowed(request, after: error) {
+        let isRetried = retryIfAllowed(request, after: error)
+        if let server, request.operation.transport == .rpc {
+            logFailedRPC(request.method, error, to: server, of: request.agent, isRetried: isRetried)
+        }
+        if isRetried {
             return
         }
 

@@ -89,8 +89,7 @@ extension Cluster: StreamNetworkDelegate {
     /// Passes an error to the queries that are waiting, and subscribes again. The view keeps its content, so later
     /// queries get that, or wait for the next error.
     private func subscriptionFailed(of view: MaterializedView, at agent: Agent, with error: ConsulError) {
-        let values: KeyValuePairs = ["err": error.message, "failure_count": String(view.failures + 1)]
-        log(.error, AgentLog.Line("agent.rpcclient.health", "subscribe call failed", values), of: agent)
+        logFailedSubscription(of: view, error, at: agent)
 
         if error == .streamReset {
             view.latest = nil

@@ -13,8 +13,19 @@ extension Cluster {
 
     /// Advances the time, and runs every event that is due by then in order.
     package func advance(to time: Instant) {
-        while machines.runNext(upTo: time, in: self) {
-            wakeTouched()
+        while true {
+            var limit = time
+            if let due = periodicCalls.next, due < time {
+                limit = due
+            }
+
+            if machines.runNext(upTo: limit, in: self) {
+                wakeTouched()
+            } else if let due = periodicCalls.next, due <= time {
+                logPeriodicCalls()
+            } else {
+                return
+            }
         }
     }
 

@@ -92,7 +92,7 @@ enum ACLLoginEndpoint: Endpoint {
             }
 
             if let primary = view.otherPrimary, !existing.isLocal {
-                return .forwarded(logoutWrite(token, datacenter: primary))
+                return .forwarded(logoutWrite(token, datacenter: primary), as: "ACL.Logout")
             }
 
             try view.tokenWriter.requireWritable(existing)

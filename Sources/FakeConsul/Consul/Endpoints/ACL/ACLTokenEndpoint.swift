@@ -204,7 +204,10 @@ enum ACLTokenEndpoint: Endpoint {
                 throw ConsulError(.forbidden, "token is expired: ACL not found")
             }
             if let primary = view.otherPrimary, !token.isLocal {
-                return .forwarded(cloning(accessor, requested, datacenter: primary, token: secret))
+                return .forwarded(
+                    cloning(accessor, requested, datacenter: primary, token: secret),
+                    as: "ACL.TokenClone"
+                )
             }
 
             guard token.authMethod.isEmpty else {
@@ -251,7 +254,7 @@ enum ACLTokenEndpoint: Endpoint {
                 throw .internal("Deletion of the request's authorization token is not permitted")
             }
             if let primary = view.otherPrimary, token?.isLocal != true {
-                return .forwarded(deletion(of: id, datacenter: primary, token: secret))
+                return .forwarded(deletion(of: id, datacenter: primary, token: secret), as: "ACL.TokenDelete")
             }
 
             guard token != nil else {

@@ -182,9 +182,9 @@ extension Prepared {
         }
     }
 
-    static func forwarded(_ write: Write) -> Prepared {
+    static func forwarded(_ write: Write, as method: String) -> Prepared {
         .perform { cluster, leader, done in
-            cluster.request(.write(write), from: leader, "forward") { _, outcome in done(outcome.map(\.reply)) }
+            cluster.request(.write(write), from: leader, method) { _, outcome in done(outcome.map(\.reply)) }
         }
     }
 }

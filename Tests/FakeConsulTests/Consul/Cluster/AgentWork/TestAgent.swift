@@ -50,7 +50,7 @@ final class TestAgent: RunningAgent {
         queue.cancel(event)
     }
 
-    func log(_ level: LogLevel, _ line: AgentLog.Line) {}
+    func log(_ level: LogLevel, _ line: @autoclosure () -> AgentLog.Line) {}
 
     func readKey(
         _ key: KVKey,

@@ -47,6 +47,7 @@ struct JoinTests {
         let lines = Self.lines(world.world.cluster)
         expectEqual(lines.first?.hasSuffix("[INFO]  agent: Joining cluster...: cluster=LAN"), true)
         expectEqual(lines.count { $0.contains("[WARN]  agent: Join cluster failed, will retry") }, 2)
+        expectEqual(lines.count { $0.contains("[WARN]  agent: (LAN) couldn't join: number_of_nodes=0") }, 3)
 
         let end = #"[ERROR] agent: Retry join failed: error="agent: max join LAN retry exhausted, exiting""#
         expectEqual(lines.last?.contains(end), true, "\(lines)")

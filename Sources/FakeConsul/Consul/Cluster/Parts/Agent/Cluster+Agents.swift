@@ -145,11 +145,12 @@ struct ResponseStream {
 }
 
 extension Cluster {
-    /// Writes a line to an agent's log, and to the clients that stream the log.
-    func log(_ level: LogLevel, _ line: AgentLog.Line, of agent: Agent) {
+    /// Writes a line to an agent's log, and to the clients that stream the log. The line is only built if the
+    /// agent is observed, so building it must have no side effects.
+    func log(_ level: LogLevel, _ line: @autoclosure () -> AgentLog.Line, of agent: Agent) {
         guard agent.configuration.isObserved else { return }
 
-        let entry = AgentLog.Entry(time: now, level: level, line: line)
+        let entry = AgentLog.Entry(time: now, level: level, line: line())
         agent.log.append(entry)
 
         for stream in agent.streams {

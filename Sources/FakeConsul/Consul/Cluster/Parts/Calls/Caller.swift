@@ -100,6 +100,8 @@ struct ReplyTarget {
 extension Caller {
     /// Creates the caller for an agent's own call, without a client. The response goes to the `completion` of its
     /// `ReplyTarget`.
+    ///
+    /// - Parameter purpose: the name of the RPC. Details that distinguish blocking reads may follow after a space.
     static func internalCaller(_ agent: Agent, id: RequestID, purpose: String, at now: Instant) -> Caller {
         Caller(
             id: id,

@@ -32,6 +32,9 @@ final class ForwardedRequest {
     /// The longest time that a server may block the read. See `Operation.blockingTime`.
     var blockingTime: Duration { operation.blockingTime(agent.configuration.queries) }
 
+    /// The name of the RPC, such as `KVS.Get`.
+    var method: String { RPCSpec(operation, for: replyTarget.caller).name }
+
     var isRead: Bool {
         if case .read = operation {
             return true

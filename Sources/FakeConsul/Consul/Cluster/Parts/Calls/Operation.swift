@@ -115,6 +115,9 @@ struct Read {
 
     /// The settings for serving a read from a `MaterializedView`.
     struct Streaming {
+        /// The subscription's topic and service, for the log.
+        let topic: String
+        let service: String
         /// The parameters that determine the result. Requests with equal ones share a view.
         let parameters: [String]
         /// The response of a view that has no result yet.

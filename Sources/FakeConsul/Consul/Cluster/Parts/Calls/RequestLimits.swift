@@ -121,8 +121,8 @@ struct RPCSpec: Equatable {
 
         let path = caller.path
         guard path.hasPrefix("/v1/") else {
-            // An agent's own call: anti-entropy.
-            name = isRead ? "Catalog.NodeServiceList" : "Catalog.Register"
+            // The purpose of an agent's own call begins with the name.
+            name = String(path.prefix { $0 != " " })
             kind = isRead ? .read : .write
             return
         }

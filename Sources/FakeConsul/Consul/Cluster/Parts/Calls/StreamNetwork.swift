@@ -81,6 +81,7 @@ final class StreamNetwork {
         let socket = tcp.connect(from: agent.machine, to: server.machine, keepAlive: .grpc, isEager: true)
         socket.onFailure = { cluster, failure in
             let reason = failure.message(from: agent.identity, to: server.identity, localPort: socket.localPort)
+            cluster.logGRPCFailure(failure, reason: reason, to: server, of: agent)
             for stream in agent.streamConnections.streams where stream.socket === socket {
                 cluster.streams.fail(stream, failure, reason: reason)
             }

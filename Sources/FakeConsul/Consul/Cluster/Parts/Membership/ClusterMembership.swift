@@ -5,7 +5,7 @@ protocol MembershipDelegate: AnyObject {
     var agents: [Agent] { get }
     var serverAgents: [Agent] { get }
 
-    func log(_ level: LogLevel, _ line: AgentLog.Line, of agent: Agent)
+    func log(_ level: LogLevel, _ line: @autoclosure () -> AgentLog.Line, of agent: Agent)
     /// Called before the pools handle a timer, or a change of processes or links.
     func membersWillChange()
     /// Handles the events of one datacenter's pool. The delegate may change the pools while it does.

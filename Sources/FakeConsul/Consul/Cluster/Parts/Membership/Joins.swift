@@ -121,9 +121,17 @@ final class Joins {
         wan: Bool,
         then completion: @escaping (ConsulError?) -> Void
     ) {
-        contact(agent, at: address, wan: wan) { _, failure in
+        contact(agent, at: address, wan: wan) { joins, failure in
+            if let failure {
+                joins.logFailedJoin(of: agent, wan: wan, GoMultiError.text([failure]))
+            }
             completion(failure.map { .internal(GoMultiError.text([$0])) })
         }
+    }
+
+    private func logFailedJoin(of agent: Agent, wan: Bool, _ error: String) {
+        let message = wan ? "(WAN) couldn't join" : "(LAN) couldn't join"
+        delegate.log(.warn, AgentLog.Line("agent", message, ["number_of_nodes": "0", "error": error]), of: agent)
     }
 
     /// Like `join`, but calls `completion` with only the reason for a failure.
@@ -350,6 +358,7 @@ final class Joins {
     }
 
     private func retryLater(_ agent: Agent, _ plan: RetryJoin, attempt: Int, _ error: String) {
+        logFailedJoin(of: agent, wan: plan.isWAN, error)
         if plan.maxAttempts > 0 && attempt > plan.maxAttempts {
             let error = "agent: max join \(plan.cluster) retry exhausted, exiting"
             delegate.log(.error, AgentLog.Line("agent", "Retry join failed", ["error": error]), of: agent)

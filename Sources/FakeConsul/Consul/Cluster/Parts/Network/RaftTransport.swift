@@ -20,6 +20,8 @@ final class RaftConnection {
     var deadline: EventID?
     /// The heartbeat to send when the previous one has its reply.
     var nextHeartbeat: RaftMessage<Command>?
+    /// True once the peer has logged that the connection was reset.
+    var hasLoggedReset = false
 
     init(_ socket: TCPSocket, for purpose: Purpose) {
         self.socket = socket

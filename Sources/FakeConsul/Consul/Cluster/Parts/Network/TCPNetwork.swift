@@ -336,6 +336,7 @@ final class TCPNetwork {
 
         socket.keepAliveTimer = machines.schedule(at: now + TCPSocket.KeepAlive.timeout, on: socket.machine) {
             socket.keepAliveTimer = nil
+            $0.logKeepAliveTimeout(of: socket)
             $0.tcp.fail(socket, .timeout, in: $0)
         }
         send(from: socket, .background) { cluster in

@@ -49,14 +49,19 @@ final class CoordinateUpdates {
         sendLater()
     }
 
-    /// The interval between two updates. In a large cluster it is longer, to limit the total number of updates per
-    /// second (`lib.RateScaledInterval`).
-    private var interval: Duration {
+    /// True if the leader has the coordinate, so that the agent skips its updates.
+    var isIdle: Bool { sent != nil && timer == nil }
+
+    private var interval: Duration { interval(members: agent.memberCount) }
+
+    /// Returns the interval between two updates. In a large cluster it is longer, to limit the total number of
+    /// updates per second (`lib.RateScaledInterval`).
+    func interval(members: Int) -> Duration {
         let behavior = agent.configuration.agent
         let least = behavior.coordinateIntervalMin
         let rate = behavior.coordinateUpdatesPerSecond
         guard rate > 1.0 / 86_400 else { return max(least, .seconds(86_400)) }
-        let nanoseconds = 1e9 * Double(agent.memberCount) / rate
+        let nanoseconds = 1e9 * Double(members) / rate
         return max(least, .nanoseconds(Int64(min(nanoseconds, 1e17))))
     }
 

@@ -48,7 +48,7 @@ final class RemoteExec {
         agent.readKey(
             job.key,
             consistency,
-            "remote exec \(job.location.session)"
+            "KVS.Get \(job.location.session)"
         ) { [self] outcome in
             switch outcome {
             case .failure(let error):

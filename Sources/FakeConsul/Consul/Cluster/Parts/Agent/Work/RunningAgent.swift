@@ -14,7 +14,7 @@ protocol RunningAgent: AnyObject {
     @discardableResult
     func runAfter(_ delay: Duration, _ work: @escaping () -> Void) -> EventID
     func cancel(_ event: EventID)
-    func log(_ level: LogLevel, _ line: AgentLog.Line)
+    func log(_ level: LogLevel, _ line: @autoclosure () -> AgentLog.Line)
 
     // MARK: Servers
 
