@@ -43,6 +43,8 @@ final class ReplicationNetwork {
     private(set) var acknowledged: Set<String> = []
     /// The serials of the writes whose leader's process exited before it could respond.
     private(set) var lost: Set<UInt64> = []
+    /// The reasons of failed handshakes, by process.
+    private(set) var rejections: [Int: [String]] = [:]
     var violation: String?
     var hasFaults = true
     /// False if faults may also affect a majority of the processes at the same time.
@@ -63,6 +65,7 @@ final class ReplicationNetwork {
     func start(
         _ name: String,
         isServer: Bool = true,
+        nodeID: String = "",
         joining contact: Int? = nil,
         host: ReplicatedHost? = nil
     ) -> Int {
@@ -72,6 +75,7 @@ final class ReplicationNetwork {
         own.address = name
         own.datacenter = "dc1"
         own.nodeName = name
+        own.nodeID = nodeID
 
         if let host {
             own = PeerHello(host.agent.identity, startingAt: now)
@@ -438,7 +442,9 @@ final class ReplicationNetwork {
             process.events = []
         case .endResync:
             process.isAlone = false
-        case .rejected, .skipped:
+        case .rejected(_, let reason, _):
+            rejections[number, default: []].append(reason)
+        case .skipped:
             violation = "seed \(seed): \(process.name): \(effect)"
         case .release(let id):
             acknowledged.insert("write \(id.serial)")

@@ -61,6 +61,20 @@ struct ReplicationNetworkTests {
         expect(network.lost.contains(.max))
     }
 
+    @Test(arguments: [0, 1])
+    func join_isRejected_whenAMemberHasTheSameNodeID(contact: Int) {
+        let network = ReplicationNetwork(seed: 1)
+        network.writes = false
+        network.start("a", nodeID: "1")
+        network.start("b", nodeID: "2", joining: 0)
+        network.run(for: .seconds(2))
+        let clone = network.start("c", nodeID: "1", joining: contact)
+        network.run(for: .seconds(2))
+
+        expectEqual(network.rejections[clone]?.first, "Member 'a' has conflicting node ID '1' with this agent's ID")
+        expectNil(network.processes[clone].core.joinID)
+    }
+
     @Test(arguments: Effort.seeds(20))
     func processes_agree_andLoseNoAcknowledgedWrite(seed: UInt64) {
         let network = start(seed % 2 == 0 ? "abc" : "abcde", seed: seed)

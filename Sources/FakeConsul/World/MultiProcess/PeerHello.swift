@@ -6,6 +6,9 @@ package struct PeerHello: BinaryRecord, Equatable {
     /// not unique: it can be reused in another datacenter, or by mistake.
     package var name = ""
     package var nodeName = ""
+    package var nodeID = ""
+    /// The node names of the processes in its datacenter that the sender is connected to, by node ID.
+    package var peerNames: [String: String] = [:]
     /// The address at which peers reach the process, as `ip:port`.
     package var address = ""
     /// The wall-clock time at which the process last started joining a world.
@@ -29,6 +32,23 @@ package struct PeerHello: BinaryRecord, Equatable {
         io(&version, &datacenter, &federation)
         io(&purpose, &nodeName, &launchedAt)
         io(&gossipKeyHash, &memberCount, &worldStartedAt)
+        io(&nodeID, &peerNames)
+    }
+
+    /// Returns Consul's error if this process or one of its peers has another one's node ID under a different name
+    /// (`consul agent/consul/merge.go`).
+    package func nodeIDConflict(with other: PeerHello) -> String? {
+        guard datacenter == other.datacenter, !nodeID.isEmpty else { return nil }
+
+        if let name = other.nodeID == nodeID ? other.nodeName : other.peerNames[nodeID], !name.isSameName(as: nodeName)
+        {
+            return "Member '\(name)' has conflicting node ID '\(nodeID)' with this agent's ID"
+        }
+        if let name = peerNames[other.nodeID], !name.isSameName(as: other.nodeName) {
+            return "Member '\(other.nodeName)' has conflicting node ID '\(other.nodeID)' with member '\(name)'"
+        }
+
+        return nil
     }
 
     /// Returns true if the other process should join this one's world, rather than the reverse.
@@ -44,6 +64,7 @@ extension PeerHello {
     /// Describes a new process, which has a world of its own.
     package init(_ identity: AgentIdentity, startingAt now: Instant) {
         nodeName = identity.nodeName
+        nodeID = identity.nodeID
         address = "\(identity.address):\(identity.serfLANPort)"
         name = "\(nodeName).\(identity.datacenter)@\(address)"
         datacenter = identity.datacenter

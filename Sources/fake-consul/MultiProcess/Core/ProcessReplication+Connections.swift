@@ -79,9 +79,17 @@ extension ProcessReplication {
 
     // MARK: Handshake
 
+    private var localPeerWithNames: PeerHello {
+        var hello = localPeer
+        for peer in connections.compactMap(\.hello) where peer.datacenter == localPeer.datacenter {
+            hello.peerNames[peer.nodeID] = peer.nodeName
+        }
+        return hello
+    }
+
     mutating func sendHello(connectionAt index: Int) {
         connections[index].announcedWorld = localPeer.worldStartedAt
-        var hello = localPeer
+        var hello = localPeerWithNames
 
         // Peers must not join this process while it has no working world.
         switch phase {
@@ -200,7 +208,7 @@ extension ProcessReplication {
                 "processes can only peer clusters with different datacenter names, and both are '\(localPeer.datacenter)'"
         }
 
-        return nil
+        return localPeerWithNames.nodeIDConflict(with: other)
     }
 
     // MARK: Moving to another world
