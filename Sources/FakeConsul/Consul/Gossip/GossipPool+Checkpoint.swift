@@ -30,6 +30,8 @@ struct MemberCheckpoint: BinaryRecord {
 extension GossipPool {
     /// The state of the members, indexed by number. Nil while any change other than a suspicion is in progress.
     var checkpoint: [MemberCheckpoint]? {
+        guard !falseSuspicions.values.contains(where: \.hasVerdict) else { return nil }
+
         var members: [MemberCheckpoint] = []
         for participant in participants {
             let isSettled =
@@ -82,6 +84,8 @@ extension GossipPool {
         }
 
         computeComponents()
+        updateProbing(of: components(), at: now)
+        startLogRoutines(at: now)
         _ = takeMemberEvents()
     }
 }

@@ -52,7 +52,7 @@ extension GossipPool {
             while let member = open.popLast(), !remaining[0].isEmpty || !remaining[1].isEmpty {
                 // Members of the same zone that know all others reach the same members, so one search per zone is
                 // enough.
-                if knowsAll(member), !searched.insert(brokenLinks.zone(of: member)).inserted {
+                if knowsAll(member), !searched.insert(links.zone(of: member)).inserted {
                     continue
                 }
 
@@ -71,7 +71,7 @@ extension GossipPool {
     }
 
     private func areLinked(_ a: Int, _ b: Int) -> Bool {
-        !brokenLinks.contains(a, b) && (knows(b, a) || knows(a, b))
+        !links.isBroken(a, b) && (knows(b, a) || knows(a, b))
     }
 
     private func knowsAll(_ member: Int) -> Bool {
@@ -86,11 +86,17 @@ extension GossipPool {
 
     /// Updates the views after connectivity has changed: schedules failure detection for unreachable members, and the
     /// return of members that are reachable again.
-    mutating func reconcile(at now: Instant) {
+    mutating func reconcile(afterHealing: Bool = false, at now: Instant) {
         computeComponents()
         spreadTags()
 
-        for members in components() {
+        let components = components()
+        updateProbing(of: components, at: now)
+
+        for members in components {
+            if afterHealing {
+                resolveSuspicions(among: members, at: now)
+            }
             for member in members where resumedMembers.contains(member) {
                 catchUp(member, with: members, at: now)
             }
@@ -101,6 +107,7 @@ extension GossipPool {
 
         resumedMembers = []
         needsRound = false
+        startLogRoutines(at: now)
     }
 
     /// Reconciles after a change to one member. Changes to aggregated clients are batched until the next round, so that
@@ -116,7 +123,7 @@ extension GossipPool {
     /// Consul's default `gossip_interval`.
     private static let roundInterval = Duration.milliseconds(200)
 
-    private func components() -> [[Int]] {
+    func components() -> [[Int]] {
         var groups: [[Int]] = []
         var positions: [Int: Int] = [:]
         for member in participants.indices where isGossiping(member) {
@@ -167,7 +174,9 @@ extension GossipPool {
                     cancelTransition(of: observer, about: subject)
                 }
 
-                guard view.status != .alive, !participants[subject].isLeaving else { continue }
+                guard view.status != .alive, !participants[subject].isLeaving, !awaitsRefutation(subject) else {
+                    continue
+                }
                 guard participants[observer].views[subject]?.transition == nil else { continue }
                 lost.append((observer, subject, view))
             }
@@ -184,7 +193,18 @@ extension GossipPool {
             schedule(.alive, of: subject, seenBy: observer, at: due, because: .contact, now: now)
         }
 
+        logRefutations(of: lost, at: reconnectTime)
         spreadDepartures(among: members, at: reconnectTime, now: now)
+    }
+
+    /// Logs that members learn of their own failure when they reconnect, unless memberlist has already forgotten it.
+    private mutating func logRefutations(of lost: [LostMember], at time: Instant) {
+        guard log != nil, resumedMembers.isEmpty else { return }
+
+        let recent = lost.filter { $0.view.status != .none && time - $0.view.since < timings.gossipToTheDead }
+        for subject in Set(recent.map(\.subject)).sorted() where participants[subject].hasJoinedGroup {
+            log?.add(.refutedSuspicion, about: subject, by: subject, at: time)
+        }
     }
 
     /// Returns the delay until partitioned members reconnect. Members that failed recently still receive gossip. The
@@ -247,6 +267,7 @@ extension GossipPool {
 
         let tracked = observers.filter { !participants[$0].isAggregated }
         var counts: [Int: MemberCounts] = [:]
+        var planned: [Int: Detection]?
         for subject in group(of: first).members where !canCommunicate(first, subject) {
             let isAggregated = participants[subject].isAggregated
             let searching = (isAggregated ? tracked : observers).filter {
@@ -258,13 +279,21 @@ extension GossipPool {
                 counts[observer] = memberCounts(by: observer, at: now)
             }
 
+            let searchingCounts = searching.compactMap { counts[$0] }
+            if planned == nil {
+                planned = planSlowProbes(by: observers, known: searchingCounts[0].known, at: now)
+            }
+
             let aggregatedCount = isAggregated ? observers.count - tracked.count : 0
-            detect(subject, by: searching, searching.compactMap { counts[$0] }, and: aggregatedCount, at: now)
+            let period =
+                planned?[subject].map { (now + $0.failures[0])...(now + max($0.failures[0], $0.end)) }
+                ?? drawSuspicion(searchingCounts, and: aggregatedCount, at: now)
+            suspect(subject, by: searching, and: aggregatedCount, during: period, at: now)
         }
     }
 
     private func needsDetection(_ subject: Int, by observer: Int, at now: Instant) -> Bool {
-        guard [.alive, .leaving].contains(status(of: subject, seenBy: observer)) else { return false }
+        guard isProbed(subject, by: observer) else { return false }
         guard let view = participants[observer].views[subject], let transition = view.transition else { return true }
         guard case .suspicion(let begin, _) = transition.cause else { return false }
         // Each new detection draws a later first probe. A series of failures must not postpone that probe forever.
@@ -281,16 +310,16 @@ extension GossipPool {
         }
     }
 
+    /// Returns when a suspicion begins and expires, if its observers probe at the usual rate.
+    ///
     /// - Parameters:
     ///   - counts: the member counts of each observer.
     ///   - aggregatedCount: the number of aggregated clients that also probe the subject.
-    private mutating func detect(
-        _ subject: Int,
-        by observers: [Int],
+    private mutating func drawSuspicion(
         _ counts: [MemberCounts],
         and aggregatedCount: Int,
         at now: Instant
-    ) {
+    ) -> ClosedRange<Instant> {
         let cycles = counts.map { timings.probeInterval * max(1, $0.probed) }
         var probes = cycles.map { random.duration(upTo: $0) }
 
@@ -304,10 +333,26 @@ extension GossipPool {
 
         probes.sort()
         let begin = now + min(probes[0], timings.longestFirstProbe) + timings.probeInterval
-        let end = begin + timings.suspicion(probes: probes, known: counts[0].known)
+        return begin...(begin + max(.zero, timings.suspicion(probes: probes, known: counts[0].known)))
+    }
 
+    private mutating func suspect(
+        _ subject: Int,
+        by observers: [Int],
+        and aggregatedCount: Int,
+        during period: ClosedRange<Instant>,
+        at now: Instant
+    ) {
         // The first observer whose suspicion times out notifies the others.
-        let firstDetector = random.pick(from: observers)
+        guard let firstDetector = random.pick(from: observers) else { return }
+        if log != nil {
+            let count = min(
+                observers.count + aggregatedCount - 1,
+                timings.expectedConfirmations(known: group(of: subject).members.count)
+            )
+            log?.addSuspicion(of: subject, by: firstDetector, period, confirmations: count)
+        }
+
         for observer in observers {
             let isLeaving = status(of: subject, seenBy: observer) == .leaving
             let spread = observer == firstDetector ? .zero : random.duration(upTo: timings.gossipSpread)
@@ -315,8 +360,8 @@ extension GossipPool {
                 isLeaving ? .left : .failed,
                 of: subject,
                 seenBy: observer,
-                at: end + spread,
-                because: .suspicion(from: begin, observers: observers.count),
+                at: period.upperBound + spread,
+                because: .suspicion(from: period.lowerBound, observers: observers.count),
                 now: now
             )
         }
@@ -324,9 +369,9 @@ extension GossipPool {
 
     /// The number of other members that an observer probes, and the number that memberlist counts. The latter includes
     /// those that failed or left recently.
-    private typealias MemberCounts = (probed: Int, known: Int)
+    typealias MemberCounts = (probed: Int, known: Int)
 
-    private func memberCounts(by observer: Int, at now: Instant) -> MemberCounts {
+    func memberCounts(by observer: Int, at now: Instant) -> MemberCounts {
         let size = group(of: observer).members.count
         var memberCounts = (probed: size - 1, known: size)
         for view in participants[observer].views.values where view.status != .alive && view.status != .leaving {

@@ -152,14 +152,16 @@ extension GossipPool {
 
         resumedMembers.insert(member)
         computeComponents(after: member)
+        logRefutation(by: member, at: now)
         reconcile(after: member, at: now)
     }
 
     /// Records a change to the links.
-    mutating func linksChanged(_ brokenLinks: BrokenLinks, at now: Instant) {
-        guard brokenLinks != self.brokenLinks else { return }
-        self.brokenLinks = brokenLinks
-        reconcile(at: now)
+    mutating func linksChanged(_ links: GossipLinks, at now: Instant) {
+        guard links != self.links else { return }
+        let mayHeal = !self.links.brokenPairs.isEmpty
+        self.links = links
+        reconcile(afterHealing: mayHeal, at: now)
     }
 
     private mutating func ensureCapacity(for member: Int) {
@@ -178,6 +180,7 @@ extension GossipPool {
         }
 
         participants[member].views = [:]
+        participants[member].plannedProbes = []
         if let entry = participants[member].pendingJoin {
             queue.cancel(entry)
         }
@@ -228,7 +231,7 @@ extension GossipPool {
         guard isKnown(subject),
             isGossiping(member),
             subject != member,
-            !canCommunicate(subject, member)
+            !canCommunicate(subject, member) || awaitsRefutation(subject)
         else {
             return
         }
@@ -271,7 +274,7 @@ extension GossipPool {
 
 extension GossipPool {
     mutating func completeJoin(_ member: Int, _ contact: Int, at now: Instant) {
-        guard isGossiping(member), isGossiping(contact), !brokenLinks.contains(member, contact) else {
+        guard isGossiping(member), isGossiping(contact), !links.isBroken(member, contact) else {
             participants[member].hasFailedJoin = true
             return reconcile(after: member, at: now)
         }
@@ -298,7 +301,8 @@ extension GossipPool {
             participants[member].views.isEmpty,
             group.isConnected,
             participants[contact].hasJoinedGroup,
-            brokenLinks.pairs.isEmpty
+            links.brokenPairs.isEmpty,
+            probing == nil
         else {
             return false
         }
@@ -355,6 +359,7 @@ extension GossipPool {
         participants[member].pendingJoin = nil
         participants[member].hasJoinedGroup = true
         computeComponents(after: member)
+        logRefutation(by: member, at: now)
 
         for other in simulatedObservers(of: member, in: group(of: member)) where other != member {
             introduce(other, to: member, at: now)

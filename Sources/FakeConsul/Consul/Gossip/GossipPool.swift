@@ -33,6 +33,8 @@ struct GossipPool: Sendable {
             case contact
             /// The status arrived by gossip, from the member itself or from another member.
             case gossip
+            /// A reachable member was declared dead. Its refutation arrives at the given time, if that is known yet.
+            case wrongVerdict(until: Instant?)
         }
 
         let cause: Cause
@@ -63,6 +65,8 @@ struct GossipPool: Sendable {
         var component = 0
         /// This member's views of the other members of its group. A member without an entry is seen as alive.
         var views: [Int: View] = [:]
+        /// The member's probes since it lost contact with most others, past and future.
+        var plannedProbes: [PlannedProbe] = []
     }
 
     /// A set of members that have joined each other, directly or through other members.
@@ -110,6 +114,8 @@ struct GossipPool: Sendable {
         case reap(observer: Int, subject: Int)
         /// The pool reconciles all changes to aggregated clients since the last round.
         case round
+        /// The members probe each other over unreliable links.
+        case probes
     }
 
     var timings: GossipTimings
@@ -119,7 +125,7 @@ struct GossipPool: Sendable {
     var participants: [Participant] = []
     /// The groups, by ID.
     var groups: [Int: MemberGroup] = [:]
-    var brokenLinks = BrokenLinks()
+    var links = GossipLinks()
     var queue = EventQueue<Event>()
     /// The members that each member ignores, by member number.
     var ignoredMembers: [Int: Set<Int>] = [:]
@@ -131,6 +137,15 @@ struct GossipPool: Sendable {
     var needsRound = false
     /// The number of full scans of all members. Tests compare it with the pool's size.
     var fullScanCount = 0
+    /// The next `probes` event; nil while no link is unreliable. The next three properties are empty then.
+    var probing: EventID?
+    var connectedMembers: [ConnectedMembers] = []
+    /// By suspect.
+    var falseSuspicions: [Int: FalseSuspicion] = [:]
+    /// Each member's health score, and the end of its current probe.
+    var healthScores: [Int: (score: Int, busyUntil: Instant)] = [:]
+    /// Nil if the members' logs are not read.
+    var log: GossipLog?
     private var memberEvents: [MemberEvent] = []
 
     init(timings: GossipTimings, random: SeededRandom) {
@@ -207,30 +222,13 @@ struct GossipPool: Sendable {
                 announceAddress(member, at: deadline)
             case .reap(let observer, let subject):
                 set(.none, of: subject, seenBy: observer, at: deadline)
+            case .probes:
+                drawProbes(at: deadline)
             case .round:
                 if needsRound {
                     reconcile(at: deadline)
                 }
             }
-        }
-    }
-}
-
-extension GossipPool {
-    /// The links over which gossip fails in at least one direction.
-    struct BrokenLinks: Equatable, Sendable {
-        /// The zone of each member, by member number. Members of the same zone have identical links to all others.
-        var zones: [Int] = []
-        /// The pairs of zones between which gossip fails. A pair of equal zones means that gossip fails within that
-        /// zone.
-        var pairs: Set<MemberPair> = []
-
-        func zone(of member: Int) -> Int {
-            zones.indices.contains(member) ? zones[member] : -1
-        }
-
-        func contains(_ a: Int, _ b: Int) -> Bool {
-            !pairs.isEmpty && pairs.contains(MemberPair(zone(of: a), zone(of: b)))
         }
     }
 }
@@ -259,6 +257,25 @@ extension GossipPool {
 
     func group(of member: Int) -> MemberGroup {
         participants[member].group.flatMap { groups[$0] } ?? MemberGroup(members: [], tracked: [])
+    }
+
+    /// Returns true if a member's group is small enough to follow each member's probes.
+    func isSmallGroup(of member: Int) -> Bool {
+        let group = group(of: member)
+        return group.members.count <= Self.maxSmallSize && group.members.count == group.tracked.count
+    }
+
+    func isProbed(_ subject: Int, by observer: Int) -> Bool {
+        let status = status(of: subject, seenBy: observer)
+        return status == .alive || status == .leaving
+    }
+
+    /// Returns the time, past or future, from which an observer suspects an unreachable member.
+    func suspicionStart(of subject: Int, by observer: Int) -> Instant? {
+        guard case .suspicion(let begin, _)? = participants[observer].views[subject]?.transition?.cause else {
+            return nil
+        }
+        return begin
     }
 
     private func areAggregated(_ a: Int, _ b: Int) -> Bool {
@@ -390,13 +407,18 @@ extension GossipPool {
         } else if observer == subject, transition.status == .left {
             hasLeft(subject, at: now)
         } else if transition.status != .alive, canCommunicate(observer, subject) {
+            if case .wrongVerdict(let refutedAt?) = transition.cause {
+                return schedule(.alive, of: subject, seenBy: observer, at: refutedAt, because: .contact, now: now)
+            }
+            guard !awaitsRefutation(subject) else { return }
+
             // A leaving member does not refute its status. Large pools skip repeating this check for each observer.
-            guard participants.count <= Self.maxSizeForRecheck || !participants[subject].isLeaving else {
+            guard participants.count <= Self.maxSmallSize || !participants[subject].isLeaving else {
                 return
             }
             reconcile(after: participants[observer].isAggregated ? observer : subject, at: now)
         }
     }
 
-    private static let maxSizeForRecheck = 128
+    private static let maxSmallSize = 128
 }

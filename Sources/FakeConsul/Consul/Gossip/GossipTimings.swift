@@ -4,6 +4,16 @@
 struct GossipTimings: Equatable, Sendable {
     /// The interval at which a member probes another. A failed probe takes as long.
     var probeInterval: Duration
+    /// How long a member waits for a direct response, before it also probes through other members and over TCP.
+    var probeTimeout = Duration.milliseconds(500)
+    /// A member gossips to `gossipNodes` others at this interval.
+    var gossipInterval = Duration.milliseconds(200)
+    var gossipNodes = 3
+    var retransmitMultiplier = 4
+    /// memberlist's `TCPTimeout`.
+    var tcpTimeout = Duration.seconds(10)
+    /// The push/pull interval, as a multiple of that of a LAN pool.
+    var pushPullFactor = 1
     var suspicionMultiplier: Int
     /// A suspicion without confirmations lasts this many times longer than one with enough of them.
     var suspicionMaxMultiplier = 6
@@ -32,10 +42,30 @@ struct GossipTimings: Equatable, Sendable {
 
     static let wan = GossipTimings(
         probeInterval: .seconds(5),
+        probeTimeout: .seconds(3),
+        gossipInterval: .milliseconds(500),
+        tcpTimeout: .seconds(30),
+        pushPullFactor: 2,
         suspicionMultiplier: 6,
         gossipToTheDead: .seconds(60),
         gossipSpread: .milliseconds(900)
     )
+
+    /// The number of members that relay a probe (memberlist's `IndirectChecks`).
+    static let indirectChecks = 3
+
+    /// Limits a health score. A probe may take `score + 1` intervals (memberlist's `AwarenessMaxMultiplier` is 8).
+    static func healthScore(_ score: Int) -> Int {
+        min(score, 7)
+    }
+
+    /// The interval at which probes are drawn. It is no shorter than that of `-dev`, to limit the work.
+    var probeStep: Duration { max(probeInterval, .milliseconds(100)) }
+
+    /// Returns how often a member sends each message (memberlist's `retransmitLimit`), up to a limit.
+    func transmissions(members: Int) -> Int {
+        gossipNodes > 0 ? max(1, min(retransmitMultiplier, 32)) * String(members).utf8.count : 0
+    }
 
     /// The longest time until a dead member is first probed. A random order of probes would sometimes take much longer,
     /// but measurements never showed that.
@@ -82,7 +112,7 @@ struct GossipTimings: Equatable, Sendable {
         return suspicion
     }
 
-    private func expectedConfirmations(known: Int) -> Int {
+    func expectedConfirmations(known: Int) -> Int {
         let wanted = max(0, suspicionMultiplier - 2)
         return known - 2 < wanted ? 0 : wanted
     }

@@ -42,7 +42,7 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
         performPendingWork()
 
         var next = nextEvent
-        if let due = world.cluster.periodicCalls.next {
+        if let due = world.cluster.nextLogTime {
             next = min(due, next ?? due)
         }
         return next.flatMap { clock.virtual.realDeadline(of: $0) }

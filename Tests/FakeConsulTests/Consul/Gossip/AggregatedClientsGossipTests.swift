@@ -27,6 +27,18 @@ struct AggregatedClientsGossipTests {
         return (harness, events)
     }
 
+    @Test func aggregatedClient_failsAndReturns_whenItLosesAlmostAllPackets() {
+        var harness = pool(300).harness
+        harness.impair(200) { $0.change($1, id: "f1") { $0.loss = Ratio(99, in: 100) } }
+        harness.run(.seconds(30))
+        expectEqual(harness.status(200, by: 0), .failed)
+
+        harness.split([])
+        harness.run(.seconds(40))
+        expect(harness.pool.seesAll(0))
+        expectNil(harness.pool.nextDeadline)
+    }
+
     @Test func memberEvents_growLinearlyWithTheNumberOfMembers() {
         let few = pool(500)
         let many = pool(1_000)

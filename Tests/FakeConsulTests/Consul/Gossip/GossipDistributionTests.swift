@@ -91,7 +91,8 @@ struct GossipDistributionTests {
             var pool = GossipHarness(5, seed: seed)
             pool.split([[0, 1], [2, 3, 4]])
             pool.run(.seconds(60))
-            return (2...4).flatMap { pool.times(of: $0, .failed, by: [0, 1]) }
+            // Only the first failure was measured. The others follow later, because the probes slow down.
+            return Array((2...4).flatMap { pool.times(of: $0, .failed, by: [0, 1]) }.sorted().prefix(1))
         }
         expect(
             minority.agrees(with: (12.4, 13.3, 13.8)),
@@ -135,7 +136,7 @@ struct GossipDistributionTests {
             pool.mark()
             pool.split([])
             pool.run(.seconds(60))
-            return Array(pool.times(of: 0, .alive).suffix(1))
+            return Array((0...1).flatMap { pool.times(of: $0, .alive) }.sorted().suffix(1))
         }
         expectEqual(reunion.count, Self.seeds.count)
         expect(

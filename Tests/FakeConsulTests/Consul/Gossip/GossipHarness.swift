@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 @testable import FakeConsul
+@testable import FakeConsulPrimitives
 
 extension GossipPool {
     /// Returns the members that a member knows, itself included, whatever their status.
@@ -23,6 +24,7 @@ struct GossipHarness {
     var now = Instant(nanoseconds: 0)
     private var marked = Instant(nanoseconds: 0)
     private(set) var seen: [Seen] = []
+    private var lines: [GossipLog.Line] = []
 
     init(_ count: Int, seed: UInt64 = 1, timings: GossipTimings = .lan) {
         pool = GossipPool(timings: timings, random: SeededRandom(seed: seed))
@@ -46,11 +48,29 @@ struct GossipHarness {
         let end = now + duration
         while let next = pool.nextDeadline, next <= end {
             now = next
+            lines += pool.takeLogLines(upTo: now)
             pool.advance(to: now)
             note()
         }
 
         now = end
+        lines += pool.takeLogLines(upTo: now)
+    }
+
+    mutating func startLog() {
+        pool.log = GossipLog(random: pool.random.fork("log"))
+    }
+
+    func count(_ message: GossipLog.Message, by author: Int) -> Int {
+        lines.count { $0.message == message && $0.author == author }
+    }
+
+    /// Changes the links between a member and all others.
+    mutating func impair(_ member: Int, _ change: (Links, LinkSet) -> Void) {
+        let links = Links()
+        let machines = pool.participants.indices.map { MachineID($0) }
+        change(links, .groups([[machines[member]], machines.filter { $0.number != member }]))
+        input { $0.linksChanged(GossipLinks(links, machines: machines), at: $1) }
     }
 
     /// Something happens now.
@@ -61,13 +81,13 @@ struct GossipHarness {
 
     /// Members of different groups do not hear each other; none for no partition.
     mutating func split(_ groups: [[Int]]) {
-        var silence = GossipPool.BrokenLinks(zones: pool.participants.map { _ in -1 })
+        var silence = GossipLinks(zones: pool.participants.map { _ in -1 })
         for (index, group) in groups.enumerated() {
             for member in group {
                 silence.zones[member] = index
             }
             for other in 0..<index {
-                silence.pairs.insert(MemberPair(index, other))
+                silence.brokenPairs.insert(MemberPair(index, other))
             }
         }
 

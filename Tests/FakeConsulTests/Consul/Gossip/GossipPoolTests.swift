@@ -51,7 +51,7 @@ struct GossipPoolTests {
     @Test func suspicion_isRefuted_whenContactIsBack() {
         var pool = GossipHarness(5)
         pool.split([[0], [1, 2, 3, 4]])
-        pool.run(.seconds(4))
+        pool.run(.seconds(2))
         pool.split([])
         pool.run(.seconds(120))
         expect(pool.seen.isEmpty)
@@ -63,7 +63,7 @@ struct GossipPoolTests {
         // 2 hears all; 0 and 1 do not hear 3 and 4.
         pool.input { pool, now in
             let pairs = [MemberPair(0, 3), MemberPair(0, 4), MemberPair(1, 3), MemberPair(1, 4)]
-            pool.linksChanged(GossipPool.BrokenLinks(zones: Array(0..<5), pairs: Set(pairs)), at: now)
+            pool.linksChanged(GossipLinks(zones: Array(0..<5), brokenPairs: Set(pairs)), at: now)
         }
 
         pool.run(.seconds(120))

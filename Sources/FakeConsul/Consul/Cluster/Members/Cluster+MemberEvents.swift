@@ -3,6 +3,7 @@
 /// Handles member events from the gossip pools.
 extension Cluster: MembershipDelegate {
     func membersWillChange() {
+        writeGossipLog()
         for agent in serverAgents {
             sampleUsage(of: agent)
         }

@@ -11,18 +11,25 @@ extension Cluster {
         }
     }
 
+    /// The next time at which a log line may be due without an event.
+    var nextLogTime: Instant? {
+        guard let gossip = membership.nextLogTime else { return periodicCalls.next }
+        return min(gossip, periodicCalls.next ?? gossip)
+    }
+
     /// Advances the time, and runs every event that is due by then in order.
     package func advance(to time: Instant) {
         while true {
             var limit = time
-            if let due = periodicCalls.next, due < time {
+            if let due = nextLogTime, due < time {
                 limit = due
             }
 
             if machines.runNext(upTo: limit, in: self) {
                 wakeTouched()
-            } else if let due = periodicCalls.next, due <= time {
+            } else if let due = nextLogTime, due <= time {
                 logPeriodicCalls()
+                writeGossipLog()
             } else {
                 return
             }

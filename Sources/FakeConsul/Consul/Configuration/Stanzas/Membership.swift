@@ -154,17 +154,9 @@ zone: tree.string("zone") ?? ""
             .int("gossip_nodes", \.gossipNodes),
             .duration("gossip_interval", \.gossipInterval),
             .duration("probe_interval", \.probeInterval),
-            .duration(
-                "probe_timeout",
-                \.probeTimeout,
-                .unnecessary("A failed probe takes the whole `probe_interval`")
-            ),
+            .duration("probe_timeout", \.probeTimeout),
             .int("suspicion_mult", \.suspicionMultiplier),
-            .int(
-                "retransmit_mult",
-                \.retransmitMultiplier,
-                .unnecessary("Every gossip message is eventually delivered")
-            ),
+            .int("retransmit_mult", \.retransmitMultiplier),
         ]
     }
 }

@@ -39,6 +39,8 @@ final class ClusterMembership {
     private var processes: [Int: Process] = [:]
     /// The scheduled event that next advances the pools.
     private var timer: (event: EventID, deadline: Instant)?
+    /// The time from which `takeLogLines` may return a line.
+    private(set) var nextLogTime: Instant?
     /// The Lamport time of the next user event, by datacenter. It starts at 1.
     private var eventClocks: [String: UInt64] = [:]
     /// The time by which all user events so far have reached all agents.
@@ -154,8 +156,8 @@ final class ClusterMembership {
         }
 
         if changed == nil {
-            let brokenLinks = brokenLinks
-            gossip.inAll { [now] in $0.linksChanged(brokenLinks, at: now) }
+            let gossipLinks = links.isHealthy ? GossipLinks() : GossipLinks(links, machines: agents.map(\.machine))
+            gossip.inAll { [now] in $0.linksChanged(gossipLinks, at: now) }
         }
 
         started.forEach(join)
@@ -240,36 +242,6 @@ final class ClusterMembership {
         }
         return agents.count > 1_000
             || !agents.lazy.filter { $0.identity.datacenter == datacenter }.dropFirst(128).isEmpty
-    }
-
-    private var brokenLinks: GossipPool.BrokenLinks {
-        guard !links.isHealthy else { return GossipPool.BrokenLinks() }
-
-        let machines = agents.map(\.machine)
-        var brokenLinks = GossipPool.BrokenLinks(zones: links.zones(of: machines))
-
-        // The first two machines of each zone represent the whole zone.
-        var samples: [[MachineID]] = []
-        for (machine, zone) in zip(machines, brokenLinks.zones) {
-            if zone == samples.count {
-                samples.append([])
-            }
-            if samples[zone].count < 2 {
-                samples[zone].append(machine)
-            }
-        }
-
-        for (zone, machines) in samples.enumerated() {
-            for other in 0...zone {
-                guard let target = samples[other].first(where: { $0 != machines[0] }) else { continue }
-                if links.carriesGossip(between: machines[0], and: target) {
-                    continue
-                }
-                brokenLinks.pairs.insert(MemberPair(zone, other))
-            }
-        }
-
-        return brokenLinks.pairs.isEmpty ? GossipPool.BrokenLinks() : brokenLinks
     }
 
     // MARK: Joining and leaving
@@ -468,6 +440,7 @@ final class ClusterMembership {
         }
         delegate.handleWANEvents(gossip.inWAN { $0.takeMemberEvents() })
 
+        nextLogTime = gossip.nextLogTime
         let deadline = gossip.nextDeadline
         guard deadline != timer?.deadline else { return }
 
@@ -478,6 +451,11 @@ final class ClusterMembership {
         timer = deadline.map { deadline in
             (machines.schedule(at: deadline) { $0.membership.timerFired() }, deadline)
         }
+    }
+
+    func takeLogLines(upTo limit: Instant) -> [(line: GossipLog.Line, wan: Bool)] {
+        defer { nextLogTime = gossip.nextLogTime }
+        return gossip.takeLogLines(upTo: limit)
     }
 
     private func timerFired() {
@@ -538,15 +516,5 @@ extension Links {
     /// real process has exited.
     func hasProcessEnded(_ agent: Agent) -> Bool {
         self[agent.machine] == .dead && !agent.faults.isDown
-    }
-
-    /// Returns true if gossip gets through in both directions. Gossip tolerates high loss and latency, because several
-    /// members send each message more than once.
-    func carriesGossip(between a: MachineID, and b: MachineID) -> Bool {
-        [(a, b), (b, a)].allSatisfy { source, target in
-            let quality = quality(from: source, to: target)
-            return passes(.gossipTCP, from: source, to: target) && quality.latency < .seconds(2)
-                && quality.loss.numerator <= quality.loss.denominator / 10 * 6
-        }
     }
 }

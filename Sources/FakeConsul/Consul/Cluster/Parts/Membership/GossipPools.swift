@@ -29,6 +29,24 @@ struct GossipPools {
         return next
     }
 
+    var nextLogTime: Instant? {
+        var next = wan.log?.queue.next
+        for pool in lan.values {
+            guard let time = pool.log?.queue.next else { continue }
+            next = min(next ?? time, time)
+        }
+        return next
+    }
+
+    /// Returns the log lines of all pools up to a time, oldest first.
+    mutating func takeLogLines(upTo limit: Instant) -> [(line: GossipLog.Line, wan: Bool)] {
+        var lines = wan.takeLogLines(upTo: limit).map { (line: $0, wan: true) }
+        for datacenter in datacenters {
+            lines += lan[datacenter]?.takeLogLines(upTo: limit).map { (line: $0, wan: false) } ?? []
+        }
+        return lines.sorted { $0.line.time < $1.line.time }
+    }
+
     /// Returns true if servers of the two datacenters discover each other without an explicit join.
     func areFederated(_ first: String, _ second: String) -> Bool {
         federations[first] == federations[second]
@@ -61,6 +79,14 @@ struct GossipPools {
     /// Records a starting agent's reconnect timeout (`advertise_reconnect_timeout`) and its settings for the WAN pool
     /// (`gossip_wan`, `reconnect_timeout_wan`).
     mutating func recordSettings(of agent: Agent) {
+        if agent.configuration.isObserved {
+            inPools(of: agent) { pool in
+                if pool.log == nil {
+                    pool.log = GossipLog(random: pool.random.fork("log"))
+                }
+            }
+        }
+
         let leave = agent.configuration.leave
         let advertised = leave.advertisedReconnectTimeout
         inLAN(of: agent) { $0.reconnectTimeouts[agent.number] = advertised > .zero ? advertised : nil }
@@ -112,6 +138,10 @@ extension GossipTimings {
     mutating func adopt(_ gossip: AgentConfiguration.Gossip, wan: Bool) {
         let (timings, settings) = wan ? (Self.wan, .wan) : (Self.lan, AgentConfiguration.Gossip())
         probeInterval = gossip.probeInterval
+        probeTimeout = gossip.probeTimeout
+        gossipInterval = gossip.gossipInterval
+        gossipNodes = gossip.gossipNodes
+        retransmitMultiplier = gossip.retransmitMultiplier
         suspicionMultiplier = gossip.suspicionMultiplier
         gossipSpread = timings.gossipSpread(
             every: gossip.gossipInterval,

@@ -173,7 +173,7 @@ final class Joins {
             return effects.append(.connectToProcess(number, agent: agent.number, address: target, wan ? .wan : .lan))
         }
 
-        guard let contact, links[contact.machine] != .dead else {
+        guard let contact, !isRefused(from: agent.machine, to: contact.machine) else {
             return completion(self, failure("dial tcp \(target): connect: connection refused"))
         }
 
@@ -223,6 +223,12 @@ final class Joins {
                 completion(cluster.joins, nil)
             }
         }
+    }
+
+    /// Returns true if a firewall refuses a connection, or the kernel of a machine whose agent is not running.
+    private func isRefused(from source: MachineID, to target: MachineID) -> Bool {
+        links.rejects(.gossipTCP, from: source, to: target)
+            || links[target] == .dead && links.carriesGossip(between: source, and: target)
     }
 
     /// Waits until one of the frozen or unreachable contacts of a join responds. Calls `completion` with false if none
