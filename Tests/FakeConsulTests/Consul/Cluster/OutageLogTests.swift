@@ -97,6 +97,26 @@ struct OutageLogTests {
         )
     }
 
+    @Test func followers_logAReset_whenTheLeadersMachineIsBack() throws {
+        let world = try settledWorld()
+        let leader = try require(world.leader)
+        let follower = try require(world.cluster.serverAgents.first { $0 !== leader })
+        let fault = try world.inject(.crash(AgentSelector(stringLiteral: "machine:" + leader.name)))
+        world.advance(by: .seconds(30))
+        expect(!follower.hasLogged("failed to decode"))
+
+        world.undo(fault)
+        world.advance(by: .seconds(5))
+        expectLines(raftError + "failed to decode incoming command", of: follower)
+    }
+
+    @Test func newLeader_logsAFailedDial_afterATransfer() throws {
+        let world = try TestWorld(servers: 3)
+        try world.inject(.transferLeadership())
+        world.advance(by: .seconds(1))
+        expectLines(#"failed to connect to {Addr: "dc1-", ServerName: "leader", }"#, of: try require(world.leader))
+    }
+
     @Test func agent_logsEverydayFailures() throws {
         let world = try TestWorld(json: #"{"acl":{"enabled":true,"default_policy":"deny"}}"#)
         world.advance(by: .seconds(40))
@@ -137,7 +157,7 @@ struct OutageLogTests {
             )
             configuration.isObserved = isObserved
             let world = TestWorld(WorldPlan(configuration, seed: 1))
-            try world.inject(.randomFaults(seed: 1))
+            try world.inject(.randomFaults(seed: 1), for: .seconds(180))
             world.advance(by: .seconds(180))
             return world
         }

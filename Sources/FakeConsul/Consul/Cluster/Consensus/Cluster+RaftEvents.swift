@@ -112,8 +112,19 @@ extension Cluster {
         }
     }
 
-    /// Logs the reset that a server gets when it replies on a connection that the requester has closed.
-    func logLateReply(on connection: RaftConnection, of agent: Agent) {
+    /// Logs the resets that TCP keep-alives cause once a peer that has dropped its connections is reachable again.
+    func logAbandonedConnections(from peer: Agent, of agent: Agent) {
+        guard let incoming = agent.server?.transport[peer.number].incoming else { return }
+
+        for purpose in [RaftConnection.Purpose.heartbeat, .replication, .election] {
+            if let connection = incoming[purpose], connection.socket.isAbandoned, !tcp.isCut(connection.socket) {
+                logReset(on: connection, of: agent)
+            }
+        }
+    }
+
+    /// Logs the reset that a server gets when it writes to a connection that the requester has closed.
+    func logReset(on connection: RaftConnection, of agent: Agent) {
         guard agent.configuration.isObserved, !connection.hasLoggedReset else { return }
 
         connection.hasLoggedReset = true

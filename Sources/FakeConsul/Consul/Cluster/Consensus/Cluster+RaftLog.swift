@@ -32,7 +32,9 @@ extension Cluster {
         case .candidate:
             if server.countedRole == .candidate {
                 logRaft(.warn, "Election timeout reached, restarting election", of: agent)
-            } else if !server.raft.isTransferCandidate {
+            } else if server.raft.isTransferCandidate {
+                logDialWithoutLeader(of: agent)
+            } else {
                 let leader = server.lastLeader
                 let address = server.raft.membership.latest.servers.first { $0.id == leader }?.address
                 logRaft(

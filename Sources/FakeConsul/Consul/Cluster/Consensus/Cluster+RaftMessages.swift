@@ -134,7 +134,7 @@ extension Cluster {
 
     private func sendReply(_ reply: RaftMessage<Command>, along route: Route) {
         guard let connection = route.server.transport[route.target.number].incoming[reply.purpose] else { return }
-        guard let socket = connection.socket.peer else { return logLateReply(on: connection, of: route.source) }
+        guard let socket = connection.socket.peer else { return logReset(on: connection, of: route.source) }
 
         tcp.send(from: socket, delivery(of: reply, along: route)) { cluster in
             let requester = route.target

@@ -18,6 +18,8 @@ extension Cluster {
         var hasFailed = false
         for agent in serverAgents where links[agent.machine] == .running {
             for peer in serverAgents where peer !== agent && peer.identity.datacenter == agent.identity.datacenter {
+                logAbandonedConnections(from: peer, of: agent)
+
                 let failure = connectionFailure(from: agent, to: peer)
                 let isSlow =
                     links.maxRoundTrip(between: agent.machine, and: peer.machine) > AutopilotMonitor.updateInterval / 2

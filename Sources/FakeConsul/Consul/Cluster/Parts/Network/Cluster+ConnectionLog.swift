@@ -21,11 +21,21 @@ extension Cluster {
     func logGRPCFailure(_ failure: TCPSocket.Failure, reason: String, to server: Agent, of agent: Agent) {
         guard agent.configuration.isObserved, failure == .refused || failure == .dialTimeout else { return }
 
-        let target = server.identity
+        logGRPCDial(to: server.identity, subchannel: server.number + 3, reason: reason, of: agent)
+    }
+
+    /// Logs that the target of a leadership transfer dials the leader's address, which is empty during its election.
+    func logDialWithoutLeader(of agent: Agent) {
+        let reason = #"failed to find Consul server for global address \"\#(agent.identity.datacenter)-\""#
+        logGRPCDial(to: nil, subchannel: 2, reason: reason, of: agent)
+    }
+
+    private func logGRPCDial(to target: AgentIdentity?, subchannel: Int, reason: String, of agent: Agent) {
+        let address = "\((target ?? agent.identity).datacenter)-\(target?.serverAddress ?? "")"
         let message = """
-            [core][Channel #1 SubChannel #\(server.number + 2)] grpc: addrConn.createTransport failed to connect to \
-            {Addr: "\(target.datacenter)-\(target.serverAddress)", ServerName: "\(target.nodeName)", }. \
-            Err: \(ConsulError.stream(failure, reason: reason).message)
+            [core][Channel #1 SubChannel #\(subchannel)] grpc: addrConn.createTransport failed to connect to \
+            {Addr: "\(address)", ServerName: "\(target?.nodeName ?? "leader")", }. \
+            Err: \(ConsulError.stream(.refused, reason: reason).message)
             """
         log(.warn, AgentLog.Line("agent", message), of: agent)
     }

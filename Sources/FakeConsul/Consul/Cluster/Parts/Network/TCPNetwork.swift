@@ -267,6 +267,7 @@ final class TCPNetwork {
         guard let peer, peer.state == .open, !hasSentEnd else { return }
         if peer.keepAlive == nil, peer.onFailure == nil {
             // Nothing else would ever close this half of the connection.
+            socket.isAbandoned = true
             remove(peer)
         } else {
             schedulePing(from: peer)

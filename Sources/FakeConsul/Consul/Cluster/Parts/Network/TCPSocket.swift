@@ -83,6 +83,9 @@ final class TCPSocket {
     /// The arrival time of the latest message. Later messages don't overtake it.
     var lastArrival: Instant
 
+    /// True if the socket is gone, but its peer was never notified.
+    var isAbandoned = false
+
     /// The time from which the keep-alive intervals count.
     var keepAliveStart: Instant
     /// The next ping, or the timeout of the current one. Pings on a healthy connection are implied.
