@@ -43,7 +43,7 @@ struct Mutation: Sendable {
         .replacing(#"leave = "c1""#, in: "agent-restart", with: #"crash = "c1""#),
         .adding("config { leave_on_terminate = false }", to: "agent-restart-with-locks"),
         .adding(#"step { at = "25s"  restart = "clients"  wipe_data = true }"#, to: "anti-entropy"),
-        .replacing(#"only = "gossip""#, in: "blocked-gossip-port", with: #"only = "udp""#),
+        .replacing(#"only = "gossip""#, in: "blocked-gossip-port", with: #"only = "rpc""#),
         .replacing(#"only = "rpc""#, in: "blocked-rpc-port", with: #"only = "gossip""#),
         .replacing(#"drain = "5s""#, in: "careful-deployment", with: "deregister = false"),
         .replacing("deregister = false", in: "careless-deployment", with: "deregister = true"),
