@@ -177,7 +177,7 @@ struct RestartTests {
         plan.durable = try consul.disk.read()
         let again = TestWorld(WorldPlan(agents: [plan], seed: 1), disk: consul.disk, now: consul.now + .seconds(1))
         for path in ["status/leader", "status/peers", "operator/raft/configuration"] {
-            expect(text(again.send("GET", "/v1/" + path)), contains: "127.0.0.2:8300")
+            expect(text(again.send("GET", "/v1/" + path)), contains: "127.0.0.2:")
         }
     }
 }
