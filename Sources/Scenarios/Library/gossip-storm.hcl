@@ -4,11 +4,11 @@ clients = 6
 
 given { register = "web"  instances = 6 }
 
-load "shop" { watchers = 6  service = "web" }
+load "shop" { watchers = 6  via = "servers"  service = "web" }
 
-step "storm" { at = "5s"  lose = "clients"  ratio = 0.7  for = "12s"  times = 3  every = "20s" }
+step "storm" { at = "5s"  lose = "clients"  ratio = 0.98  for = "90s" }
 
 expect { never  = "no leader" }
 expect { always = "backends of shop >= 1" }
-expect { after  = "storm"  that = "instances of web = 6"  within = "20s" }
-expect { after  = "storm"  that = "outdated of shop = 0"  within = "20s" }
+expect { after  = "storm"  that = "instances of web = 6"  within = "60s" }
+expect { after  = "storm"  that = "outdated of shop = 0"  within = "60s" }

@@ -11,20 +11,31 @@ extension GossipPool {
 
         /// The members whose gossip is drawn, the suspect first. In a large pool, they represent all others.
         var members: [Int]
-        /// The members whose probes have failed, and the sorted times of these failures.
+        /// The members whose probes have failed.
         var accusers: [Int] = []
-        var failures: [Instant] = []
-        /// The time from hearing of the suspicion until it expires.
-        var timeout = Duration.zero
+        /// For each member, the sorted times at which it hears of different accusers.
+        var accusations: [Int: [Instant]] = [:]
+        /// True once a member has declared the suspect dead.
+        var hasVerdict = false
         /// For each message, the time at which each member receives it.
         var arrivals: [[Int: Instant]] = [[:], [:], [:]]
 
         var suspect: Int { members[0] }
-        var hasVerdict: Bool { !arrivals[Message.dead.rawValue].isEmpty }
 
         subscript(message: Message, member: Int) -> Instant {
             get { arrivals[message.rawValue][member] ?? .never }
             set { arrivals[message.rawValue][member] = newValue }
+        }
+
+        /// Lets the members that have the refutation suspect again, unless it is still spreading.
+        mutating func renew(at now: Instant) {
+            let refuted = arrivals[Message.alive.rawValue]
+            guard refuted.values.allSatisfy({ $0 <= now }) else { return }
+
+            // Older suspicions are about an earlier incarnation, so only the verdicts remain.
+            arrivals = [[:], arrivals[Message.dead.rawValue].filter { refuted[$0.key] == nil }, [:]]
+            accusations = [:]
+            accusers = []
         }
 
         /// Returns the time at which a member first hears that the suspect may have failed.
@@ -33,7 +44,7 @@ extension GossipPool {
         }
     }
 
-    /// The limit for the members of a `FalseSuspicion`, and for the probes per zone and interval in a large pool.
+    /// The number of members drawn for a `FalseSuspicion`, and of probes per zone and interval in a large pool.
     private static let sampleSize = 16
 
     /// Starts or stops drawing probes after a change of links or members.
@@ -81,7 +92,12 @@ extension GossipPool {
         for members in connectedMembers where members.all.count > 1 {
             let isSmall = isSmallGroup(of: members.all[0])
             for member in isSmall ? members.all : members.byZone.flatMap({ sample(Self.sampleSize, of: $0) }) {
-                guard let other = sample(1, of: members.all, except: [member]).first else { continue }
+                let failed =
+                    isSmall
+                    ? participants[member].views.keys.filter {
+                        $0 != member && canCommunicate($0, member) && !isProbed($0, by: member)
+                    } : []
+                guard let other = sample(1, of: members.all, except: failed + [member]).first else { continue }
                 let (observer, subject) = isSmall ? (member, other) : (other, member)
                 if isActive(observer), isActive(subject), status(of: subject, seenBy: observer) == .alive {
                     probe(subject, by: observer, among: members.all, at: now)
@@ -144,25 +160,35 @@ extension GossipPool {
 
         healthScores[observer]?.score = GossipTimings.healthScore(health.score + missedNacks)
         log?.add(.suspected, about: subject, by: observer, at: start + limit)
-        accuse(subject, by: observer, among: members, at: start + limit)
+        accuse(subject, by: observer, among: members, at: start + limit, now: now)
     }
 
-    private mutating func accuse(_ subject: Int, by observer: Int, among members: [Int], at time: Instant) {
+    private mutating func accuse(_ subject: Int, by observer: Int, among members: [Int], at time: Instant, now: Instant)
+    {
         let pair = [subject, observer]
         var suspicion =
             falseSuspicions[subject]
             ?? FalseSuspicion(members: pair + sample(Self.sampleSize - 2, of: members, except: pair))
+        let isRepresented = links.zone(of: representative(of: observer, in: suspicion)) == links.zone(of: observer)
+        if !isRepresented, suspicion.members.count < Self.sampleSize * 2 {
+            suspicion.members.append(observer)
+        }
+
         let sender = representative(of: observer, in: suspicion)
+        if suspicion[.alive, sender] <= now {
+            suspicion.renew(at: now)
+        }
+
         guard !suspicion.accusers.contains(observer), time < suspicion[.alive, sender],
-            suspicion.accusers.count <= timings.expectedConfirmations(known: members.count)
+            suspicion.accusations[sender, default: []].count <= timings.expectedConfirmations(known: members.count)
         else {
             return
         }
 
         suspicion.accusers.append(observer)
-        suspicion.failures = (suspicion.failures + [time]).sorted()
-        suspicion.timeout = timings.suspicion(probes: suspicion.failures.map { $0 - time }, known: members.count)
-        gossip(.suspect, from: sender, at: time, in: &suspicion)
+        for (member, arrival) in gossip(.suspect, from: sender, at: time, in: &suspicion) {
+            suspicion.accusations[member] = (suspicion.accusations[member, default: []] + [arrival]).sorted()
+        }
         falseSuspicions[subject] = suspicion
     }
 
@@ -175,19 +201,20 @@ extension GossipPool {
     }
 
     /// Draws when a message reaches each member. Every recipient but the suspect repeats it a limited number of times.
+    @discardableResult
     private mutating func gossip(
         _ message: FalseSuspicion.Message,
         from origin: Int,
         at start: Instant,
         in suspicion: inout FalseSuspicion
-    ) {
+    ) -> [Int: Instant] {
         let transmissions = timings.transmissions(members: group(of: origin).members.count)
         var inTransit = [(member: origin, time: start)]
-        var reached: [Int] = []
+        var reached: [Int: Instant] = [:]
 
         while let (member, time) = inTransit.min(by: { $0.time < $1.time }) {
             inTransit.removeAll { $0.member == member }
-            reached.append(member)
+            reached[member] = time
             guard time < suspicion[.alive, member] else { continue }
 
             suspicion[message, member] = min(time, suspicion[message, member])
@@ -198,7 +225,7 @@ extension GossipPool {
             while remaining > 0 {
                 for target in sample(min(remaining, timings.gossipNodes), of: suspicion.members, except: [member]) {
                     remaining -= 1
-                    if !reached.contains(target),
+                    if reached[target] == nil,
                         let delay = links.datagramTime(along: [member, target], using: &random)
                     {
                         inTransit.append((target, sentAt + delay))
@@ -207,6 +234,8 @@ extension GossipPool {
                 sentAt = sentAt + timings.gossipInterval
             }
         }
+
+        return reached
     }
 
     /// Advances a suspicion to the end of the next interval.
@@ -220,10 +249,14 @@ extension GossipPool {
         }
 
         refute(&suspicion, before: end)
-        for holder in holders where suspicion[.suspect, holder] != .never {
-            let expiry = max(now, suspicion[.suspect, holder] + suspicion.timeout)
+        for holder in holders where suspicion[.suspect, holder] < end && suspicion[.dead, holder] > now {
+            let begin = suspicion[.suspect, holder]
+            let heard = suspicion.accusations[holder, default: [begin]].map { $0 - begin }
+            let expiry = max(now, begin + timings.suspicion(probes: heard, known: group(of: holder).members.count))
             guard expiry < min(end, suspicion[.dead, holder], suspicion[.alive, holder]) else { continue }
-            log?.add(.markedFailed(confirmations: suspicion.accusers.count - 1), about: subject, by: holder, at: expiry)
+
+            suspicion.hasVerdict = true
+            log?.add(.markedFailed(confirmations: heard.count - 1), about: subject, by: holder, at: expiry)
             gossip(.dead, from: holder, at: expiry, in: &suspicion)
             refute(&suspicion, before: end)
         }

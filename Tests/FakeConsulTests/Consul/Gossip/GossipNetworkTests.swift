@@ -49,6 +49,16 @@ struct GossipNetworkTests {
         }
     }
 
+    @Test func allLossyMembers_fail_althoughTheyAlsoSuspectEachOther() {
+        for seed in UInt64(1)...10 {
+            var pool = GossipHarness(9, seed: seed)
+            let lossy = LinkSet.groups([[0, 1, 2], [3], [4], [5], [6], [7], [8]].map { $0.map { MachineID($0) } })
+            pool.impair(3) { links, _ in links.change(lossy, id: "f1") { $0.loss = Ratio(99, in: 100) } }
+            pool.run(.seconds(120))
+            expectEqual((3..<9).filter { pool.times(of: $0, .failed, by: [0]).isEmpty }, [])
+        }
+    }
+
     /// It refuted about 12 suspicions a minute.
     @Test func slowMember_refutesSuspicionsInTime() {
         let pools = impaired(seeds: 20, latency: .milliseconds(1_500))
