@@ -59,9 +59,10 @@ extension Cluster {
         return connection
     }
 
-    private func dial(_ purpose: RaftConnection.Purpose, along route: Route) -> RaftConnection {
+    private func dial(_ purpose: RaftConnection.Purpose, along route: Route, isEager: Bool = false) -> RaftConnection {
         logRaftDial(to: route.target, of: route.source)
-        let connection = RaftConnection(tcp.connect(from: route.source.machine, to: route.target.machine), for: purpose)
+        let socket = tcp.connect(from: route.source.machine, to: route.target.machine, isEager: isEager)
+        let connection = RaftConnection(socket, for: purpose)
         connection.socket.onFailure = { $0.fail(connection, $1, along: route) }
         route.server.transport[route.target.number].outgoing[purpose] = connection
         return connection
@@ -252,6 +253,14 @@ extension Cluster {
             !other.raft.isContactCheckDue(at: now)
         else {
             return false
+        }
+
+        // The implied heartbeats have a connection, too.
+        let socket = server.transport[target.number].outgoing[.heartbeat]?.socket
+        if socket.map(tcp.isHealthy) != true {
+            socket.map(tcp.close)
+            let route = Route(source: leader, server: server, target: target, targetID: follower)
+            _ = dial(.heartbeat, along: route, isEager: true)
         }
 
         withRaft(leader) { $0.quiesce(with: follower) }

@@ -11,7 +11,7 @@ struct RPCNetworkTests {
         var texts: [String] = []
     }
 
-    private let cluster = Cluster(seed: 1, startingAt: Instant(nanoseconds: 0), mesh: .complete)
+    private let cluster: Cluster
     private let source: Agent
     private let target: Agent
     private let outcomes = Outcomes()
@@ -20,20 +20,9 @@ struct RPCNetworkTests {
     private var network: RPCNetwork { cluster.rpc }
 
     init() throws {
-        let plan = try AgentPlan.development("")
-        let agents = [0, 1].map { number in
-            Agent(
-                number: number,
-                identity: plan.identity,
-                configuration: plan.configuration,
-                server: nil,
-                random: SeededRandom(seed: 1),
-                startingAt: Instant(nanoseconds: 0)
-            )
-        }
-
-        source = agents[0]
-        target = agents[1]
+        cluster = try .ofTwoIdleAgents()
+        source = cluster.agents[0]
+        target = cluster.agents[1]
     }
 
     /// Calls the target, which responds immediately.

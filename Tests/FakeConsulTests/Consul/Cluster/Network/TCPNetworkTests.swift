@@ -12,10 +12,14 @@ struct TCPNetworkTests {
         var failures: [TCPSocket.Failure] = []
     }
 
-    private let cluster = Cluster(seed: 1, startingAt: Instant(nanoseconds: 0), mesh: .complete)
+    private let cluster: Cluster
     private let client = MachineID(0)
     private let server = MachineID(1)
     private let events = Events()
+
+    init() throws {
+        cluster = try .ofTwoIdleAgents()
+    }
 
     private var bothWays: LinkSet { .groups([[client], [server]]) }
 
@@ -149,5 +153,25 @@ struct TCPNetworkTests {
         cluster.machines.release(client)
         advance(milliseconds: 1)
         expectEqual(events.failures, [.endOfFile])
+    }
+}
+
+extension Cluster {
+    /// Returns a cluster whose agents were never started, so that they schedule no events of their own.
+    static func ofTwoIdleAgents() throws -> Cluster {
+        let cluster = Cluster(seed: 1, startingAt: Instant(nanoseconds: 0), mesh: .complete)
+        let plan = try AgentPlan.development("")
+        for number in 0..<2 {
+            let agent = Agent(
+                number: number,
+                identity: plan.identity,
+                configuration: plan.configuration,
+                server: nil,
+                random: SeededRandom(seed: 1),
+                startingAt: cluster.now
+            )
+            cluster.add(agent)
+        }
+        return cluster
     }
 }
