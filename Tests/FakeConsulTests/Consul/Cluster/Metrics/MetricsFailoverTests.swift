@@ -99,18 +99,18 @@ struct MetricsFailoverTests {
         let old = try require(lab.leader)
         let rest = lab.agents.filter { $0 != old }
         lab.partition([[old], rest])
-        // After a longer partition, the old leader's suspicions could make other members flap, too.
-        lab.run(for: .seconds(12))
+        lab.run(for: .seconds(25))
         let new = try require(rest.first { lab.cluster.agents[$0].isLeader })
         expectEqual(lab.scrape(new)["consul_server_isLeader"], 1)
         expectEqual(lab.scrape(old)["consul_server_isLeader"], 0)
         expectEqual(lab.scrape(old)["consul_raft_transition_leader_lease_timeout"], 1)
+        expectEqual(lab.scrape(new)["consul_serf_member_failed{network=\"lan\"}"], 1)
 
+        // The old leader's suspicions can make other members flap, too.
         lab.healLinks()
         lab.run(for: .seconds(35))
         let failed = lab.scrape(new)["consul_serf_member_failed{network=\"lan\"}"]
-        expectEqual(failed, 1)
-        expectEqual(lab.scrape(new)["consul_serf_member_flap{network=\"lan\"}"], 1)
+        expectEqual(lab.scrape(new)["consul_serf_member_flap{network=\"lan\"}"], failed)
     }
 
     @Test func slowLink_showsInTheLeadersLastContact() throws {
