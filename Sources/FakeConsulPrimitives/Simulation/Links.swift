@@ -231,6 +231,11 @@ package final class Links {
         return self[a] == .running && self[b] == .running && isLossless(from: a, to: b) && isLossless(from: b, to: a)
     }
 
+    /// Returns true if RPC packets between two kernels take the local latency, and are never lost.
+    package func isUnaffected(between a: MachineID, and b: MachineID) -> Bool {
+        changes.isEmpty && defaultQuality == .local && passesBothWays(.rpc, between: a, and: b)
+    }
+
     package func maxRoundTrip(between a: MachineID, and b: MachineID) -> Duration {
         let there = quality(from: a, to: b)
         let back = quality(from: b, to: a)

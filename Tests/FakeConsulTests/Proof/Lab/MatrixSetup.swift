@@ -63,6 +63,8 @@ struct MatrixSetup {
                 lab.crash(server)
             }
             lab.run(for: .seconds(20))
+            // Client agents without servers probe slowly. Real ones needed about 17 s to give up, simulated ones up to 24.
+            lab.wait(.seconds(10)) { lab.clients.allSatisfy { lab.cluster.agents[$0].servers.isEmpty } }
         default:
             break
         }

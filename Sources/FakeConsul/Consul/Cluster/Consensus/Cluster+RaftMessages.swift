@@ -30,7 +30,10 @@ extension Cluster {
 
         switch request.purpose {
         case .replication:
-            return connection
+            // The pipeline is short, so later entries wait in the process, and are lost with it.
+            guard connection.socket.isRetransmitting || !connection.waiting.isEmpty else { return connection }
+            connection.waiting.append(request)
+            return nil
         case .election:
             return dial(.election, along: route)
         case .heartbeat:
@@ -40,7 +43,7 @@ extension Cluster {
                 return other
             }
 
-            connection.nextHeartbeat = request
+            connection.waiting = [request]
             return nil
         }
     }
@@ -61,7 +64,11 @@ extension Cluster {
 
     private func dial(_ purpose: RaftConnection.Purpose, along route: Route, isEager: Bool = false) -> RaftConnection {
         logRaftDial(to: route.target, of: route.source)
-        let socket = tcp.connect(from: route.source.machine, to: route.target.machine, isEager: isEager)
+        let source = route.source.machine
+        let target = route.target.machine
+        // On a fast link, the handshake is shorter than the work of a real server, which takes no time here.
+        let isFast = links.maxRoundTrip(between: source, and: target) <= Self.maxClockLead
+        let socket = tcp.connect(from: source, to: target, isEager: isEager || isFast)
         let connection = RaftConnection(socket, for: purpose)
         connection.socket.onFailure = { $0.fail(connection, $1, along: route) }
         route.server.transport[route.target.number].outgoing[purpose] = connection
@@ -96,6 +103,16 @@ extension Cluster {
         }
     }
 
+    private func sendWaitingRequests(on connection: RaftConnection, along route: Route) {
+        for request in connection.waiting.takeAll() where route.server.isLeader {
+            // The server may have a newer snapshot by now. It then sends that one.
+            if case .installSnapshot(let old) = request, old.mark.index != route.server.raft.log.snapshotIndex {
+                continue
+            }
+            sendRequest(request, on: connection, along: route)
+        }
+    }
+
     /// Clients only wait for heartbeats that confirm the leader for a consistent read.
     private func delivery(of message: RaftMessage<Command>, along route: Route) -> TCPSocket.Delivery {
         guard case .heartbeat = message.purpose else { return .awaited }
@@ -113,7 +130,7 @@ extension Cluster {
 
     private func fail(_ connection: RaftConnection, _ failure: TCPSocket.Failure, along route: Route) {
         tcp.close(connection.socket)
-        guard connection.busySince != nil, let request = connection.request else { return }
+        guard connection.busySince != nil, let request = connection.waiting.last ?? connection.request else { return }
 
         endWait(on: connection)
         logRaftFailure(failure, on: connection, to: route.targetID, of: route.source)
@@ -147,10 +164,12 @@ extension Cluster {
                 cluster.tcp.close(connection.socket)
             }
 
-            cluster.receive(reply, nil, from: route.server.id, on: connection, at: requester)
-            if let heartbeat = connection.nextHeartbeat.take(), server.isLeader {
-                cluster.send(heartbeat, to: route.server.id, from: requester, server)
+            if !connection.waiting.isEmpty {
+                let back = Route(source: requester, server: server, target: route.source, targetID: route.server.id)
+                cluster.sendWaitingRequests(on: connection, along: back)
             }
+
+            cluster.receive(reply, nil, from: route.server.id, on: connection, at: requester)
         }
     }
 

@@ -18,8 +18,8 @@ final class RaftConnection {
     var busySince: Instant?
     /// The timeout. It is only scheduled while the connection is unhealthy.
     var deadline: EventID?
-    /// The heartbeat to send when the previous one has its reply.
-    var nextHeartbeat: RaftMessage<Command>?
+    /// The requests to send after the next reply. The timeout limits their number.
+    var waiting: [RaftMessage<Command>] = []
     /// True once the peer has logged that the connection was reset.
     var hasLoggedReset = false
 

@@ -124,7 +124,7 @@ final class TCPNetwork {
             return socket.sendQueue.append(message)
         }
 
-        if links.isHealthy, peer.state == .open {
+        if links.isUnaffected(between: socket.machine, and: socket.remote), case .open = peer.state {
             deliver(message, from: socket, to: peer, after: LinkQuality.local.latency)
         } else {
             socket.sendQueue.append(message)
