@@ -4,6 +4,6 @@ clients = 2
 
 load "orders" { writers = 4  rate = "1/s"  keys = "orders/" }
 
-step "outage" { at = "5s"  crash = "servers"  for = "30s" }
+step "outage" { at = "5s"  crash = "machine:servers"  for = "30s" }
 
 expect { after = "outage"  that = "leader elected"  within = "20s" }

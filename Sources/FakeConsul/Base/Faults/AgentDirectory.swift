@@ -210,7 +210,8 @@ struct SelectorResolver {
         case .several:
             return []
         case .machine(let name):
-            return machines(of: members(.named(name), in: datacenter, isNamed: isNamed))
+            let role = AgentSelector.keywords.first { $0.word == name }?.role ?? .named(name)
+            return machines(of: members(role, in: datacenter, isNamed: isNamed))
         case .meta(let key, let value):
             return machines(of: here.filter { directory.members[$0].meta[key] == value })
         case .named(let name):

@@ -33,7 +33,7 @@ public struct AgentSelector: Hashable, Sendable {
         /// The agent with this name (`s1`, `c1`, `s1.dc2`), or the service instance (`web-2`), or all instances of a
         /// service (`web`).
         case named(String)
-        /// The agent with this name, and the service instances on its machine: `machine:c1`.
+        /// The agents with this name or role, and the instances on their machines: `machine:c1`, `machine:leader`.
         case machine(String)
         /// The agents whose node metadata has this pair, and the service instances on their machines: `meta:rack=r2`.
         case meta(key: String, value: String)

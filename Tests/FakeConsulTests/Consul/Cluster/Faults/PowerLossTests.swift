@@ -18,11 +18,12 @@ struct PowerLossTests {
         world.submit(TestWorld.request("GET", "/"), to: Instance.first + offset)
     }
 
-    @Test func requests_hangUntilTheKeepAliveFails() throws {
+    @Test(arguments: ["s1", "leader", "servers"])
+    func requests_hangUntilTheKeepAliveFails(_ agent: String) throws {
         expect(world.put("a", "1", at: "c1"))
         let watch = world.submit("GET", "/v1/kv/a?index=1000", at: "c1")
         world.advance(by: .seconds(1))
-        try world.inject(.crash("machine:s1"))
+        try world.inject(.crash(.machine(agent)))
         let write = world.submit("PUT", "/v1/kv/a", "2", at: "c1")
         expect(!world.isWaiting(world.submit("GET", "/v1/agent/self", at: "s1")))
 
