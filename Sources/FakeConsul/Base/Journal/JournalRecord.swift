@@ -65,24 +65,7 @@ extension HTTPMethod {
     static let tcp = HTTPMethod("TCP")
 }
 
-extension Request {
-    /// The user agent of test helpers, also in other languages, and of the simulation's own requests.
-    package static let helperUserAgent = "fake-consul-helper"
-
-    /// True if the request comes from a test helper, the web UI or the simulation itself.
-    var isOwn: Bool { userAgent == Self.helperUserAgent || userAgent == JournalRecord.simulationClient }
-
-    /// Keeps the request out of the journal's checks.
-    mutating func markAsOwn() {
-        userAgent = Self.helperUserAgent
-        headers[.userAgent] = userAgent
-    }
-}
-
 extension JournalRecord {
-    /// The user agent recorded for requests that are forwarded through the simulation's API.
-    static let simulationClient = "web UI"
-
     /// The client's address without its port, and its user agent.
     var clientName: String {
         let host = String(Request.host(of: client))

@@ -307,7 +307,7 @@ struct LoadReader {
         }
 
         func count(_ record: JournalRecord, isNew: Bool) {
-            if record.userAgent == JournalRecord.simulationClient {
+            if record.userAgent == Request.forwardedUserAgent {
                 return
             }
             if record.endedAt == nil {

@@ -92,7 +92,7 @@ enum SimWorldEndpoint {
         var request = call.request
         request.rawPath = path
         request.path = PercentEncoding.decodePath(Array(path.utf8)) ?? []
-        request.userAgent = JournalRecord.simulationClient
+        request.userAgent = Request.forwardedUserAgent
 
         // These are for the simulation.
         for header in [HTTPHeader.simToken, .authorization, .origin] {

@@ -63,7 +63,7 @@ struct MatrixSetup {
                 lab.crash(server)
             }
             lab.run(for: .seconds(20))
-            // Client agents without servers probe slowly. Real ones needed about 17 s to give up, simulated ones up to 24.
+            // Client agents without servers probe slowly. Real ones gave up after about 17 s, ours within 24 s.
             lab.wait(.seconds(10)) { lab.clients.allSatisfy { lab.cluster.agents[$0].servers.isEmpty } }
         default:
             break
