@@ -229,6 +229,9 @@ final class EventFeed {
             members[agent.number] = observer.map { cluster.membership.status(of: agent, seenBy: $0) } ?? .alive
         }
 
+        for process in cluster.applications.all {
+            processes[process.number] = process.state
+        }
         for instance in cluster.instances.all {
             processes[instance.number] = cluster.links[instance.machine]
         }

@@ -9,7 +9,7 @@ extension World {
     ///   - client: the caller's address.
     ///   - request: the request that an in-process caller wanted to send.
     func recordMissedCall(_ location: String, by client: String, request: Request? = nil) {
-        if replicateOrRecord(.missedCall(location, client: client)) {
+        if request.map(isFromDeadProcess) == true || replicateOrRecord(.missedCall(location, client: client)) {
             return
         }
 

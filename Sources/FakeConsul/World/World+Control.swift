@@ -12,6 +12,8 @@ package indirect enum ControlOperation: Sendable {
     case elect(AgentSelector)
     /// Adds instances of a service that are already running, on the machine of the agent with this number.
     case addInstances(Int, service: String, tags: [String], agent: Int)
+    /// Declares an application process on the machine of the agent with this number, and starts it.
+    case addApplication(String, agent: Int)
     /// Destroys the machines of the agents with these numbers, with their instances. Nothing can undo that.
     case destroyMachines([Int])
     case clearJournal
@@ -86,6 +88,8 @@ extension World {
             result.candidates = try cluster.forceElection(of: selector)
         case .addInstances(let count, let service, let tags, let agent):
             try addInstances(count, of: service, tags: tags, at: agent)
+        case .addApplication(let name, let agent):
+            try cluster.addApplication(name, at: agent)
         case .destroyMachines(let agents):
             destroyMachines(of: Set(agents))
         case .clearJournal:
@@ -187,7 +191,7 @@ extension World {
         let instances = cluster.instances.all.filter { agents.contains($0.agent) }
         let numbers = cluster.agents.indices.filter { agents.contains($0) } + instances.map(\.number)
         cluster.setPower(false, of: numbers)
-        for number in numbers {
+        for number in numbers + cluster.applications.all.filter({ agents.contains($0.agent) }).map(\.number) {
             cluster.kill(number)
         }
     }
@@ -218,7 +222,7 @@ extension ControlOperation: BinaryCodable {
         switch self {
         case .inject(let injection): try injection.validate()
         case .elect(let selector): _ = try AgentSelector(selector.description)
-        case .undo, .heal, .addInstances, .destroyMachines, .clearJournal: break
+        case .undo, .heal, .addInstances, .addApplication, .destroyMachines, .clearJournal: break
         }
     }
 
@@ -231,6 +235,7 @@ extension ControlOperation: BinaryCodable {
         case .addInstances(let count, let service, let tags, let agent): writer.enumCase(4, count, service, tags, agent)
         case .clearJournal: writer.enumCase(5)
         case .destroyMachines(let agents): writer.enumCase(6, agents)
+        case .addApplication(let name, let agent): writer.enumCase(7, name, agent)
         }
     }
 
@@ -259,6 +264,8 @@ extension ControlOperation: BinaryCodable {
             self = .clearJournal
         case 6:
             self = .destroyMachines(try reader.value())
+        case 7:
+            self = .addApplication(try reader.value(), agent: try reader.value())
         case let kind:
             throw reader.decodingError("unknown operation \(kind)")
         }

@@ -46,7 +46,7 @@ struct WireInterception {
 
 extension Sequence<RequestID> {
     /// The requests in the order in which rules process them.
-    fileprivate var inOrder: [RequestID] { sorted { ($0.slot, $0.serial) < ($1.slot, $1.serial) } }
+    var inOrder: [RequestID] { sorted { ($0.slot, $0.serial) < ($1.slot, $1.serial) } }
 }
 
 extension World {

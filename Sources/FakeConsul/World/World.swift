@@ -19,6 +19,8 @@ package final class World {
     var endedFaults: [FaultState] = []
     /// The faults that a Swift test has injected, and that must affect a request before the test ends.
     var requiredFaults: Set<FaultID> = []
+    /// The requests of application processes that are in flight, with the names of these.
+    var applicationRequests: [RequestID: String] = [:]
     /// The history of the cluster, for diagrams.
     let history = History()
     /// The time at which the world was ready for its first client.
@@ -62,6 +64,7 @@ package final class World {
         api = API(cluster: cluster, router: Self.router)
         dns = DNSResponder(cluster: cluster)
         wireRandom = cluster.random.fork("wire")
+        observeApplications()
 
         cluster.instances.useAddresses(plan.instanceAddresses)
         if warmUp == .zero {
@@ -107,6 +110,7 @@ package final class World {
         new.addObserver { [history] in history.record($1, in: $0) }
         wireRandom = new.random.fork("wire")
         wire = Wire()
+        observeApplications()
         history.begin(new)
         recorder?.cluster = new
     }
@@ -262,6 +266,10 @@ package final class World {
             return
         }
 
+        if isFromDeadProcess(request) {
+            return cluster.effects.append(.drop(id))
+        }
+
         if refusingAgents.contains(agent) {
             // Only requests without a socket get here, because the listener is closed.
             recordRefusal(of: request, at: agent)
@@ -269,6 +277,10 @@ package final class World {
         }
 
         cluster.journal.recordStart(request, id: id, at: agent, now: cluster.now)
+        if let sender = request.sender {
+            applicationRequests[id] = sender.process
+        }
+
         // An agent's own watches have neither a socket nor a user agent.
         if agent < Instance.first,
             request.remoteAddress != Request.inProcessAddress || request.headers[.userAgent] != nil
@@ -290,6 +302,8 @@ package final class World {
 
     /// Records a request that found its port closed, in the journal and for the rules that have closed the port.
     func recordRefusal(of request: Request, at agent: Int) {
+        guard !isFromDeadProcess(request) else { return }
+
         let rule = cluster.faults.rules.countRefusal(
             at: cluster.name(of: agent),
             isInstance: agent >= Instance.first,
@@ -343,12 +357,17 @@ package final class World {
     ///
     /// - Returns: True if a response will still be sent.
     func clientHungUp(_ id: RequestID) -> Bool {
-        let continues = wire.interceptions[id] == nil && cluster.requests.outlivesClient(id)
-        if replicateOrRecord(.hangUp(id)) {
-            return continues
-        }
+        replicateOrRecord(.hangUp(id)) ? outlivesClient(id) : disconnect(id)
+    }
 
-        if continues {
+    private func outlivesClient(_ id: RequestID) -> Bool {
+        wire.interceptions[id] == nil && cluster.requests.outlivesClient(id)
+    }
+
+    /// Like `clientHungUp`, for a disconnect that is not an input.
+    func disconnect(_ id: RequestID) -> Bool {
+        applicationRequests[id] = nil
+        if outlivesClient(id) {
             cluster.requests.abandon(id)
             cluster.journal.recordEnd(id, .hangUp, now: cluster.now)
             return true
@@ -413,6 +432,9 @@ package final class World {
 
         for effect in taken {
             record(effect)
+            if !applicationRequests.isEmpty, let id = effect.completedRequest {
+                applicationRequests[id] = nil
+            }
             if !wire.waiting.isEmpty {
                 wire.removeCompleted(after: effect)
             }
@@ -449,7 +471,7 @@ package final class World {
             report(.command(id, .failed("commands need real time")))
         case .respond, .begin, .send, .end, .hangUp, .drop, .respondDNS, .persist, .file, .wipe, .cancelProbe, .command,
             .refuseConnections, .acceptConnections, .closePort, .openPort, .reload, .control, .stop, .adjustConnections,
-            .checkPort:
+            .checkPort, .adjustApplication:
             return false
         }
 

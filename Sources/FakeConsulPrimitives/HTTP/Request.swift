@@ -22,6 +22,19 @@ package struct Request: Sendable {
     package var bodyError: BodyError?
     /// True if a wire rule hides nodes, services, keys and so on from the request's token.
     package var hidesData = false
+    /// The application process that has sent the request; nil for all other clients.
+    package var sender: Sender?
+
+    /// An application process, from one start until its death.
+    package struct Sender: Equatable, Sendable {
+        package let process: String
+        package let incarnation: Int
+
+        package init(process: String, incarnation: Int) {
+            self.process = process
+            self.incarnation = incarnation
+        }
+    }
 
     package init(
         method: HTTPMethod,

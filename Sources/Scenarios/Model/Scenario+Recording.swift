@@ -299,7 +299,7 @@ private struct RecordedSteps {
             add(.heal(Action.everything), at: time)
         case .elect(let candidate):
             unsupported.append("elect \(candidate)")
-        case .addInstances, .destroyMachines, .clearJournal:
+        case .addInstances, .addApplication, .destroyMachines, .clearJournal:
             break
         }
     }

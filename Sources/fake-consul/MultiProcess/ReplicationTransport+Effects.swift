@@ -100,7 +100,7 @@ extension ReplicationTransport {
             }
             deferredJoins.append(effect)
             return nil
-        case .command, .cancelProbe, .queryResolver, .adjustConnections, .checkPort:
+        case .command, .cancelProbe, .queryResolver, .adjustConnections, .checkPort, .adjustApplication:
             return effect
         }
     }

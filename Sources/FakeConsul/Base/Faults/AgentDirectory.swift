@@ -32,6 +32,7 @@ struct AgentDirectory: Sendable {
     private(set) var members: [Member]
     /// The instances, in the order of their numbers.
     var instances: [ServiceInstance] = []
+    var applications: [ApplicationProcess] = []
     /// The datacenters of each service that has had instances, even if it was scaled to zero.
     var serviceDatacenters: [String: [String]] = [:]
     /// Returns the reason why a node or service of a copy can't be selected; nil for other names.
@@ -71,6 +72,10 @@ struct AgentDirectory: Sendable {
             return members[number].name
         }
 
+        if let process = applications.first(where: { $0.number == number }) {
+            return process.name
+        }
+
         var rest = instances[...]
         while rest.count > 1 {
             let middle = rest.startIndex + rest.count / 2
@@ -103,6 +108,8 @@ struct SelectorResolver {
     let directory: AgentDirectory
     /// True if the fault can also affect service instances.
     var includesInstances = false
+    /// True if the fault can also affect application processes.
+    var includesApplications = false
     /// The servers of each datacenter, in shuffled order.
     private var shuffledServers: [String: [Int]] = [:]
     private var randomPicks: [AgentSelector: Int] = [:]
@@ -146,6 +153,15 @@ struct SelectorResolver {
         }
 
         if case .named(let name) = selector.role {
+            if let process = directory.applications.first(where: { $0.name == name }),
+                selector.datacenter == nil || selector.datacenter == directory.members[process.agent].datacenter
+            {
+                guard includesApplications else {
+                    throw FakeConsulError("\(name): only crash, restart, pause and resume apply to a process")
+                }
+                return [process.number]
+            }
+
             let instances = directory.instances
                 .filter { $0.name == name || $0.service == name || name == $0.service + "/" }
                 .filter { selector.datacenter == nil || selector.datacenter == directory.members[$0.agent].datacenter }
@@ -171,7 +187,8 @@ struct SelectorResolver {
         }
 
         let names = includesInstances ? directory.instances.flatMap { [$0.service, $0.name] } : []
-        let hint = SpellingSuggestion.hint(for: selector.description, among: names) ?? ""
+        let hint =
+            SpellingSuggestion.hint(for: selector.description, among: names + directory.applications.map(\.name)) ?? ""
         throw FakeConsulError(
             "no agent matches \(GoQuote.quote(selector.description)); the agents are \(directory.summary)\(hint)"
         )
@@ -233,12 +250,12 @@ struct SelectorResolver {
         return number <= aliased.count ? [aliased[number - 1]] : []
     }
 
-    /// Returns the agents, and the service instances on their machines if the fault applies to them.
+    /// Returns the agents, and the other processes on their machines to which the fault applies.
     private func machines(of agents: [Int]) -> [Int] {
-        guard includesInstances else { return agents }
-
         let selected = Set(agents)
-        return agents + directory.instances.filter { selected.contains($0.agent) }.map(\.number)
+        let instances = directory.instances.filter { includesInstances && selected.contains($0.agent) }
+        let applications = directory.applications.filter { includesApplications && selected.contains($0.agent) }
+        return agents + instances.map(\.number) + applications.map(\.number)
     }
 
     private mutating func pickOne(

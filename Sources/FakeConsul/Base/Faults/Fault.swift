@@ -5,6 +5,9 @@
 /// A fault lasts until its lifetime ends or until it is undone. If faults overlap, their common effect lasts until all
 /// of them have ended. `resume` and `transferLeadership` are instantaneous and cannot be undone. A `restart` ends when
 /// its agents are running again.
+///
+/// `crash`, `restart`, `pause` and `resume` also apply to the processes that a simulation test declares. Select these
+/// by name or with their machine. They get no SIGTERM: a graceful restart kills them, too.
 public enum Fault: Hashable, Sendable {
     /// Kills agents: their ports close and open connections are reset. Undoing the fault starts them again with their
     /// data.
@@ -151,6 +154,7 @@ public enum Fault: Hashable, Sendable {
 
     func target(_ resolver: inout SelectorResolver) throws(FakeConsulError) -> FaultTarget {
         resolver.includesInstances = appliesToInstances
+        resolver.includesApplications = appliesToApplications
         return switch self {
         case .crash(let agents):
             FaultTarget(agents: try resolver.agents(agents), withoutPower: try resolver.agents(agents.wholeMachines))
@@ -185,6 +189,13 @@ public enum Fault: Hashable, Sendable {
         case .skewClock, .dns, .lag, .fillDisk, .slowDisk, .transferLeadership, .upgrade, .recover: false
         case .partition(_, let only, _), .oneWay(_, _, let only, _): only == nil
         default: true
+        }
+    }
+
+    private var appliesToApplications: Bool {
+        switch self {
+        case .crash, .restart, .pause, .resume: true
+        default: false
         }
     }
 

@@ -71,6 +71,7 @@ extension Fault {
         if directory.serviceDatacenters[service] == nil {
             let taken =
                 AgentSelector.keywords.map(\.word) + directory.members.map(\.name) + directory.instances.map(\.name)
+                + directory.applications.map(\.name)
             guard !taken.contains(service),
                 service.utf8.allSatisfy({ $0.isASCIILetter || $0.isASCIIDigit || $0 == 45 }),
                 !service.isEmpty

@@ -48,7 +48,8 @@ final class Journal {
                 client: request.remoteAddress,
                 userAgent: isHelper ? "" : request.userAgent,
                 token: fingerprint(of: request.sentToken),
-                requestIndex: request.rawQuery.isEmpty ? 0 : request.query["index"].flatMap { UInt64($0) } ?? 0
+                requestIndex: request.rawQuery.isEmpty ? 0 : request.query["index"].flatMap { UInt64($0) } ?? 0,
+                process: request.sender?.process
             )
         }
     }

@@ -12,6 +12,8 @@ public struct JournalEntry: Sendable, Hashable {
     public let client: String
     /// The client's `User-Agent`; empty if it sent none, and `DNS` for a DNS query.
     public let userAgent: String
+    /// The name of the process that sent the request, if a simulation test has declared it.
+    public let process: String?
     /// The HTTP method, or `DNS` for a DNS query.
     public let method: String
     /// The path as the client sent it, not percent-decoded, without a token. For a DNS query, the name.
@@ -76,6 +78,7 @@ public struct JournalEntry: Sendable, Hashable {
         self.agent = agent
         client = record.client
         userAgent = record.userAgent
+        process = record.process
         method = record.method.name
         path = Redaction.path(record.path)
         query = Redaction.query(record.query)
@@ -110,6 +113,9 @@ extension JournalEntry: JSONWritable {
             json.member("consistency", options.consistency)
             json.member("cached", options.isCached)
 
+            if let process {
+                json.member("process", process)
+            }
             if let index = options.index {
                 json.member("request_index", index)
             }

@@ -33,6 +33,8 @@ struct JournalRecord {
     let token: TokenFingerprint
     /// The index in the request; zero without one.
     let requestIndex: UInt64
+    /// The application process that has sent the request.
+    var process: String?
     var responseIndex: UInt64 = 0
     var wakeReason = JournalWakeReason.none
     /// The response status; zero if there is no response, and for DNS queries.

@@ -207,6 +207,8 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
             if !isIsolated {
                 tunnels.adjustConnections(to: number)
             }
+        case .adjustApplication(let process):
+            onApplicationChange?(process)
         case .checkPort(let number):
             checkPort(ofInstance: number)
         case .closePort(let agent):

@@ -44,6 +44,8 @@ package final class Host {
     package var onFailure: ((String) -> Void)?
     /// Called when a client asks an agent to reload its configuration.
     package var onReload: ((Int) -> String?)?
+    /// Receives every change of an application process, in order.
+    var onApplicationChange: ((ApplicationProcess) -> Void)?
     /// Called with an exit status when the only agent has left its cluster or failed to join one, so the process exits.
     package var onStop: ((Int32) -> Void)?
     /// Called with the new world after a reset, and with nil when the host stops.

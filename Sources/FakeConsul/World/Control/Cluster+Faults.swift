@@ -33,6 +33,7 @@ extension Cluster {
             directory.add(entry, exists: instance.exists)
         }
 
+        directory.applications = applications.all
         return directory
     }
 
@@ -189,7 +190,7 @@ extension Cluster {
             setPower(true, of: fault.agents)
             for number in fault.agents {
                 // systemd sends SIGCONT after SIGTERM.
-                if graceful, links[MachineID(number)] == .frozen {
+                if graceful, applications[number] == nil, links[MachineID(number)] == .frozen {
                     release(number, from: \.freezes)
                 }
 
@@ -282,7 +283,7 @@ extension Cluster {
         let state = faults.state(of: number)
         if let instance = instances[number] {
             instance.faults = state
-        } else {
+        } else if applications[number] == nil {
             agents[number].faults = state
         }
     }
@@ -314,6 +315,8 @@ extension Cluster {
             let before = before[number] ?? AgentFaults()
             if let instance = instances[number] {
                 applyFaults(instance, before: before)
+            } else if applications[number] != nil {
+                applyFaults(toApplication: number)
             } else {
                 applyFaults(agents[number], before: before)
             }
@@ -443,8 +446,8 @@ extension Cluster {
         let isDead = { [links, instances] in links[MachineID($0)] == .dead && instances[$0]?.start == nil }
         let allAreDead = numbers.allSatisfy(isDead)
         for number in numbers {
-            // A service's name also selects instances that are dead already.
-            let isDead = instances[number] == nil ? isDead(number) : allAreDead
+            // The name of a service or a machine also selects processes that are dead already.
+            let isDead = number < Instance.first ? isDead(number) : allAreDead
             switch fault {
             case .crash where isDead && !faults.state(of: number).isDown && faults.restarts[number] == nil:
                 throw FakeConsulError("\(name(of: number)) cannot crash: it is not running")

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Restarts that take time: the process of an agent or a service instance stops, stays down, and starts again.
+/// Restarts that take time: a process stops, stays down, and starts again.
 extension Cluster {
     /// Stops a process, and starts it again once it has been down for the restart's downtime.
     func beginRestart(of number: Int, _ restart: PendingRestart, graceful: Bool) {
@@ -8,7 +8,7 @@ extension Cluster {
             deregister(instance)
         }
 
-        if graceful, instances[number] == nil, links[MachineID(number)] == .running {
+        if graceful, number < Instance.first, links[MachineID(number)] == .running {
             restartAfterExit(agents[number], restart)
             return stopGracefully(agents[number])
         }
@@ -25,19 +25,24 @@ extension Cluster {
         agent.onExit = { cluster in cluster.scheduleStart(of: number) }
     }
 
-    /// Kills the process of an agent or a service instance, like `kill -9`.
+    /// Kills the process of an agent, a service instance or an application, like `kill -9`.
     func kill(_ number: Int) {
         if let instance = instances[number] {
             crash(instance)
+        } else if applications[number] != nil {
+            changeApplication(number, to: .dead)
         } else {
             crash(agents[number])
         }
     }
 
-    /// Starts a new process of an agent or a service instance.
+    /// Starts a new process of an agent, a service instance or an application.
     func startAgain(_ number: Int, _ restart: PendingRestart) {
         if let instance = instances[number] {
             return start(instance)
+        }
+        if applications[number] != nil {
+            return runApplication(number)
         }
         if restart.hasNewAddress {
             agents[number].identity.changeAddress()

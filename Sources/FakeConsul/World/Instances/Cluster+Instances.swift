@@ -61,7 +61,7 @@ extension Cluster {
 
     private func isTaken(_ name: String, at agent: Int) -> Bool {
         instances.named(name) != nil || instances.instance(withServiceID: name, at: agent) != nil
-            || instances.reservedNames.contains(name)
+            || instances.reservedNames.contains(name) || applications.named(name) != nil
     }
 
     // MARK: Scaling
@@ -227,9 +227,10 @@ extension Cluster {
         effects.append(.adjustConnections(instance: instance.number))
     }
 
-    /// The name of an agent, of a service instance, or of the programs that call instances.
+    /// The name of an agent, a service instance or an application process, or of the programs that call instances.
     func name(of number: Int) -> String {
-        number == MachineID.outside.number ? "callers" : instances[number]?.name ?? agents[number].name
+        number == MachineID.outside.number
+            ? "callers" : instances[number]?.name ?? applications[number]?.name ?? agents[number].name
     }
 
     // MARK: Registrations

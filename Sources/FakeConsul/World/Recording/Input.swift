@@ -246,7 +246,8 @@ extension Request: BinaryCodable {
             body,
             remoteAddress,
             declaredLength,
-            bodyError
+            bodyError,
+            sender
         )
     }
 
@@ -271,7 +272,18 @@ extension Request: BinaryCodable {
             bodyError: try reader.value()
         )
 
+        sender = try reader.value()
         userAgent = headers[.userAgent] ?? ""
+    }
+}
+
+extension Request.Sender: BinaryCodable {
+    package func write(to writer: inout BinaryWriter) {
+        writer.values(process, incarnation)
+    }
+
+    package init(from reader: inout BinaryReader) throws(FormatError) {
+        self.init(process: try reader.value(), incarnation: try reader.value())
     }
 }
 

@@ -30,6 +30,7 @@ package final class Cluster {
     let joins: Joins
     let coordinates: NetworkCoordinates
     let instances = Instances()
+    var applications = ApplicationProcesses()
     let probes = Probes()
     /// The number of the last command that `consul exec` has started.
     private var lastCommand: UInt64 = 0

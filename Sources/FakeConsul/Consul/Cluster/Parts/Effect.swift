@@ -41,6 +41,8 @@ package indirect enum Effect {
     case adjustConnections(instance: Int?)
     /// A service instance is starting. If it won't be able to listen, report that as `Input.listenFailed`.
     case checkPort(instance: Int)
+    /// An application process has started, frozen, resumed or died. Its requests are dropped after its death.
+    case adjustApplication(ApplicationProcess)
     /// Execute the command after all other effects, then send the response that the closure builds from its result.
     case control(RequestID, ControlCommand, (Result<ClockState, FakeConsulError>) -> Response)
     /// The agent has left its cluster, or could not join one: exit its process with this status.

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: MIT
+
+/// A process of the code under test, on the machine of an agent. The core decides when it runs, and a driver runs it.
+package struct ApplicationProcess: Equatable, Sendable {
+    /// The number of the first process. Agents and service instances have lower ones.
+    static let first = 1 << 21
+    static let maxCount = 1_000
+
+    let number: Int
+    package let name: String
+    /// The agent on the same machine.
+    package let agent: Int
+    package var state = MachineCondition.dead
+    /// The number of times that the process has started.
+    package var incarnation = 0
+
+    /// Identifies the requests of the current incarnation.
+    package var sender: Request.Sender { Request.Sender(process: name, incarnation: incarnation) }
+}
+
+/// The application processes of a simulation, in the order of their declarations.
+struct ApplicationProcesses {
+    private(set) var all: [ApplicationProcess] = []
+
+    subscript(number: Int) -> ApplicationProcess? {
+        let index = number - ApplicationProcess.first
+        return index >= 0 && index < all.count ? all[index] : nil
+    }
+
+    func named(_ name: String) -> ApplicationProcess? {
+        all.first { $0.name == name }
+    }
+
+    /// Adds a process that has not started yet, and returns its number.
+    mutating func add(_ name: String, at agent: Int) -> Int {
+        let number = ApplicationProcess.first + all.count
+        all.append(ApplicationProcess(number: number, name: name, agent: agent))
+        return number
+    }
+
+    /// Changes the state of a process, and returns the process. Returns nil if nothing has changed.
+    mutating func change(_ number: Int, to state: MachineCondition) -> ApplicationProcess? {
+        guard var process = self[number], process.state != state else { return nil }
+
+        process.incarnation += process.state == .dead ? 1 : 0
+        process.state = state
+        all[number - ApplicationProcess.first] = process
+        return process
+    }
+}
