@@ -199,7 +199,10 @@ def use_fault_form(browser, cluster):
 
 def undo_one_at_a_time(browser, cluster):
     """Each button ends only its own fault, even if another one has the same name."""
+    # Packet loss causes elections, whose status lines would move the buttons during a click.
+    cluster.sim("clock", "pause")
     cluster.sim("fail", "index-zero")
+    browser.find("button", "Resume")
     ids = [fault["id"] for fault in active_faults(cluster)]
     check("four faults are active", len(ids) == 4, ids)
     while ids:
@@ -210,6 +213,7 @@ def undo_one_at_a_time(browser, cluster):
         )
 
     check("no fault is left", active_faults(cluster) == [])
+    cluster.sim("clock", "resume")
 
 
 def edit_key(browser, cluster):
