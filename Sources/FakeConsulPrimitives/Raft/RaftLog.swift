@@ -118,7 +118,7 @@ package typealias LogIndex = UInt64
 package struct LogEntry<Command: Sendable>: Sendable {
     package let index: LogIndex
     package let term: Term
-    /// The leader's clock when it appended the entry, carried so that every replica agrees on the time.
+    /// The virtual time at which the leader appended the entry, carried so that every replica agrees on it.
     package let proposedAt: Instant
     package let kind: Kind
 

@@ -34,7 +34,7 @@ extension RaftNode {
                 LogEntry(
                     index: index,
                     term: term,
-                    proposedAt: now + clockOffset,
+                    proposedAt: now,
                     kind: .command(command)
                 )
             )
@@ -89,7 +89,7 @@ extension RaftNode {
 
     mutating func append(_ kind: LogEntry<Command>.Kind) {
         let index = log.lastIndex + 1
-        log.append(LogEntry(index: index, term: term, proposedAt: now + clockOffset, kind: kind))
+        log.append(LogEntry(index: index, term: term, proposedAt: now, kind: kind))
         appended(from: index)
     }
 

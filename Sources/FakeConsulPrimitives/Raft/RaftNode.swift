@@ -71,8 +71,6 @@ package struct RaftNode<Command: Sendable>: Sendable {
     /// The reason why the log cannot be written; nil if it can. The term and the vote are still written, because the
     /// file has room for them.
     package var diskFailure: String?
-    /// The offset of the owner's clock. It skews the timestamps of entries that this node proposes.
-    package var clockOffset = Duration.zero
 
     /// The deadlines of the running timers.
     package var deadlines: [RaftTimer: Instant] = [:]

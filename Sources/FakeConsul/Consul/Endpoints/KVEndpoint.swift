@@ -221,7 +221,7 @@ enum KVEndpoint: Endpoint {
             try view.authorizer().vet(verb, pair.key)
             // The leader checks the lock-delay before it proposes the entry, because replicas could disagree on whether
             // it has expired.
-            if case .lock = verb, let end = view.store.kv.lockDelays.end(for: pair.key, at: view.now) {
+            if case .lock = verb, let end = view.cluster.lockDelayEnd(for: pair.key, on: view.agent) {
                 view.cluster.log(
                     .warn,
                     AgentLog.Line(

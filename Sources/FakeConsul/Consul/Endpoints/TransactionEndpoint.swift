@@ -19,7 +19,9 @@ enum TransactionEndpoint: Endpoint {
         return Read(options: options, metric: MetricsKey(.txnRead), countsAsQuery: false) {
             (view) throws(ConsulError) in
             let authorizer = try view.authorizer()
-            let (operations, failures) = request.checked(in: view.store, by: authorizer, at: view.now)
+            let (operations, failures) = request.checked(in: view.store, by: authorizer) {
+                view.cluster.lockDelayEnd(for: $0, on: view.agent)
+            }
             guard failures.isEmpty else {
                 // Consul returns here before it sets the leader fields of the query metadata.
                 let contact = Reply.Contact(knownLeader: false)
@@ -36,7 +38,9 @@ enum TransactionEndpoint: Endpoint {
     private static func write(_ request: TransactionRequest, _ call: Call) -> Operation {
         call.write(.txnApply) { (view) throws(ConsulError) in
             let authorizer = try view.authorizer()
-            let (operations, failures) = request.checked(in: view.store, by: authorizer, at: view.now)
+            let (operations, failures) = request.checked(in: view.store, by: authorizer) {
+                view.cluster.lockDelayEnd(for: $0, on: view.agent)
+            }
             guard failures.isEmpty else { return .reply(reply(TransactionResult(failures: failures))) }
 
             return .propose(.transaction(operations)) { (result) throws(ConsulError) in
@@ -243,12 +247,12 @@ struct TransactionRequest: Sendable {
     func checked(
         in store: StateStore,
         by authorizer: Authorizer,
-        at now: Instant
+        delayEnd: (KVKey) -> Instant?
     ) -> (operations: [TransactionOperation], failures: [TransactionResult.Failure]) {
         var checked = operations
         var failures: [TransactionResult.Failure] = []
         for position in checked.indices {
-            if let message = Self.check(&checked[position], in: store, by: authorizer, at: now) {
+            if let message = Self.check(&checked[position], in: store, by: authorizer, delayEnd: delayEnd) {
                 failures.append(TransactionResult.Failure(operation: position, message: message))
             }
         }
@@ -260,7 +264,7 @@ struct TransactionRequest: Sendable {
         _ operation: inout TransactionOperation,
         in store: StateStore,
         by authorizer: Authorizer,
-        at now: Instant
+        delayEnd: (KVKey) -> Instant?
     ) -> String? {
         if store.release.has(.unknownVerbs), let message = validationError(ofVerbIn: operation) {
             return message
@@ -280,7 +284,7 @@ struct TransactionRequest: Sendable {
         }
 
         guard case .kv(.lock, let pair) = operation,
-            store.kv.lockDelays.end(for: pair.key, at: now) != nil
+            delayEnd(pair.key) != nil
         else {
             return nil
         }

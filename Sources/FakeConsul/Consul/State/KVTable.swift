@@ -203,20 +203,31 @@ extension [UInt8] {
 ///
 /// Only the leader checks them, before it proposes a write. Snapshots don't contain them.
 struct LockDelays {
-    var ends: [KVKey: Instant] = [:]
+    struct Period: BinaryRecord {
+        var start = Instant(nanoseconds: 0)
+        var length = Duration.zero
+
+        mutating func fields(_ io: inout some BinaryFields) {
+            io(&start, &length)
+        }
+    }
+
+    var periods: [KVKey: Period] = [:]
     /// The number of entries that triggers the next cleanup.
     private var limit = 64
 
     /// Returns the end of the key's lock-delay, or nil if it has expired or there is none.
-    func end(for key: KVKey, at now: Instant) -> Instant? {
-        guard let end = ends[key], end > now else { return nil }
-        return end
+    func end(for key: KVKey, at now: Instant, clockRate: Double = 1) -> Instant? {
+        guard let period = periods[key] else { return nil }
+
+        let end = period.start + (clockRate == 1 ? period.length : period.length / clockRate)
+        return end > now ? end : nil
     }
 
     mutating func set(_ delay: Duration, for key: KVKey, at now: Instant) {
-        ends[key] = now + delay
-        guard ends.count > limit else { return }
-        ends = ends.filter { $0.value > now }
-        limit = max(64, ends.count * 2)
+        periods[key] = Period(start: now, length: delay)
+        guard periods.count > limit else { return }
+        periods = periods.filter { $0.value.start + $0.value.length > now }
+        limit = max(64, periods.count * 2)
     }
 }

@@ -79,7 +79,7 @@ struct AgentCheckpoint: BinaryRecord {
     var autopilotStart = Instant(nanoseconds: 0)
     /// The time since which each healthy server has been stable, by server ID.
     var stableSince: [String: Instant] = [:]
-    var lockDelays: [KVKey: Instant] = [:]
+    var lockDelays: [KVKey: LockDelays.Period] = [:]
     var leaderSince: Instant?
     var sessionExpirations: [String: Instant] = [:]
     var tombstoneExpirations: [Instant: LogIndex] = [:]

@@ -224,7 +224,7 @@ extension Cluster {
         guard let server = agent.server else { return saved }
 
         saved.leader = server.raft.leader?.name ?? ""
-        saved.lockDelays = server.store.kv.lockDelays.ends
+        saved.lockDelays = server.store.kv.lockDelays.periods
         saved.autopilotStart = server.autopilot.startedAt
 
         for peer in server.autopilot.state.servers where peer.isHealthy {
@@ -322,7 +322,7 @@ extension Cluster {
     }
 
     private func resume(_ server: Server, of agent: Agent, _ saved: AgentCheckpoint) {
-        server.store.kv.lockDelays.ends = saved.lockDelays
+        server.store.kv.lockDelays.periods = saved.lockDelays
         server.autopilot = AutopilotMonitor(startedAt: saved.autopilotStart)
         checkHealth(by: agent)
         server.autopilot.resume(stableSince: saved.stableSince)

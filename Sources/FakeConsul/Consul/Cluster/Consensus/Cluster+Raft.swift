@@ -25,7 +25,6 @@ extension Cluster {
 
         var raftError: RaftError?
         withRaft(leader) { raft in
-            raft.clockOffset = clock(of: leader) - now
             do throws(RaftError) {
                 awaitCommit(of: try raft.propose(command), by: leader, server, then: completion)
             } catch {

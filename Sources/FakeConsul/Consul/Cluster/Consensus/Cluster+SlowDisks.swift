@@ -126,7 +126,6 @@ extension Cluster {
         server.disk.proposals.removeFirst(batch.count)
         var raftError: RaftError?
         withRaft(leader) { raft in
-            raft.clockOffset = clock(of: leader) - now
             do throws(RaftError) {
                 let indexes = try raft.propose(contentsOf: batch.map(\.command))
                 for (index, proposal) in zip(indexes ?? 0...0, batch) {

@@ -89,8 +89,7 @@ extension Cluster {
         }
         guard peer === agent || respondsInTime(peer, to: agent, at: tick) else { return nil }
 
-        let leader = raft.leader.flatMap { agentsByServerID[$0] }.map { agents[$0] }
-        let lastIndex = raft.log.lastIndex(by: tick + (leader?.server?.raft.clockOffset ?? .zero))
+        let lastIndex = raft.log.lastIndex(by: tick)
         return AutopilotState.Statistics(
             lastContact: lastContact(of: raft),
             lastTerm: raft.log.term(at: lastIndex) ?? raft.log.lastTerm,

@@ -97,12 +97,24 @@ struct ServerFaultsTests {
         expectEqual(world.send("GET", "/v1/session/info/\(id)", at: leaderName)?.text.contains(id), false)
     }
 
-    @Test func entries_carryTheLeadersTime() throws {
-        try world.inject(.skewClock(.leader, offset: .seconds(-60)))
-        expect(world.put("a", "1", at: leaderName))
-        let log = try require(world.leader?.server?.raft.log)
-        let entry = try require(log[log.lastIndex])
-        expectAtLeast(world.cluster.now - entry.proposedAt, .seconds(60))
+    @Test(arguments: [(60, 1.0, 15), (-60, 1, 15), (0, 3, 5)])
+    func lockDelay_dependsOnTheClocksRate_butNotOnItsSteps(offset: Int, rate: Double, seconds: Int) throws {
+        func put(_ target: String) throws -> String {
+            try require(world.send("PUT", target, at: leaderName)?.text)
+        }
+        func createSession() throws -> Substring {
+            try require(try put("/v1/session/create").split(separator: "\"").last { $0.utf8.count == 36 })
+        }
+
+        let (holder, rival) = try (createSession(), createSession())
+        expect(try put("/v1/kv/lock?acquire=\(holder)").hasPrefix("true"))
+        expect(try put("/v1/session/destroy/\(holder)").hasPrefix("true"))
+        try world.inject(.skewClock(.leader, offset: .seconds(offset), rate: rate))
+
+        world.advance(by: .seconds(seconds - 1))
+        expect(try put("/v1/kv/lock?acquire=\(rival)").hasPrefix("false"))
+        world.advance(by: .seconds(2))
+        expect(try put("/v1/kv/lock?acquire=\(rival)").hasPrefix("true"))
     }
 
     // MARK: Disks

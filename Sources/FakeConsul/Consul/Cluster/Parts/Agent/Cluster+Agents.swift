@@ -116,6 +116,12 @@ extension Cluster {
         agent.faults.isClockSkewed ? counted / faults.clockRate(of: agent.number) : counted
     }
 
+    /// Returns the end of a key's lock-delay in virtual time, if it has one. Go measures it on the monotonic clock, so
+    /// the rate of the server's clock matters, but not its offset.
+    func lockDelayEnd(for key: KVKey, on agent: Agent) -> Instant? {
+        agent.server?.store.kv.lockDelays.end(for: key, at: now, clockRate: faults.clockRate(of: agent.number))
+    }
+
     /// Returns the error of a log store on a full disk (`hashicorp/raft log_cache.go StoreLogs`).
     private func diskFailure(of agent: Agent) -> String {
         // A segment of the WAL is named after its first index and its ID.

@@ -141,7 +141,7 @@ extension AgentPlan {
         }
 
         // Consul's snapshots have no lock delays.
-        store.kv.lockDelays.ends = [:]
+        store.kv.lockDelays.periods = [:]
         return store.snapshot
     }
 
