@@ -36,7 +36,7 @@ extension Cluster {
     /// Removes those agents and their instances from a fault's target, unless it has no others. Otherwise, the crash of
     /// their rack would be rejected, and a deployment would wait for them forever.
     func withoutMachinesDownAsInSource(_ numbers: [Int]) -> [Int] {
-        let others = numbers.filter { !isDownAsInSource(agents[instances[$0]?.agent ?? $0]) }
+        let others = numbers.filter { !isDownAsInSource(agents[instances[$0]?.agent ?? applications[$0]?.agent ?? $0]) }
         return others.isEmpty ? numbers : others
     }
 
