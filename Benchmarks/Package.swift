@@ -15,7 +15,8 @@ let package = Package(
                 .product(name: "FakeConsul", package: "fake-consul"),
                 .product(name: "Scenarios", package: "fake-consul"),
             ]
-        )
+        ),
+        .executableTarget(name: "Corpus", dependencies: [.product(name: "FakeConsul", package: "fake-consul")]),
     ],
     swiftLanguageModes: [.v6]
 )
