@@ -148,6 +148,17 @@ struct FakeConsulTraitFailureTests {
         expect(result.lastComment, contains: "FAKE_CONSUL_SEED=1")
     }
 
+    @Test func failedJournalVerdict_isPrintedWithoutItsRequests() async throws {
+        let result = try await run(seeds: 1...1) { consul in
+            try await consul.send("GET", "/v1/kv/planted")
+            let check = await consul.journal.verify(.all, .atMost(0))
+            #expect(check.violations.isEmpty)
+            #expect(check.verdict.isPass)
+        }
+
+        expectEqual(result.failures.map { "\($0)".contains("/v1/kv/planted") }, [true, false])
+    }
+
     private struct Outcome {
         var simulations: [FakeConsul] = []
         var issues: [Issue] = []

@@ -85,7 +85,7 @@ extension FakeConsul {
             )
         }
 
-        private static func worstStatus(of checks: [Check]) -> CheckStatus? {
+        static func worstStatus(of checks: [Check]) -> CheckStatus? {
             [.critical, .warning, .passing].first { status in checks.contains { $0.status == status } }
         }
     }

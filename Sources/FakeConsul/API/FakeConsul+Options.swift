@@ -49,6 +49,8 @@ extension FakeConsul {
         /// A directory in which `withFakeConsul` and the test integrations record each run to a new file. Nil for the
         /// environment variable `FAKE_CONSUL_RECORDINGS`. If neither is set, nothing is recorded.
         public var recordingDirectory: String?
+        /// The directory for the HTML reports of `simulate`; empty for none, and nil for the default.
+        package var reportDirectory: String?
         /// The name of the test that uses the simulation, for the command that repeats it; nil if it is unknown.
         var testName: String?
         /// True to start with the cluster of `simulate`, instead of one with ports.

@@ -183,40 +183,63 @@ private struct SimulationTest: Sendable {
         settings.isRerun = true
         let notRepeatable = FakeConsulError(
             .simulationFailed,
-            first.text(of: nil) + "\n" + Self.notRepeatable,
+            FailureReport(run: first.report).text + "\n" + Self.notRepeatable,
             report: first.report
         )
-        guard try await repeats(first, settings) else { return notRepeatable }
 
-        let shortest = try await shrink(first, settings)
+        var shortest = first
+        if !first.report.faults.isEmpty {
+            guard try await rerun(first, settings) != nil else { return notRepeatable }
+            shortest = try await shrink(first, settings)
+        }
         if shortest.report.faults != first.report.faults {
             settings.faults = Set(shortest.report.faults.map(\.number))
         }
 
         // This is exactly the run that the command repeats. It also leaves its cluster and its recording behind.
-        if !first.report.faults.isEmpty {
-            guard try await repeats(shortest, settings) else { return notRepeatable }
-        }
+        settings.recordsTimeline = true
+        guard let last = try await rerun(shortest, settings) else { return notRepeatable }
 
         var variables = "FAKE_CONSUL_SEED=\(first.report.seed)"
         if let numbers = settings.faults?.sorted().map(String.init) {
             variables += " FAKE_CONSUL_FAULTS=" + (numbers.isEmpty ? "none" : numbers.joined(separator: ","))
         }
 
+        let command = "\(variables) swift test --filter \(name)"
+        let report = FailureReport(run: last.report, faultCount: first.report.faults.count, details: last.details)
+        let lines = [report.text, save(report, name: name, command: command), "Repeat it with: " + command]
+
         // The final line break keeps XCTest's closing quote out of the command.
         return FakeConsulError(
             .simulationFailed,
-            shortest.text(of: first.report.faults.count)
-                + "\nRepeat it with: \(variables) swift test --filter \(name)\n",
-            report: shortest.report
+            lines.compactMap { $0 }.map { $0 + "\n" }.joined(),
+            report: last.report
         )
     }
 
-    private func repeats(_ outcome: SimulationOutcome, _ settings: SimulationRun.Settings) async throws -> Bool {
-        var again = try await run(settings)
+    /// Writes the HTML report, if any, and returns the line that says where it is.
+    private func save(_ report: FailureReport, name: String, command: String) -> String? {
+        let directory = consul.options.reportDirectory ?? ReportFile.defaultDirectory
+        guard !directory.isEmpty, let html = report.html(title: name, command: command) else { return nil }
+
+        do {
+            return try "HTML timeline: " + ReportFile.write(html, of: report.run, test: name, to: directory)
+        } catch {
+            return "Cannot write the HTML timeline: " + error.message
+        }
+    }
+
+    /// Repeats a run. Returns nil if it takes a different course.
+    private func rerun(
+        _ outcome: SimulationOutcome,
+        _ settings: SimulationRun.Settings
+    ) async throws -> SimulationOutcome? {
+        let again = try await run(settings)
+
         // The messages of the same failure may differ in details.
-        again.report.verdict = outcome.report.verdict
-        return again.report == outcome.report && again.failure?.kind == outcome.failure?.kind
+        var expected = outcome.report
+        expected.verdict = again.report.verdict
+        return again.report == expected && again.failure?.kind == outcome.failure?.kind ? again : nil
     }
 
     /// Removes faults for as long as the run fails in the same way.
@@ -246,37 +269,4 @@ private struct SimulationTest: Sendable {
         sim.makeRandomNumberGenerator(), and code that depends on the order of a Dictionary or a Set, \
         such as JSONEncoder without .sortedKeys.
         """
-}
-
-extension SimulationOutcome {
-    /// Describes a failed run.
-    ///
-    /// - Parameter total: the number of faults before shrinking; nil if they were not shrunk.
-    fileprivate func text(of total: Int?) -> String {
-        var lines = ["Seed \(report.seed) failed after \(Self.format(report.duration)): \(failure?.message ?? "")"]
-
-        if report.faults.isEmpty, let total, total > 0 {
-            lines.append("It also fails without faults.")
-        } else if !report.faults.isEmpty {
-            let isShrunk = total.map { $0 > report.faults.count } ?? false
-            lines.append(isShrunk ? "Faults that cause it (\(report.faults.count) of \(total ?? 0)):" : "Faults:")
-            lines += report.faults.map { "  \(Self.format($0.time))  \($0.summary)" }
-        }
-
-        if !lastRequests.isEmpty {
-            lines.append("Last requests:")
-            lines += lastRequests.map { entry in
-                let target = entry.path + (entry.query.isEmpty ? "" : "?" + entry.query)
-                let result = entry.status.map(String.init) ?? (entry.duration == nil ? "pending" : "no response")
-                return "  \(Self.format(entry.at - start))  \(entry.agent)  \(entry.method) \(target)  \(result)"
-            }
-        }
-
-        return lines.joined(separator: "\n")
-    }
-
-    /// Formats a time in seconds with three decimals: `12.300s`.
-    private static func format(_ time: Duration) -> String {
-        "\(time.milliseconds / 1000).\(String(1000 + time.milliseconds % 1000).dropFirst())s"
-    }
 }

@@ -38,7 +38,7 @@ extension FakeConsul {
     public func advance(by duration: Duration, heartbeats: Heartbeats = .lapse) async throws {
         _ = try hostOutsideSimulation("advance")
         if duration > .zero {
-            try await advance(.by(duration), heartbeats, limit: .max)
+            try await advance(.by(duration), heartbeats, limit: nil)
         }
     }
 
@@ -57,7 +57,7 @@ extension FakeConsul {
         return now
     }
 
-    private func advance(_ goal: ClockController.Goal, _ heartbeats: Heartbeats, limit: Int) async throws {
+    private func advance(_ goal: ClockController.Goal, _ heartbeats: Heartbeats, limit: Int?) async throws {
         try await loop.suspend(for: "the clock to advance") { host, resume in
             let id = host.clock.advance(goal, heartbeats, limit: limit) { resume($0.mapError { $0 }) }
             return { host.clock.cancelAdvance(id) }

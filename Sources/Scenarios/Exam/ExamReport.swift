@@ -277,7 +277,7 @@ extension ExamReport: CustomStringConvertible {
     public var json: String { value.compact }
 
     /// A self-contained HTML report with a diagram of each test case.
-    public var html: String { HTMLReport.html("exam.html", value) }
+    public var html: String { HTMLReport.html("exam.html", json: value.compact) }
 
     /// The report in the JUnit XML format, for CI systems.
     public var junit: String {

@@ -223,7 +223,7 @@ extension AlertReport {
         )
     }
 
-    var html: String { HTMLReport.html("alerts.html", value) }
+    var html: String { HTMLReport.html("alerts.html", json: value.compact) }
 
     var json: String { value.prettyJSON }
 

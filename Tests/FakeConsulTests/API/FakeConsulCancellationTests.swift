@@ -122,6 +122,20 @@ struct FakeConsulCancellationTests {
         }
     }
 
+    @Test func advance_endsEarly_whenItIsCancelledAndNothingSleeps() async throws {
+        try await withFakeConsul(.init(servers: 3, seed: 1, clock: .manual)) { consul in
+            let start = await consul.now
+            let advance = Task { try await consul.advance(by: .seconds(30_000_000)) }
+            while await consul.now == start {
+                await Task.yield()
+            }
+
+            advance.cancel()
+            await #expect(throws: CancellationError.self) { try await advance.value }
+            await expectEqual(pending(in: consul), Pending())
+        }
+    }
+
     @Test func advance_throws_whenTheSimulationStopsFirst() async throws {
         try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
             let tasks = try await startLongAdvance(in: consul)

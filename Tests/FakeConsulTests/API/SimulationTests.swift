@@ -14,6 +14,7 @@ func simulate(
 ) async throws -> SimulationReport {
     var options = options
     options.seed = seed
+    options.reportDirectory = options.reportDirectory ?? ""
     return try await FakeConsul.simulate(options, timeLimit: timeLimit, allowsInconclusive: true, body)
 }
 

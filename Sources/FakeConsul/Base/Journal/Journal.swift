@@ -20,6 +20,10 @@ final class Journal {
     private(set) var coverage = JournalCoverage()
     /// The number of requests that are not the simulation's own, including those that were dropped or cleared.
     private(set) var clientRequestCount = 0
+    /// True to keep what new HTTP requests write and read.
+    var keepsDetails = false
+    /// The requests whose log entries have not been committed.
+    private var proposals: [RequestDetails.LogPosition: RequestDetails] = [:]
 
     static let defaultCapacity = 10_000
     static let maxCapacity = 1_000_000
@@ -51,6 +55,10 @@ final class Journal {
                 requestIndex: request.rawQuery.isEmpty ? 0 : request.query["index"].flatMap { UInt64($0) } ?? 0,
                 process: request.sender?.process
             )
+        }
+
+        if keepsDetails {
+            update(id) { $0.details = RequestDetails(request, id: id) }
         }
     }
 
@@ -156,6 +164,7 @@ final class Journal {
             record.endedAt = now
             record.bytes = response.body.count
             record.isTruncated = !isComplete
+            record.details?.record(response, to: record)
 
             if record.isError, isComplete {
                 record.message = String(decoding: response.body.prefix(200), as: UTF8.self)
@@ -227,6 +236,17 @@ final class Journal {
     func recordRead(_ id: RequestID, upTo index: UInt64, in datacenter: String, now: Instant) {
         guard let outdatedSince = indexes[datacenter]?.firstTime(above: index) else { return }
         update(id) { $0.outdatedFor = now - outdatedSince }
+    }
+
+    /// Records that a leader has appended a request's write to its log. The client may have disconnected by then.
+    func recordProposal(_ id: RequestID, at position: RequestDetails.LogPosition) {
+        guard keepsDetails, proposals.count < Self.maxCapacity else { return }
+        proposals[position] = (open(id) ?? records.last { $0.details?.id == id })?.details
+    }
+
+    /// Returns the request that a committed entry belongs to; nil for the cluster's own writes.
+    func takeProposal(at position: RequestDetails.LogPosition) -> RequestDetails? {
+        proposals.removeValue(forKey: position)
     }
 
     func recordIndex(_ index: UInt64, in datacenter: String, now: Instant) {

@@ -58,6 +58,8 @@ struct JournalRecord {
     var isOwn = false
     /// True if the port was closed, so that the request never arrived.
     var isRefused = false
+    /// Nil unless the journal keeps details.
+    var details: RequestDetails?
 }
 
 extension HTTPMethod {

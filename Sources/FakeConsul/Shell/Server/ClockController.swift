@@ -32,8 +32,8 @@ package final class ClockController {
         let id: Int
         let goal: Goal
         let heartbeats: Heartbeats
-        /// The maximum number of events between two stops.
-        let limit: Int
+        /// The maximum number of events between two stops; nil for no limit.
+        let limit: Int?
         let completion: (Result<Void, FakeConsulError>) -> Void
         /// Set when the advance starts.
         var target: Instant?
@@ -183,6 +183,9 @@ package final class ClockController {
 
     // MARK: Advancing the clock
 
+    /// The number of events after which an advance without a limit gives the event loop a turn, to notice a cancellation.
+    private static let eventsPerSlice = 4_096
+
     var isAdvancing: Bool { !advances.isEmpty }
 
     /// Advances the clock. Everything that falls due happens in order. When a sleeping client wakes up, the clock waits
@@ -193,7 +196,7 @@ package final class ClockController {
     func advance(
         _ goal: Goal,
         _ heartbeats: Heartbeats = .lapse,
-        limit: Int = World.maxEventsPerAdvance,
+        limit: Int? = World.maxEventsPerAdvance,
         completion: @escaping (Result<Void, FakeConsulError>) -> Void
     ) -> Int {
         lastAdvanceID += 1
@@ -229,8 +232,14 @@ package final class ClockController {
             }
 
             do throws(FakeConsulError) {
-                try move(simulation, to: min(target, sleepers.next ?? target), atMost: advance.limit)
+                try move(
+                    simulation,
+                    to: min(target, sleepers.next ?? target),
+                    atMost: advance.limit ?? Self.eventsPerSlice
+                )
             } catch {
+                guard advance.limit != nil else { return loop.later(owner: self) { $0.continueAdvance() } }
+
                 endAdvance(in: simulation, with: .failure(error))
                 continue
             }

@@ -3,10 +3,8 @@
 /// The result of one run of the user's tasks.
 struct SimulationOutcome: Sendable {
     var report: SimulationReport
-    /// The last requests before the failure.
-    let lastRequests: [JournalEntry]
-    /// The virtual time at which the run started.
-    let start: Instant
+    /// Nil unless the run has recorded its timeline.
+    let details: FailureReport.Details?
     /// Nil if the run has passed or is inconclusive.
     var failure: SimulationFailure?
 }

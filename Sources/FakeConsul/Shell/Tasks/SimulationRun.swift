@@ -22,6 +22,8 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         var faults: Set<Int>?
         /// True for a rerun after a failure, which the test framework has already reported.
         var isRerun = false
+        /// True for the last rerun, which the report describes.
+        var recordsTimeline = false
     }
 
     private enum Phase {
@@ -32,6 +34,8 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     let scheduler: TaskScheduler
     let settings: Settings
     package let evidence = SimulationEvidence()
+    let commits: CommitTracker
+    private let timeline: TimelineRecorder?
     private let start: Instant
     private var loop: EventLoop { host.loop }
 
@@ -87,6 +91,8 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         self.settings = settings
         scheduler = TaskScheduler(on: host.loop)
         start = host.now
+        commits = CommitTracker(host.world.cluster)
+        timeline = settings.recordsTimeline ? TimelineRecorder(host.world, commits: commits) : nil
         orderRandom = SeededRandom(seed: host.plan.seed, name: "task order")
         latencyRandom = SeededRandom(seed: host.plan.seed, name: "client latency")
     }
@@ -192,7 +198,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     }
 
     /// Fails the run and returns false, unless the caller is part of the run. May be called from any thread.
-    func admitsCurrentTask(_ action: String, at callSite: CallSite) -> Bool {
+    func admitsCurrentTask(_ action: String, at callSite: CallSite?) -> Bool {
         // The run calls cancellation handlers and invariants without a task.
         let isInside = scheduler.isCurrent || loop.isCurrent && withUnsafeCurrentTask { $0 == nil }
         if !isInside {
@@ -411,8 +417,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
                 faults: faults,
                 traceHash: hexadecimal(hash.value)
             ),
-            lastRequests: failure == nil ? [] : host.world.journalReader.entries(.all, limit: 8),
-            start: start
+            details: timeline?.details
         )
 
         for (_, task) in tasks.sorted(by: { $0.key < $1.key }) {

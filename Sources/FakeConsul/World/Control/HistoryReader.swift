@@ -287,11 +287,11 @@ struct LoadReader {
                 return index
             }
 
-            if let index = indexesByAddress[record.client] {
+            if let index = indexesByAddress[record.process ?? record.client] {
                 return index
             }
 
-            var name = record.clientName
+            var name = record.process ?? record.clientName
             if indexes[name] == nil, indexes.count >= Self.maxClients {
                 name = "others"
             }
@@ -302,7 +302,7 @@ struct LoadReader {
             }
 
             indexes[name] = index
-            indexesByAddress[record.client] = index
+            indexesByAddress[record.process ?? record.client] = index
             return index
         }
 

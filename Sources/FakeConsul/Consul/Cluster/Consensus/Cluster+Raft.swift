@@ -15,18 +15,20 @@ extension Cluster {
     func propose(
         _ command: Command,
         on leader: Agent,
+        for request: RequestID? = nil,
         then completion: @escaping ClusterCompletion<CommandResult>
     ) {
         guard let server = leader.server else { return completion(self, .failure(.noKnownServers)) }
 
         if server.disk.isWriting {
-            return postpone(command, on: leader, server, then: completion)
+            return postpone(command, on: leader, server, for: request, then: completion)
         }
 
         var raftError: RaftError?
         withRaft(leader) { raft in
             do throws(RaftError) {
-                awaitCommit(of: try raft.propose(command), by: leader, server, then: completion)
+                let index = try raft.propose(command)
+                awaitCommit(of: index, term: raft.term, by: leader, server, for: request, then: completion)
             } catch {
                 raftError = error
             }
@@ -40,10 +42,16 @@ extension Cluster {
     /// Calls `completion` when the leader has applied a new entry.
     func awaitCommit(
         of index: LogIndex,
+        term: Term,
         by leader: Agent,
         _ server: Server,
+        for request: RequestID?,
         then completion: @escaping ClusterCompletion<CommandResult>
     ) {
+        if let request {
+            journal.recordProposal(request, at: .init(datacenter: leader.identity.datacenter, index: index, term: term))
+        }
+
         let startedAt = now
         leader.metrics.count(.raftApply, at: now)
         server.proposals[index] = { cluster, outcome in

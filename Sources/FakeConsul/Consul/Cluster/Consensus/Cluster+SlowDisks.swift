@@ -106,11 +106,14 @@ extension Cluster {
         _ command: Command,
         on leader: Agent,
         _ server: Server,
+        for request: RequestID?,
         then completion: @escaping ClusterCompletion<CommandResult>
     ) {
         server.disk.lastNumber += 1
         let number = server.disk.lastNumber
-        server.disk.proposals.append(DiskQueue.Proposal(number: number, command: command, completion: completion))
+        server.disk.proposals.append(
+            DiskQueue.Proposal(number: number, command: command, request: request, completion: completion)
+        )
         runAfter(Self.enqueueTimeout, at: leader) { cluster in
             guard let position = server.disk.proposals.firstIndex(where: { $0.number == number }) else {
                 return
@@ -129,7 +132,14 @@ extension Cluster {
             do throws(RaftError) {
                 let indexes = try raft.propose(contentsOf: batch.map(\.command))
                 for (index, proposal) in zip(indexes ?? 0...0, batch) {
-                    awaitCommit(of: index, by: leader, server, then: proposal.completion)
+                    awaitCommit(
+                        of: index,
+                        term: raft.term,
+                        by: leader,
+                        server,
+                        for: proposal.request,
+                        then: proposal.completion
+                    )
                 }
             } catch {
                 raftError = error

@@ -159,6 +159,8 @@ struct DiskQueue {
     struct Proposal {
         let number: Int
         let command: Command
+        /// The client's request; nil for the cluster's own writes.
+        let request: RequestID?
         let completion: ClusterCompletion<CommandResult>
     }
 

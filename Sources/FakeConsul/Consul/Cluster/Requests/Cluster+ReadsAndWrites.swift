@@ -302,7 +302,7 @@ extension Cluster: ParkedQueriesDelegate {
             }
             work(self, leader, done)
         case .propose(let command, let render):
-            propose(command, on: leader) { cluster, outcome in
+            propose(command, on: leader, for: replyTarget.caller.id) { cluster, outcome in
                 recordLatency(cluster.now)
                 do throws(ConsulError) {
                     cluster.finish(try render(outcome.get()), for: replyTarget)

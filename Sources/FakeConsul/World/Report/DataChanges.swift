@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: MIT
+
+/// Describes what a log entry has done to sessions, locks, services and checks.
+struct DataChanges {
+    typealias Change = (kind: String, text: String, relevance: RunTimeline.Relevance)
+
+    let old: StateSnapshot
+    let new: StateSnapshot
+    /// Nil for Raft's own entries, which follow a restore or a loss of data.
+    let command: Command?
+    /// True if the entry is a client's write.
+    let isRequested: Bool
+
+    private static let maxLockHolders = 200
+
+    var all: [Change] { catalog + sessions + locks }
+
+    /// False for a write that the store has rejected, such as a lost CAS, or that has left the data as it was.
+    var hasEffect: Bool {
+        switch command {
+        case .kv, .session, .transaction, .register, .deregister:
+            [new.kv.maxIndex, new.sessions.index, new.catalog.indexes.newest].contains(new.appliedIndex)
+        default:
+            true
+        }
+    }
+
+    private var sessions: [Change] {
+        guard old.sessions.index != new.sessions.index else { return [] }
+
+        if case .session(let change) = command {
+            guard case .delete(let id) = change, !isRequested, let session = old.sessions[id] else { return [] }
+            return [("TTL", "session \(id) is invalidated: its TTL of \(session.ttl) expired", .anomaly)]
+        }
+
+        return old.sessions.all.filter { new.sessions[$0.id] == nil }.map { session in
+            let healthy = new.catalog.checks(onNode: session.node).filter { $0.value.status != .critical }
+            let failed = session.checkIDs.first { id in !healthy.contains { $0.value.id == id } }
+            let reason = failed.map { ": check \($0) on \(session.node) is critical or gone" } ?? ""
+            return ("session", "session \(session.id) is invalidated\(reason)", .anomaly)
+        }
+    }
+
+    private var locks: [Change] {
+        guard old.kv.holderVersion != new.kv.holderVersion || command == nil else { return [] }
+
+        func locks(in state: StateSnapshot, notIn other: StateSnapshot) -> [(key: KVKey, session: String)] {
+            state.kv.holders(upTo: Self.maxLockHolders).filter { other.kv.pairs[$0.key]?.session != $0.session }
+        }
+
+        let released = locks(in: old, notIn: new).map { key, session -> Change in
+            let verb = isRequested ? "releases" : "loses"
+            return (verb, "session \(session) \(verb) the lock \(key.text)", isRequested ? .change : .anomaly)
+        }
+        let acquired = locks(in: new, notIn: old).map { key, session -> Change in
+            ("acquires", "session \(session) acquires the lock \(key.text)", .change)
+        }
+        return released + acquired
+    }
+
+    private var catalog: [Change] {
+        guard old.catalog.indexes.newest != new.catalog.indexes.newest else { return [] }
+
+        let before = states(in: old.catalog)
+        let after = states(in: new.catalog)
+        return Set(before.keys).union(after.keys).filter { before[$0] != after[$0] }.sorted(by: >).map { name in
+            let text = "\(name) is \(after[name] ?? "deregistered")"
+            return (text, text, .error)
+        }
+    }
+
+    /// Returns the state of each service and check that the entry may have changed.
+    private func states(in catalog: Catalog) -> [String: String] {
+        let nodes =
+            switch command {
+            case .register(let command): [command.node.name]
+            case .deregister(let command): [command.node]
+            default: catalog.nodes.map(\.value.value.name)
+            }
+
+        var states: [String: String] = [:]
+        for node in nodes {
+            for record in catalog.services(onNode: node) {
+                states["service \(record.value.service.id) on \(node)"] = "registered"
+            }
+            for check in catalog.checks(onNode: node) {
+                states["check \(check.value.id) on \(node)"] = check.value.status.name
+            }
+        }
+
+        return states
+    }
+}

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: MIT
+
+/// The report of a failed run of the user's code, as text and as HTML.
+struct FailureReport {
+    /// What a `TimelineRecorder` has collected.
+    struct Details: Sendable {
+        let timeline: RunTimeline
+        /// The data of the diagram, from `HistoryReader`.
+        let history: JSONValue
+        let raftMultiplier: Int
+    }
+
+    let run: SimulationReport
+    /// The number of faults before shrinking; nil if they were not shrunk.
+    var faultCount: Int?
+    var details: Details?
+
+    private static let maxHTMLRows = 1_000
+
+    var text: String {
+        var lines = ["Seed \(run.seed) failed after \(RunTimeline.format(run.duration)): \(run.verdict.reason)"]
+
+        if let faultCount, faultCount > run.faults.count {
+            let heading = "Faults that cause it (\(run.faults.count) of \(faultCount)):"
+            lines.append(run.faults.isEmpty ? "It also fails without faults." : heading)
+        } else if !run.faults.isEmpty {
+            lines.append("Faults:")
+        }
+        lines += run.faults.map { "  \(RunTimeline.format($0.time))  \($0.summary)" }
+
+        if let timeline = details?.timeline, !timeline.rows.isEmpty {
+            lines += ["Timeline:"] + timeline.lines
+        }
+
+        return lines.joined(separator: "\n")
+    }
+
+    /// Returns the page that scenarios have; nil if there is nothing to show.
+    ///
+    /// - Parameter command: the command that repeats the run.
+    func html(title: String, command: String) -> String? {
+        guard let details, !details.timeline.rows.isEmpty else { return nil }
+
+        let rows = details.timeline.selection(limit: Self.maxHTMLRows).map { position -> JSONValue in
+            let row = details.timeline.rows[position]
+            let time = JSONValue.number(GoFloat.json(row.time.inSeconds))
+            return .object(merging: ["from": time, "label": "\(row.source): \(row.summary)"])
+        }
+
+        let total = details.timeline.rows.count + details.timeline.droppedCount
+        let check: JSONMembers = ["what": run.verdict.reason, "verdict": run.verdict.name, "reason": ""]
+        let data: JSONMembers = [
+            "scenario": "\(title), seed \(run.seed)",
+            "summary": total > rows.count ? "The list shows \(rows.count) of \(total) events." : "",
+            "verdict": run.verdict.name,
+            "command": command,
+            "raft_multiplier": details.raftMultiplier,
+            "trace": run.traceHash,
+            "expectations": [check.document],
+            "timeline": rows,
+            "history": details.history,
+        ]
+        return HTMLReport.html("report.html", json: data.document.orderedJSON)
+    }
+}

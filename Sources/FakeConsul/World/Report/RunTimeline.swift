@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: MIT
+
+/// The faults, cluster events and requests of a run, in order.
+struct RunTimeline: Sendable {
+    /// How likely a row is to explain a failure.
+    enum Relevance: Int, Comparable {
+        /// A request that succeeded as usual.
+        case routine
+        /// Something that also happens without faults, such as a lock that changes hands.
+        case change
+        /// A request that failed or was slow.
+        case error
+        /// Something that clients often get wrong, such as a stale read or an invalidated session.
+        case anomaly
+        case fault
+
+        static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
+
+        func lowered(by steps: Int) -> Self? {
+            Self(rawValue: rawValue - steps)
+        }
+    }
+
+    struct Row: Sendable {
+        /// The time since the start of the run. For a request, that of its response.
+        let time: Duration
+        /// `fault`, `cluster`, or the sender of a request.
+        let source: String
+        let text: String
+        /// The same for rows that differ only in their values.
+        let kind: String
+        let relevance: Relevance
+        var isRequest = false
+        /// The number of equal requests that the row stands for, and the time of the last one.
+        var repetitions: (count: Int, until: Duration)?
+
+        var summary: String {
+            text.shortened(to: 1_000).withShortIDs.shortened(to: 240)
+                + (repetitions.map { " (\($0.count) times until \(RunTimeline.format($0.until)))" } ?? "")
+        }
+    }
+
+    let rows: [Row]
+    let duration: Duration
+    /// The number of early requests and events that were not kept.
+    var droppedCount = 0
+
+    /// The number of rows in a test's output.
+    static let maxRows = 32
+    /// The number of requests after an unusual one that show how its sender reacted.
+    private static let reactionLength = 3
+
+    /// The most relevant rows as a table, with `...` where others are left out.
+    var lines: [String] {
+        let shown = selection(limit: Self.maxRows)
+        let timeWidth = Self.format(duration).count
+        let sources = shown.map { rows[$0].source.shortened(to: 24) }
+        let sourceWidth = sources.map(\.count).max() ?? 0
+        let gap = "  " + Self.padding("...", to: timeWidth) + "..."
+
+        var lines = droppedCount > 0 ? ["  (\(droppedCount) earlier requests and events were not kept)"] : []
+        var next = 0
+        for (position, source) in zip(shown, sources) {
+            if position > next {
+                lines.append(gap)
+            }
+
+            let time = Self.format(rows[position].time)
+            let columns = [Self.padding(time, to: timeWidth) + time, source + Self.padding(source, to: sourceWidth)]
+            lines.append(([""] + columns + [rows[position].summary]).joined(separator: "  "))
+            next = position + 1
+        }
+
+        return lines + (next < rows.count ? [gap] : [])
+    }
+
+    /// Returns the positions of the most relevant rows, in order. Among equals, those closest to a fault or to the end
+    /// of the run are chosen.
+    func selection(limit: Int) -> [Int] {
+        guard rows.count > limit else { return Array(rows.indices) }
+
+        var distances = rows.indices.map { rows[$0].relevance == .fault ? 0 : rows.count - $0 }
+        for position in rows.indices.dropFirst() {
+            distances[position] = min(distances[position], distances[position - 1] + 1)
+        }
+
+        let ranks = relevanceInContext().map { $0?.rawValue ?? -1 }
+        let best = rows.indices.sorted { (ranks[$0], -distances[$0], $0) > (ranks[$1], -distances[$1], $1) }
+        return best.prefix(limit).sorted()
+    }
+
+    /// Lowers the relevance of frequent rows, and raises that of the requests around relevant ones.
+    private func relevanceInContext() -> [Relevance?] {
+        var own: [Relevance?] = rows.map(\.relevance)
+        for similar in Dictionary(grouping: rows.indices, by: { rows[$0].source + rows[$0].kind }).values {
+            for position in similar.dropFirst().dropLast() {
+                own[position] = rows[position].relevance.lowered(by: 2)
+            }
+        }
+
+        var result = own
+        func raise(_ positions: some Sequence<Int>, to relevance: Relevance?) {
+            guard let relevance else { return }
+            for position in positions {
+                result[position] = max(result[position] ?? .routine, relevance)
+            }
+        }
+
+        raise(rows.indices.suffix(Self.reactionLength), to: .fault)
+        for requests in Dictionary(grouping: rows.indices.filter { rows[$0].isRequest }, by: { rows[$0].source }).values
+        {
+            raise(requests.suffix(2), to: .anomaly)
+            for (number, position) in requests.enumerated() {
+                let neighbours = requests[max(0, number - 1)..<min(requests.count, number + 1 + Self.reactionLength)]
+                raise(neighbours, to: own[position]?.lowered(by: 1))
+            }
+        }
+
+        return result
+    }
+
+    /// Formats a time in seconds with three decimals: `12.300s`.
+    static func format(_ time: Duration) -> String {
+        "\(time.milliseconds / 1000).\(String(1000 + time.milliseconds % 1000).dropFirst())s"
+    }
+
+    private static func padding(_ text: String, to width: Int) -> String {
+        String(repeating: " ", count: max(0, width - text.count))
+    }
+}

@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulTestSupport
+import Foundation
+import Testing
+
+@testable import FakeConsul
+
+/// The report of a failed run shows what the client could not see.
+struct SimulationReportTests {
+    private struct Planted: Error {}
+
+    /// Runs the body, fails the run, and returns the report.
+    private func report(
+        servers: Int = 1,
+        directory: String = "",
+        _ body: @escaping @Sendable (FakeConsul.Simulation) async throws -> Void
+    ) async throws -> String {
+        var options = FakeConsul.Options(servers: servers, clients: 1)
+        options.reportDirectory = directory
+        let error = try await simulationError(options) { sim in
+            try await body(sim)
+            throw Planted()
+        }
+
+        expect(error.reason, contains: "threw Planted")
+        // The command is only offered if the run with a timeline has the same trace as the one without.
+        expect(error.reason, contains: "Repeat it with")
+        return error.reason
+    }
+
+    private func line(with text: String, in report: String) throws -> String {
+        String(try require(report.split(separator: "\n").first { $0.contains(text) }, report))
+    }
+
+    @Test func write_isShownAsApplied_onlyIfItChangedData() async throws {
+        let report = try await report { sim in
+            try await sim.consul.inject(
+                .wire(WireRule("lost", RequestMatch(method: "PUT"), .reset(afterBytes: 1), count: 2))
+            )
+            for value in ["first", "second", "third"] {
+                _ = try? await sim.send("PUT", "/v1/kv/a?cas=0", body: Array(value.utf8))
+            }
+        }
+
+        try expect(line(with: #""first" -> connection reset"#, in: report), contains: "but it was applied at")
+        try expect(!line(with: #""second" -> connection reset"#, in: report).contains("applied"))
+        expect(report, contains: #""third" -> 200 false (CAS lost)"#)
+    }
+
+    @Test func write_isShownAsApplied_whenItsClientHasGivenUp() async throws {
+        let report = try await report { sim in
+            try await sim.consul.inject(.pause("c1"), for: .seconds(2))
+            let write = sim.spawn { try await sim.clients[0].send("PUT", "/v1/kv/a") }
+            try await sim.clock.sleep(for: .seconds(1))
+            write.cancel()
+            try await sim.clock.sleep(for: .seconds(2))
+        }
+
+        try expect(line(with: "the client disconnected", in: report), contains: "but it was applied at 2.0")
+        try expect(line(with: "starts: pause c1", in: report), contains: "0.000s")
+        try expect(line(with: "ends: pause c1", in: report), contains: "2.000s")
+    }
+
+    @Test func staleRead_isShown_amongManyOtherRequests() async throws {
+        let report = try await report(servers: 3) { sim in
+            let leader = try await sim.consul.agent(require(sim.consul.leader))
+            let follower = try require(sim.servers.first { $0.name != leader.name })
+            try await leader.kv.put("a", "old")
+            try await sim.clock.sleep(for: .seconds(1))
+            try await sim.consul.inject(.partition([[.named(follower.name)]]))
+
+            for round in 1...120 {
+                try await leader.send("PUT", "/v1/kv/a", body: Array("\(round)".utf8))
+                try await sim.clock.sleep(for: .milliseconds(50))
+                if round == 60 {
+                    try await follower.send("GET", "/v1/kv/a?stale")
+                }
+            }
+        }
+
+        try expect(line(with: #"?stale -> 200 "old""#, in: report), contains: "stale: the server was 3.")
+        expectEqual(report.split(separator: "\n").count { $0.contains("s  ") }, RunTimeline.maxRows)
+    }
+
+    @Test func invalidatedSessions_areShownWithTheReason() async throws {
+        let report = try await report { sim in
+            _ = try await sim.kv.acquire("a", session: sim.sessions.create(ttl: .seconds(10)))
+            _ = try await sim.clients[0].sessions.create()
+            try await sim.sessions.destroy(sim.sessions.create(ttl: .seconds(11)))
+            try await sim.consul.inject(.crash("c1"))
+            try await sim.eventually(within: .seconds(60)) { sim.committed.sessions.isEmpty }
+        }
+
+        expect(report, contains: "acquires the lock a")
+        expect(report, contains: "is invalidated: its TTL of 10s expired")
+        expect(report, contains: "loses the lock a")
+        expect(report, contains: "is invalidated: check serfHealth on c1 is critical")
+        expect(!report.contains("TTL of 11s"))
+    }
+
+    @Test func repetitions_areFolded_andTokensHidden() async throws {
+        let report = try await report { sim in
+            try await sim.consul.inject(.crash("c1"))
+            for _ in 1...50 {
+                _ = try? await sim.clients[0].send("GET", "/v1/kv/a?token=secret")
+            }
+        }
+
+        try expect(line(with: "token=<hidden> -> connection refused", in: report), contains: "(50 times until")
+    }
+
+    @Test func selection_keepsARareEventAndTheReactionToIt() {
+        let rows = (0..<500).map { number in
+            RunTimeline.Row(
+                time: .seconds(number),
+                source: "worker",
+                text: "",
+                kind: number == 200 ? "lost" : "refused",
+                relevance: number == 200 ? .anomaly : .error,
+                isRequest: true
+            )
+        }
+
+        let selection = RunTimeline(rows: rows, duration: .seconds(500)).selection(limit: 9)
+        expectEqual(selection, [0, 199, 200, 201, 202, 203, 497, 498, 499])
+    }
+
+    @Test func html_isWrittenToThePrintedPath() async throws {
+        let folder = FileManager.default.temporaryDirectory.appendingPathComponent("\(UUID())").path
+        defer { try? FileManager.default.removeItem(atPath: folder) }
+
+        let report = try await report(directory: folder) { try await $0.kv.put("a", "</script>planted") }
+        let path = try require(line(with: "HTML timeline: ", in: report).cut(at: ": ")).1
+        let html = try String(contentsOfFile: path, encoding: .utf8)
+        expect(html, contains: #"\u003c/script\u003eplanted"#)
+        expect(html, contains: #""leader","#)
+    }
+
+    @Test func report_isComplete_whenTheHTMLCannotBeWritten() async throws {
+        let report = try await report(directory: "/dev/null/reports") { try await $0.kv.put("a", "b") }
+        expect(report, contains: "Cannot write the HTML timeline: ")
+    }
+}
