@@ -77,8 +77,8 @@ private struct Simplification: Sendable {
         removingElements(of: "step"),
         removingElements(of: "load"),
         Simplification(applies: { path, _ in path == ["duration"] }),
-        // Without `for`, a fault would never end.
-        Simplification(applies: { path, _ in isInStepOrLoad(path) && path.last != "for" }),
+        // Without `for`, a fault would never end. Without `only` or `to`, it would affect more traffic.
+        Simplification(applies: { path, _ in isInStepOrLoad(path) && !["for", "only", "to"].contains(path.last) }),
         Simplification(applies: { isInStepOrLoad($0) && $0.last != "seed" && $1.half != nil }, edit: { $0.half }),
     ]
 

@@ -93,6 +93,20 @@ struct ScenarioRunTests {
         expectEqual(short.expectations.count, 1)
     }
 
+    @Test(arguments: [Fault.partition([["c1"]], only: .rpc), .lose("c1", to: .servers, Ratio(1, in: 1))])
+    func minimizedScenario_doesNotWidenAFault(_ fault: Fault) {
+        let scenario = Scenario("The client agent cannot reach its server.", servers: 1, clients: 1) {
+            Load("orders", .writers(1, keys: "orders/", rate: .perSecond(1)))
+            Step(at: .seconds(1), .fault(fault), for: .seconds(60))
+            Expect("errors of orders < 1")
+        }
+
+        let short = scenario.minimized(seed: 1)
+        expectEqual(short.seed, 1)
+        let kept: Fault? = if case .fault(let fault)? = short.steps.first?.action { fault } else { nil }
+        expectEqual(kept, fault)
+    }
+
     @Test func minimizedScenario_failsTheSameExpectation() throws {
         let scenario = Scenario(
             "The holder is stopped, and works on afterwards.",
