@@ -113,7 +113,7 @@ struct GossipTimings: Equatable, Sendable {
     }
 
     func expectedConfirmations(known: Int) -> Int {
-        let wanted = max(0, suspicionMultiplier - 2)
+        let wanted = max(2, suspicionMultiplier) - 2
         return known - 2 < wanted ? 0 : wanted
     }
 
@@ -121,7 +121,9 @@ struct GossipTimings: Equatable, Sendable {
     /// `suspicionTimeout`).
     private func shortestSuspicion(known: Int) -> Duration {
         let scale = max(1, naturalLogarithm(Double(max(1, known))) / naturalLogarithm(10))
-        return .nanoseconds(Int64(Double((probeInterval * suspicionMultiplier).nanoseconds) * scale))
+        let nanoseconds = Double(probeInterval.nanoseconds) * Double(suspicionMultiplier) * scale
+        // The limit of about three years keeps extreme settings from overflowing.
+        return .nanoseconds(Int64(min(max(0, nanoseconds), 1e17)))
     }
 
     private func confirmedSuspicion(

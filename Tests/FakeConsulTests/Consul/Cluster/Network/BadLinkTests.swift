@@ -61,6 +61,17 @@ struct BadLinkTests {
         expectEqual(world.value(of: "a", at: old.name), "old")
     }
 
+    @Test(arguments: [
+        #""probe_interval":"2500000h""#, #""suspicion_mult":\#(Int.max)"#, #""suspicion_mult":\#(Int.min)"#,
+    ])
+    func cluster_recovers_whenAGossipSettingIsExtreme(_ setting: String) throws {
+        let world = try TestWorld(servers: 3, clients: 1, json: #"{"gossip_lan":{\#(setting)}}"#)
+        try world.inject(.lose("c1", Ratio(7, in: 10)), for: .seconds(20))
+        try world.inject(.partition([["c1"]]), for: .seconds(8))
+        world.advance(by: .seconds(120))
+        expect(world.put("a", "1", at: "c1"))
+    }
+
     @Test func autopilot_getsNoStatistics_whenTheyTakeOverASecond() throws {
         let world = try Self.cluster(seed: 1)
         let leader = try require(world.leader)
