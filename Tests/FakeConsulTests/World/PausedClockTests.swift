@@ -33,6 +33,24 @@ struct PausedClockTests {
         )
     }
 
+    @Test(arguments: [Fault.partition([["c1"]]), .partition([["c1"]], only: .rpc), .partition([[.leader]])])
+    func write_waitsDuringACut_butNotAfterIt(_ fault: Fault) throws {
+        let world = try TestWorld(servers: 3, clients: 1, json: #"{"performance":{"raft_multiplier":5}}"#)
+        func write() -> String? {
+            Self.send("PUT", "/v1/kv/a", "1", at: world["c1"].number, in: world)?.text
+        }
+
+        expectEqual(write(), "true")
+        let cut = try world.inject(fault)
+        expectNil(write())
+        world.advance(by: .seconds(1))
+        world.undo(cut)
+        expectEqual(write(), "true")
+
+        world.advance(by: .seconds(10))
+        expect(!world.cluster.tcp.isRecovering)
+    }
+
     /// The rows of the ACL matrix have a request for every route and method.
     @Test(arguments: ["leader", "follower", "client"], ["", "consistent", "stale", "cached", "dc=dc2"])
     func everyEndpoint_responds(at role: String, with parameter: String) throws {

@@ -17,6 +17,8 @@ final class TCPNetwork {
     private let links: Links
     /// The sockets of each machine that are not closed, by number.
     private var sockets: [MachineID: [Int: TCPSocket]] = [:]
+    /// The numbers of the sockets that still wait for a timer, although their link has healed.
+    private var recovering: Set<Int> = []
     private var lastNumber = 0
 
     init(on machines: Machines<Cluster>) {
@@ -83,6 +85,7 @@ final class TCPNetwork {
                 $0.tcp.dial(socket, attempt: attempt + 1, until: deadline)
             }
         } else {
+            socket.isStalled = true
             machines.schedule(at: deadline, on: socket.machine) { $0.tcp.fail(socket, .dialTimeout, in: $0) }
         }
     }
@@ -209,7 +212,12 @@ final class TCPNetwork {
     /// Schedules the kernel's next attempt. On a link that only loses some packets, it counts as a message in transit.
     private func retry(_ socket: TCPSocket, after pause: Duration, _ attempt: @escaping (Cluster) -> Void) {
         if isCut(socket) {
-            machines.schedule(at: now + pause, attempt)
+            socket.isStalled = true
+            machines.schedule(at: now + pause) { cluster in
+                socket.isStalled = false
+                cluster.tcp.recovering.remove(socket.number)
+                attempt(cluster)
+            }
         } else {
             machines.send(to: nil, after: pause, attempt)
         }
@@ -224,6 +232,7 @@ final class TCPNetwork {
 
         stopKeepAlive(of: socket)
         socket.state = .closing
+        recovering.remove(socket.number)
 
         // A frozen server must not collect the sockets of all callers that have given up.
         let delivery: TCPSocket.Delivery = peer.onFailure == nil ? .kernel : .background
@@ -261,6 +270,7 @@ final class TCPNetwork {
         let peer = socket.peer
         let hasSentEnd = socket.state == .closing && socket.sendQueue.isEmpty
         stopKeepAlive(of: socket)
+        recovering.remove(socket.number)
         sockets[socket.machine]?[socket.number] = nil
         socket.invalidate()
 
@@ -293,6 +303,9 @@ final class TCPNetwork {
 
     // MARK: Health
 
+    /// True if a connection continues once time passes, because the cut that has stalled it is over.
+    var isRecovering: Bool { !recovering.isEmpty }
+
     /// Returns true if the socket can't make progress until a fault ends.
     func isCut(_ socket: TCPSocket) -> Bool {
         !links.passesBothWays(.rpc, between: socket.machine, and: socket.remote)
@@ -312,6 +325,13 @@ final class TCPNetwork {
     func linksChanged(at machine: MachineID?) {
         for socket in sockets(of: machine) {
             watch(socket)
+            guard socket.isStalled else { continue }
+
+            if socket.isUsable, links[socket.machine] == .running, !isCut(socket) {
+                recovering.insert(socket.number)
+            } else {
+                recovering.remove(socket.number)
+            }
         }
     }
 

@@ -80,6 +80,8 @@ final class TCPSocket {
     var awaitsAcknowledgement = false
     /// The number of consecutive transmissions that were not acknowledged.
     var losses = 0
+    /// True while the socket waits for a retry or a dial timeout that doesn't count as a message in transit.
+    var isStalled = false
     /// The arrival time of the latest message. Later messages don't overtake it.
     var lastArrival: Instant
 
