@@ -119,6 +119,8 @@ final class ControlCommandRunner {
 
         if !hasResponded {
             forwarded[id] = sent
+            // Commands run after the host has settled its requests. With a paused clock, nothing else wakes it again.
+            host.loop.later {}
         }
     }
 

@@ -55,6 +55,13 @@ struct HostLiveTests {
         }
     }
 
+    @Test func forwardedWrite_completes_whenTheClockIsPaused() async throws {
+        try await withSimulation { consul, port in
+            try await consul.setClock(.manual)
+            try expect(TestClient.exchange("PUT /sim/v1/agents/s2/v1/kv/a", "1", at: port), hasSuffix: "true")
+        }
+    }
+
     @Test func requestsToAgents_areForwarded_andBreakWithTheAgent() async throws {
         try await withSimulation { consul, port in
             try expect(
