@@ -18,8 +18,7 @@ extension FakeConsul {
         public var servers: [Agent] { consul.servers }
         /// The client agents. Each has its own ``Agent/transport``.
         public var clients: [Agent] { consul.clients }
-        /// The executor of the simulation's tasks. Code that creates unstructured tasks must pass it to
-        /// `Task(executorPreference:)`.
+        /// The executor of the simulation's tasks. Code that takes a task executor can be given this one.
         public var executor: any TaskExecutor { run.scheduler }
 
         package let run: SimulationRun
@@ -37,7 +36,9 @@ extension FakeConsul {
         ) -> Task<Void, Never> {
             let callSite = CallSite(fileID, line)
             guard run.admitsCurrentTask("called spawn", at: callSite) else { return Task {} }
-            return run.spawn("the task spawned at \(callSite)", as: .spawned, operation)
+
+            let process = run.scheduler.currentOrigin?.process
+            return run.spawn("the task spawned at \(callSite)", as: .spawned, in: process, operation)
         }
 
         /// Fails the simulation as soon as the condition is false. From now on, it is checked whenever a task suspends,
@@ -153,7 +154,7 @@ extension FakeConsul {
     }
 }
 
-private struct SeededGenerator: RandomNumberGenerator, Sendable {
+struct SeededGenerator: RandomNumberGenerator, Sendable {
     var random: SeededRandom
 
     mutating func next() -> UInt64 {

@@ -15,17 +15,21 @@ extension FakeConsul {
         var agent: Int?
         /// The ACL token for requests that don't set their own; empty for none.
         var token = ""
+        /// The process that was given this transport, if any.
+        var process: ProcessIncarnation?
 
         func send(_ request: ClientRequest, at callSite: CallSite?) async throws -> ConsulResponse {
             var request = request
             request.agent = agent
             request.token = token
 
-            let role = SimulatedTask.current.get()?.role ?? .body
+            let origin = consul.loop.isCurrent ? consul.loop.simulation?.scheduler.currentOrigin : nil
+            let role = origin?.role ?? .body
+            request.sender = (origin?.process ?? process)?.sender
             request.isOwn = role == .invariant || role == .body && request.isOwn
 
             let line = "\(request.method) \(request.target)"
-            return try await consul.loop.suspend(for: line, at: callSite) { [request] host, resume in
+            return try await consul.loop.suspend(for: line, at: callSite, in: process) { [request] host, resume in
                 if request.isOwn, role == .body {
                     host.loop.simulation?.evidence.countHelperRequest()
                 }

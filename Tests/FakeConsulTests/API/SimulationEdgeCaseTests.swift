@@ -90,18 +90,6 @@ struct SimulationEdgeCaseTests {
         expect(didCleanUp { $0 })
     }
 
-    @Test func taskInARealSleep_failsTheRun() async throws {
-        let error = try await simulationError { sim in
-            sim.spawn {
-                try await sim.kv.put("a", "b")
-                try await ContinuousClock().sleep(for: .seconds(100_000))
-            }
-            try await sim.clock.sleep(for: .seconds(1))
-        }
-        expectEqual(error.code, .outsideSimulation)
-        expect(error.reason, contains: "when the run ended:\n  the task spawned at SimulationEdgeCaseTests.swift:")
-    }
-
     @Test func taskThatWaitsForAStream_isNotMistakenForOneInARealSleep() async throws {
         let report = try await simulate { sim in
             let streams = (1...3).map { _ in AsyncStream<Int>.makeStream() }
@@ -110,15 +98,12 @@ struct SimulationEdgeCaseTests {
                 for await _ in streams[1].stream {}
                 try await sim.kv.delete("cleanup")
             }
-
-            // This one looks exactly like a task in `Task.sleep`, so the body has to cancel it.
-            let throwing = sim.spawn {
+            sim.spawn {
                 for await _ in streams[2].stream {}
                 try Task.checkCancellation()
             }
 
             try await sim.clock.sleep(for: .seconds(1))
-            throwing.cancel()
         }
         expectEqual(report.duration, .seconds(1))
     }

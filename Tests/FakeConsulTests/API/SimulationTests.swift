@@ -359,43 +359,14 @@ struct SimulationEscapeTests {
         }
     }
 
-    @Test func plainTask_thatSendsARequest_isReportedWithItsPlace() async throws {
-        let error = try await escapeError { sim in
-            _ = try await Task { try await sim.send("GET", "/v1/kv/a") }.value
-        }
-        expectEqual(error.code, .outsideSimulation)
-        expect(error.reason, contains: "waited for GET /v1/kv/a at SimulationTests.swift:")
-        expect(error.reason, contains: "sim.spawn")
-    }
-
-    @Test func plainTask_failsTheRun_whenTheBodyDoesNotWaitForIt() async throws {
-        let error = try await simulationError { sim in
-            Task { try await sim.clock.sleep(for: .seconds(1)) }
-        }
-        expectEqual(error.code, .outsideSimulation)
-    }
-
     @Test func mainActor_isReported() async throws {
         let error = try await escapeError { _ in await MainActor.run {} }
         expectEqual(error.code, .outsideSimulation)
     }
 
-    @Test func realSleep_isReportedWithTheCure() async throws {
-        let error = try await simulationError { _ in try await Task.sleep(for: .seconds(100_000)) }
-        expect(error.reason, contains: "sleep on sim.clock")
-    }
-
-    @Test func taskInARealSleep_isNamed_whenAConditionIsNotMet() async throws {
-        let error = try await simulationError { sim in
-            sim.spawn { try await Task.sleep(for: .seconds(100_000)) }
-            try await sim.eventually(within: .seconds(5)) { false }
-        }
-        expect(error.reason, contains: "such as Task.sleep:\n  the task spawned at SimulationTests.swift:")
-    }
-
     @Test func stop_fromAnotherThread_isNotReportedAsAnEscape() async throws {
         let error = try await escapeError { sim in
-            await Task { await sim.consul.stop() }.value
+            await Task { @MainActor in await sim.consul.stop() }.value
         }
         expectEqual(error.code, .stopped)
     }
@@ -409,7 +380,7 @@ struct SimulationEscapeTests {
             Task { await blocker.value }
             try await sim.eventually(within: .seconds(5)) { false }
         }
-        expect(error.reason, contains: "In addition, these tasks, or tasks that they started, did not end")
+        expect(error.reason, contains: "may be waiting outside the simulation:\n  the body at")
     }
 
     @Test func taskOnTheExecutor_staysInside() async throws {

@@ -117,6 +117,33 @@ package final class Locked<Value>: @unchecked Sendable {
     }
 }
 
+/// An object for each thread. A thread must remove its object before it exits.
+struct ThreadLocal<Value: AnyObject>: Sendable {
+    /// Nil if the process has run out of keys. Then no thread has an object.
+    private let key: pthread_key_t?
+
+    init() {
+        var key = pthread_key_t()
+        self.key = pthread_key_create(&key, nil) == 0 ? key : nil
+    }
+
+    var value: Value? {
+        get { reference?.takeUnretainedValue() }
+        nonmutating set {
+            guard let key else { return }
+
+            let old = reference
+            pthread_setspecific(key, newValue.map { Unmanaged.passRetained($0).toOpaque() })
+            old?.release()
+        }
+    }
+
+    private var reference: Unmanaged<Value>? {
+        guard let key, let pointer = pthread_getspecific(key) else { return nil }
+        return .fromOpaque(pointer)
+    }
+}
+
 /// Jobs from other threads for an event loop.
 final class JobQueue: Sendable {
     enum Job {

@@ -15,6 +15,7 @@ struct ClientRequest: Sendable {
     var advancesClock = false
     /// True if the request sets up or inspects data for the test, and doesn't come from the code under test.
     var isOwn = false
+    var sender: Request.Sender?
 
     init(_ method: String, _ target: String, headers: [(name: String, value: String)], body: [UInt8]) {
         self.method = method
@@ -56,6 +57,7 @@ final class ClientExchange {
             )
         }
 
+        parsed.sender = request.sender
         if request.isOwn {
             parsed.markAsOwn()
         }

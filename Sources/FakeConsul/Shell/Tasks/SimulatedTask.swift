@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// The task-local value that marks a task of a simulation.
-///
-/// Child tasks and unstructured tasks inherit it, so it is deallocated only when all of them have ended. This is how a
-/// run notices a `Task { }` that it can't see otherwise.
+/// A task that a run has spawned, such as the body or a process. It is the origin of all tasks that it starts, and
+/// those that aren't detached inherit it as a task-local value.
 final class SimulatedTask: Sendable {
     /// The task's purpose, which decides whether its requests are those of the code under test.
     enum Role {
@@ -20,11 +18,32 @@ final class SimulatedTask: Sendable {
     /// The task's name in messages, such as `the task spawned at OrderTests.swift:12`.
     let name: String
     let role: Role
-    private let onEnd: @Sendable () -> Void
+    let process: ProcessIncarnation?
+    let hasRunEnded: Locked<Bool>
 
-    init(_ name: String, role: Role, onEnd: @escaping @Sendable () -> Void) {
+    init(_ name: String, role: Role, in process: ProcessIncarnation? = nil, on scheduler: TaskScheduler) {
         self.name = name
         self.role = role
+        self.process = process
+        hasRunEnded = scheduler.hasEnded
+    }
+
+    func start(on scheduler: TaskScheduler, _ operation: @escaping @Sendable () async -> Void) -> Task<Void, Never> {
+        // The new task must not extend its parent's lifetime.
+        TaskLifetime.current.withValue(nil) {
+            Self.current.withValue(self) { Task(executorPreference: scheduler, operation: operation) }
+        }
+    }
+}
+
+/// A task-local value that is deallocated when a task and all that have inherited it have ended. This is how a run
+/// notices a `Task { }` that it can't see otherwise.
+final class TaskLifetime: Sendable {
+    static let current = TaskLocal<TaskLifetime?>(wrappedValue: nil)
+
+    private let onEnd: @Sendable () -> Void
+
+    init(onEnd: @escaping @Sendable () -> Void) {
         self.onEnd = onEnd
     }
 

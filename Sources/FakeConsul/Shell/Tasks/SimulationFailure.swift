@@ -85,16 +85,16 @@ struct SimulationFailure: Sendable {
         Self(
             kind: .escape,
             message: "these tasks, or tasks that they started, did not end when they were cancelled:" + list(tasks)
-                + "\nAn unstructured task is not cancelled with the task that started it. " + cure
+                + "\n" + cure
         )
     }
 
-    static func waitedOutside(_ tasks: [String]) -> Self {
+    static func realSleep(in origin: String?) -> Self {
         Self(
             kind: .escape,
-            message: "these tasks were waiting for something outside the simulation when the run ended:" + list(tasks)
-                + "\nReplace Task.sleep and real clocks with sim.clock. If a task only waits for other tasks, cancel "
-                + "it before the body returns."
+            message: (origin.map { "\($0), or a task that it started," } ?? "a task") + " slept on a real clock.\n"
+                + "Task.sleep, ContinuousClock and SuspendingClock don't follow virtual time, so a timeout on them "
+                + "would not expire. Make your code sleep on sim.clock."
         )
     }
 
@@ -112,13 +112,22 @@ struct SimulationFailure: Sendable {
         )
     }
 
-    /// Returns the failure with a list of tasks that may have missed their turn, because they were in a real sleep.
-    func mentioning(_ idleTasks: [String]) -> Self {
-        guard !idleTasks.isEmpty else { return self }
+    /// Returns the failure with a list of tasks that may have missed their turn, because the run couldn't see them.
+    func mentioning(unfinished tasks: [String]) -> Self {
+        guard !tasks.isEmpty else { return self }
 
-        let hint =
-            "\nThese tasks were waiting for another task, or for something outside the simulation such as Task.sleep:"
-        return Self(kind: kind, message: message + hint + Self.list(idleTasks))
+        let hint = "\nTasks that these have started never ended, and may be waiting outside the simulation:"
+        return Self(kind: kind, message: message + hint + Self.list(tasks))
+    }
+
+    /// The failure, with the additional rule for a run that has no `ConcurrencyRuntime`.
+    var explainingUncapturedTasks: Self {
+        let hint = """
+            Task { } and Task.detached are outside this simulation, because the Swift runtime's enqueue hook doesn't \
+            work, or another library has replaced it. Start tasks with a task group, async let, sim.spawn or \
+            Task(executorPreference: sim.executor).
+            """
+        return Self(kind: kind, message: message + "\n" + hint)
     }
 
     /// Returns the failure with a hint if tasks were left outside the simulation, since they may be its cause.
@@ -128,9 +137,9 @@ struct SimulationFailure: Sendable {
     }
 
     private static let cure = """
-        Task { }, Task.detached, the main actor, Task.sleep and sockets are outside the simulation. Start tasks with a \
-        task group, async let, sim.spawn or Task(executorPreference: sim.executor), sleep on sim.clock, and send \
-        requests through a transport.
+        The main actor, custom executors, Task.sleep and sockets are outside the simulation, as is Task.yield() if an \
+        unstructured task calls it from an actor. Use default actors, sleep on sim.clock, and send requests through \
+        a transport.
         """
 
     private static func list(_ lines: [String]) -> String {

@@ -10,6 +10,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     /// Something that a task is waiting for.
     struct Wait: Sendable {
         let task: String
+        let process: ProcessIncarnation?
         let subject: @Sendable () -> String
         let isPassive: Bool
         let cancel: @Sendable () -> Void
@@ -54,13 +55,13 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     private var outcome: SimulationOutcome?
     /// The tasks that weren't waiting for the simulation at that moment.
     private var tasksOutside: [String] = []
-    /// The tasks that have used the simulation since then, which explains a `CancellationError`.
-    private var tasksWaitingLate: Set<String> = []
-    private var interruptedTasks: [String] = []
 
     private var lastID = 0
-    /// The spawned tasks that are still running, or have started tasks that are.
-    private var tasks: [Int: (name: String, handle: Task<Void, Never>)] = [:]
+    /// The spawned tasks that are still running, except those of killed processes.
+    private var tasks: [Int: (origin: SimulatedTask, handle: Task<Void, Never>)] = [:]
+    /// The names of the spawned tasks that are still running, or have started tasks that are.
+    private var lifetimes: [Int: String] = [:]
+    private var processes: [SimulatedProcess] = []
     private var waits: [Int: Wait] = [:]
     private var activeWaitCount = 0
     private var observers: [(deadline: Instant?, wake: () -> Void)] = []
@@ -81,15 +82,19 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     private static let maxJobsPerInstant = 500_000
     /// The same limit for each task that is cancelled after a failure. It is lower, because shrinking needs many runs.
     private static let maxJobsToStop = 2_000
+    /// The same limit for all unstructured tasks that are left when the spawned ones have ended.
+    private static let maxJobsForLeftovers = 20_000
     /// The number of instants after which the event loop gets a turn, so that it notices a cancellation.
     private static let instantsPerSlice = 256
     /// The time that a request or a response takes between a client and its agent.
     private static let latency = Duration.microseconds(50)..<Duration.milliseconds(1)
+    /// Tests replace this, to run as if the self-test had failed.
+    static let loadRuntime = TaskLocal<@Sendable () -> ConcurrencyRuntime?>(wrappedValue: ConcurrencyRuntime.load)
 
     init(on host: Host, _ settings: Settings) {
         self.host = host
         self.settings = settings
-        scheduler = TaskScheduler(on: host.loop)
+        scheduler = TaskScheduler(on: host.loop, runtime: Self.loadRuntime.get()(), seed: host.plan.seed)
         start = host.now
         commits = CommitTracker(host.world.cluster)
         timeline = settings.recordsTimeline ? TimelineRecorder(host.world, commits: commits) : nil
@@ -106,6 +111,11 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         self.completion = completion
         host.completesRequestsEarly = false
         scheduler.onJob = { self.scheduleSlice() }
+        scheduler.onRealSleep = { self.recordEscape(.realSleep(in: $0?.name)) }
+        scheduler.open()
+        host.onApplicationChange = { change in
+            self.processes.first { $0.name == change.name }?.follow(change, in: self)
+        }
         loop.scheduler { $0 = self }
 
         spawn("the body at \(callSite)", as: .body) {
@@ -125,30 +135,31 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     func spawn(
         _ name: String,
         as role: SimulatedTask.Role,
+        in process: ProcessIncarnation? = nil,
         _ operation: @escaping () async throws -> Void
     ) -> Task<Void, Never> {
         let id = nextID()
         // All tasks share one thread, and alternate only where they suspend, as on an actor.
         nonisolated(unsafe) let operation = operation
 
-        // The new task must not keep its parent's marker alive.
-        let handle = SimulatedTask.current.withValue(nil) {
-            Task(executorPreference: scheduler) { @Sendable [self] in
-                let marker = SimulatedTask(name, role: role) { [self] in loop.perform { self.taskEnded(id) } }
-                do {
-                    try await SimulatedTask.current.withValue(marker, operation: operation)
-                } catch {
-                    if !Task.isCancelled {
-                        loop.perform { self.fail(.thrown(error, by: name)) }
-                    } else if error is CancellationError {
-                        loop.perform { self.taskWasInterrupted(name) }
-                    }
+        let origin = SimulatedTask(name, role: role, in: process, on: scheduler)
+        let handle = origin.start(on: scheduler) { [weak self, loop] in
+            let lifetime = TaskLifetime { [weak self] in loop.perform { [weak self] in self?.lifetimeEnded(id) } }
+            do {
+                try await TaskLifetime.current.withValue(lifetime, operation: operation)
+            } catch {
+                if !Task.isCancelled, process?.state != .dead {
+                    loop.perform { [self] in self?.fail(.thrown(error, by: name)) }
                 }
             }
+            loop.perform { [self] in self?.taskEnded(id) }
         }
 
-        tasks[id] = (name, handle)
-        if phase != .running {
+        lifetimes[id] = name
+        if process?.state != .dead {
+            tasks[id] = (origin, handle)
+        }
+        if phase != .running || process?.state == .dead {
             handle.cancel()
         }
         return handle
@@ -159,11 +170,33 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         scheduleSlice()
     }
 
-    /// Records a task that the end of the run has interrupted in a wait that isn't the simulation's. That is the only
-    /// sign of a task that has missed the rest of the run in a real sleep.
-    private func taskWasInterrupted(_ name: String) {
-        if phase == .ending, failure == nil, tasksOutside.contains(name), !tasksWaitingLate.contains(name) {
-            interruptedTasks.append(name)
+    private func lifetimeEnded(_ id: Int) {
+        lifetimes[id] = nil
+        scheduleSlice()
+    }
+
+    /// Adds a process to the world, which starts it.
+    func declare(_ process: SimulatedProcess, at agent: Int, _ callSite: CallSite) {
+        processes.append(process)
+        do throws(FakeConsulError) {
+            _ = try host.perform(.addApplication(process.name, agent: agent))
+        } catch {
+            fail(.check(error.reason, at: callSite.description))
+        }
+    }
+
+    /// Cancels the tasks of a process that has been killed. The run doesn't wait for them.
+    func cancelTasks(of process: ProcessIncarnation) {
+        scheduler.whileActive(as: SimulatedTask(process.taskName, role: .spawned, in: process, on: scheduler)) {
+            for id in tasks.keys.sorted() where tasks[id]?.origin.process === process {
+                let task = tasks.removeValue(forKey: id)
+                task?.handle.cancel()
+            }
+
+            scheduler.cancelTasks { $0?.process === process }
+            for (_, wait) in waits.sorted(by: { $0.key < $1.key }) where wait.process === process {
+                wait.cancel()
+            }
         }
     }
 
@@ -172,10 +205,9 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         return lastID
     }
 
-    /// Registers a wait, and returns the closure that removes it. Cancels the wait if the run is ending.
+    /// Registers a wait, and returns the closure that removes it. Cancels the wait if its run or process has ended.
     func add(_ wait: Wait) -> (() -> Void)? {
-        guard phase == .running else {
-            tasksWaitingLate.insert(wait.task)
+        guard phase == .running, wait.process?.state != .dead else {
             wait.cancel()
             return nil
         }
@@ -210,7 +242,11 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     /// Fails the run because a task outside it has used it. May be called from any thread.
     @discardableResult
     func recordEscape(_ action: String, at callSite: CallSite?) -> FakeConsulError {
-        let failure = SimulationFailure.escaped(action, at: callSite, from: SimulatedTask.current.get()?.name)
+        recordEscape(.escaped(action, at: callSite, from: SimulatedTask.current.get()?.name))
+    }
+
+    @discardableResult
+    private func recordEscape(_ failure: SimulationFailure) -> FakeConsulError {
         escape { $0 = $0 ?? failure }
         loop.perform { self.fail(failure) }
         return FakeConsulError(.outsideSimulation, failure.message)
@@ -245,15 +281,14 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     func fail(_ failure: SimulationFailure) {
         if phase == .running {
             self.failure = failure
-            cancelTasks()
+            scheduler.whileActive { cancelTasks() }
         }
     }
 
     /// Ends the run if more than the given time passes before the returned timer is cancelled.
     func fail(_ failure: SimulationFailure, after limit: Duration) -> EventID {
         host.clock.schedule(at: host.now + limit + .nanoseconds(1)) { [weak self] in
-            guard let self else { return }
-            fail(failure.mentioning(tasksWithoutWait))
+            self?.fail(failure)
         }
     }
 
@@ -307,6 +342,11 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     }
 
     private func runSlice() {
+        scheduler.monitor.recordProgress(in: nil)
+        scheduler.whileActive { runInstants() }
+    }
+
+    private func runInstants() {
         for _ in 0..<Self.instantsPerSlice {
             runJobs()
             repeat {
@@ -351,7 +391,8 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
             orderRandom = random
             checkInvariants()
 
-            jobsLeft -= 1
+            // Nothing obliges an unstructured task to end, so the run doesn't spend much time on those.
+            jobsLeft = (phase == .ending && tasks.isEmpty ? min(jobsLeft, Self.maxJobsForLeftovers) : jobsLeft) - 1
             if jobsLeft > 0 {
                 continue
             }
@@ -359,7 +400,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
             if phase == .running {
                 fail(.busyLoop(jobs: Self.maxJobsPerInstant))
             } else {
-                finish(unlessFailed: .ignoredCancellation(of: taskNames))
+                finish(unlessFailed: tasks.isEmpty ? nil : .ignoredCancellation(of: taskNames))
             }
         }
     }
@@ -370,7 +411,9 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         if let finalDeadline {
             guard next <= finalDeadline else { return cancelTasks() }
         } else {
-            guard activeWaitCount > 0, !deadlines.isEmpty else { return fail(.deadlock(waitSummary)) }
+            // A process that is frozen or dead may run again.
+            let canWake = activeWaitCount > 0 || processes.contains { $0.incarnation?.state != .running }
+            guard canWake, !deadlines.isEmpty else { return fail(.deadlock(waitSummary)) }
             guard next <= start + settings.timeLimit else { return fail(.timeLimit(settings.timeLimit, waitSummary)) }
         }
 
@@ -386,7 +429,8 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         checkInvariants()
     }
 
-    private var taskNames: [String] { tasks.sorted { $0.key < $1.key }.map(\.value.name) }
+    private var taskNames: [String] { tasks.sorted { $0.key < $1.key }.map(\.value.origin.name) }
+    private var lifetimeNames: [String] { lifetimes.sorted { $0.key < $1.key }.map(\.value).unique }
 
     private var tasksWithoutWait: [String] {
         let waiting = Set(waits.values.map(\.task))
@@ -420,11 +464,16 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
             details: timeline?.details
         )
 
+        host.onApplicationChange = nil
+        for process in processes.takeAll() {
+            process.stop(in: self)
+        }
+
         for (_, task) in tasks.sorted(by: { $0.key < $1.key }) {
             task.handle.cancel()
         }
 
-        // These belong to tasks that the user has started on the run's executor.
+        scheduler.cancelTasks { $0 != nil }
         for (_, wait) in waits.sorted(by: { $0.key < $1.key }) {
             wait.cancel()
         }
@@ -434,7 +483,13 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     private func finishIfTasksEnded() {
         guard phase == .ending else { return }
 
-        if tasks.isEmpty || escape({ $0 }) != nil || failure?.isCancellation == true {
+        // A task of unknown origin may be another test's, so it is only cancelled while tasks of this run are missing.
+        if scheduler.cancelTasks(where: { $0 != nil || !lifetimes.isEmpty }) {
+            return scheduleSlice()
+        }
+
+        let haveEnded = scheduler.capturesUnstructuredTasks ? tasks.isEmpty : lifetimes.isEmpty
+        if haveEnded || escape({ $0 }) != nil || failure?.isCancellation == true {
             return finish(unlessFailed: nil)
         }
 
@@ -442,7 +497,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         graceTimer =
             graceTimer
             ?? loop.schedule(after: settings.isRerun ? .zero : loop.timeouts.escapedTasks) { [self] in
-                finish(unlessFailed: .stillRunning(taskNames))
+                finish(unlessFailed: .stillRunning(tasks.isEmpty ? lifetimeNames : taskNames))
             }
     }
 
@@ -455,16 +510,19 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         }
 
         let resumedOutside = scheduler.hasForeignJob { $0 } ? SimulationFailure.resumedOutside(tasksOutside) : nil
-        let cancellation = failure?.isCancellation == true ? failure : nil
-        let lateFailure = lateFailure ?? (interruptedTasks.isEmpty ? nil : .waitedOutside(interruptedTasks.unique))
+        let cancellation = self.failure?.isCancellation == true ? self.failure : nil
+        let failure = failure?.mentioning(unfinished: lateFailure == nil ? lifetimeNames : [])
         outcome.failure =
             cancellation ?? escape { $0 } ?? resumedOutside ?? failure?.followed(by: lateFailure) ?? lateFailure
+        if !scheduler.capturesUnstructuredTasks {
+            outcome.failure = outcome.failure?.explainingUncapturedTasks
+        }
         if let failure = outcome.failure {
             outcome.report.verdict = .failed(failure.message)
         }
 
-        loop.scheduler { $0 = nil }
         scheduler.close()
+        loop.scheduler { $0 = nil }
         host.completesRequestsEarly = true
         tasks = [:]
         observers = []

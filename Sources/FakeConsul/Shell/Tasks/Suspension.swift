@@ -15,23 +15,33 @@ extension EventLoop {
     /// - Parameters:
     ///   - subject: what the task waits for, such as `GET /v1/kv/color`.
     ///   - isPassive: true if the operation only observes a simulation, and so doesn't keep it from being stuck.
+    ///   - process: the process that waits, if the task itself belongs to none.
     /// - Throws: `FakeConsulError` if the simulation was stopped, or if the task doesn't belong to the running one.
     package func suspend<Value: Sendable>(
         for subject: @autoclosure @escaping @Sendable () -> String,
         at callSite: CallSite? = nil,
         isPassive: Bool = false,
+        in process: ProcessIncarnation? = nil,
         _ operation: @escaping Operation<Value>
     ) async throws -> Value {
+        if SimulatedTask.current.get()?.hasRunEnded({ $0 }) == true {
+            // An abandoned task has woken up. It must neither disturb the next run, nor retry for ever.
+            await withUnsafeContinuation { (_: UnsafeContinuation<Void, Never>) in }
+        }
+
         let run = simulation
         try run?.checkCurrentTask(waitingFor: subject(), at: callSite)
-        if run?.isRunning == false {
-            // The run has no handle for a task that the user has started on its executor.
+        let origin = run?.scheduler.registerCurrentTask()
+        let process = origin?.process ?? process
+        if run?.isRunning == false || origin?.process?.state == .dead {
+            // The run may not have known the task when it cancelled the others.
             withUnsafeCurrentTask { $0?.cancel() }
         }
 
-        let suspension = Suspension<Value>()
+        let suspension = Suspension<Value>(in: process)
         let wait = SimulationRun.Wait(
-            task: SimulatedTask.current.get()?.name ?? "a task",
+            task: origin?.name ?? "a task",
+            process: process,
             subject: subject,
             isPassive: isPassive,
             cancel: suspension.cancel
@@ -55,9 +65,14 @@ private final class Suspension<Value: Sendable>: @unchecked Sendable {
     private var cancelOperation: (() -> Void)?
     private var unregister: (() -> Void)?
     private var isCancelled = false
+    private let process: ProcessIncarnation?
+
+    init(in process: ProcessIncarnation?) {
+        self.process = process
+    }
 
     func begin(
-        _ operation: EventLoop.Operation<Value>,
+        _ operation: @escaping EventLoop.Operation<Value>,
         on host: Host?,
         _ continuation: UnsafeContinuation<Value, any Error>,
         register: () -> (() -> Void)?
@@ -67,8 +82,26 @@ private final class Suspension<Value: Sendable>: @unchecked Sendable {
         guard !isCancelled else { return resume(with: .failure(CancellationError())) }
         guard let host else { return resume(with: .failure(FakeConsulError.stopped)) }
 
+        whenRunning { self.start(operation, on: host) }
+    }
+
+    /// Delays an action while the process is frozen, and drops it if the process dies, which cancels the wait.
+    private func whenRunning(_ action: @escaping () -> Void) {
+        guard let process else { return action() }
+
+        process.whenNotFrozen {
+            if process.state == .running, !self.isCancelled {
+                action()
+            }
+        }
+    }
+
+    private func start(_ operation: EventLoop.Operation<Value>, on host: Host) {
         do {
-            let cancel = try operation(host, resume)
+            let cancel = try operation(host) { result in
+                self.cancelOperation = nil
+                self.whenRunning { self.resume(with: result) }
+            }
             // The operation may have finished already.
             if self.continuation != nil {
                 cancelOperation = cancel

@@ -173,4 +173,12 @@ struct Poller: ~Copyable {
         return Readiness(isWritable: !ended)
     }
 }
+
+extension sigaction {
+    /// The handler of an action with the flag `SA_SIGINFO`.
+    var handler: (@convention(c) (Int32, UnsafeMutablePointer<siginfo_t>?, UnsafeMutableRawPointer?) -> Void)? {
+        get { __sigaction_u.__sa_sigaction }
+        set { __sigaction_u.__sa_sigaction = newValue }
+    }
+}
 #endif

@@ -137,4 +137,12 @@ struct Poller: ~Copyable {
         )
     }
 }
+
+extension sigaction {
+    /// The handler of an action with the flag `SA_SIGINFO`.
+    var handler: (@convention(c) (Int32, UnsafeMutablePointer<siginfo_t>?, UnsafeMutableRawPointer?) -> Void)? {
+        get { __sigaction_handler.sa_sigaction }
+        set { __sigaction_handler.sa_sigaction = newValue }
+    }
+}
 #endif

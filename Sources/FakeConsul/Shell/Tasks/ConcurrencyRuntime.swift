@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulLibC
+
+/// The only code that relies on unsupported parts of Swift's runtime: the hook of the global executor, and three fields
+/// of the jobs that it receives.
+///
+/// An instance exists only if a self-test has confirmed both.
+struct ConcurrencyRuntime: Sendable {
+    /// A task at one of its suspension points.
+    struct TaskState {
+        /// A later task has a higher ID.
+        let id: UInt32
+        /// True if the task has just been created, by the code that is running now.
+        let isNew: Bool
+        /// True if the task is in a sleep on one of the standard library's clocks, or is waking from it.
+        let isInRealSleep: Bool
+        /// Nil for a child task, whose memory may belong to its parent.
+        let handle: TaskHandle?
+    }
+
+    /// A strong reference to an unstructured task.
+    struct TaskHandle {
+        fileprivate var object: TaskObject
+
+        /// Returns true if the task has ended, and nothing else refers to it.
+        mutating func isLastReference() -> Bool {
+            isKnownUniquelyReferenced(&object)
+        }
+
+        /// Cancels the task. Returns false if it was already cancelled.
+        func cancel() -> Bool {
+            let task = unsafeBitCast(object, to: Task<Void, Never>.self)
+            defer { task.cancel() }
+            return !task.isCancelled
+        }
+    }
+
+    /// Receives the global executor's jobs that are added on one thread.
+    final class Receiver {
+        /// Returns false to leave the job to the global executor.
+        fileprivate let take: (UnownedJob) -> Bool
+
+        init(_ take: @escaping (UnownedJob) -> Bool) {
+            self.take = take
+        }
+    }
+
+    /// The addresses at which a task starts, and at which it continues after a real sleep.
+    private var startAddresses: [UInt] = []
+    private var sleepAddresses: [UInt] = []
+
+    /// Installs the hook if necessary. Returns nil if it doesn't work, or if another library has replaced it since.
+    static func load() -> Self? {
+        Hook.install() ? tested : nil
+    }
+
+    /// Sets or removes the receiver of the calling thread.
+    func redirectJobs(to receiver: Receiver?) {
+        Hook.receiver.value = receiver
+    }
+
+    /// Returns nil unless the job is a task. Other jobs run the queue of an actor, or end a `Task.yield()`.
+    func task(of job: UnownedJob) -> TaskState? {
+        let header = JobHeader(job)
+        return header.isTask ? state(header) : nil
+    }
+
+    func isInRealSleep(_ task: TaskHandle) -> Bool {
+        sleepAddresses.contains(JobHeader(task.object).resumeAddress)
+    }
+
+    var currentTask: TaskState? { withUnsafeCurrentTask { $0.map { state(JobHeader($0)) } } }
+
+    private func state(_ header: JobHeader) -> TaskState {
+        TaskState(
+            id: header.id,
+            isNew: startAddresses.contains(header.resumeAddress),
+            isInRealSleep: sleepAddresses.contains(header.resumeAddress),
+            handle: header.isChild
+                ? nil : TaskHandle(object: Unmanaged.fromOpaque(header.pointer).takeUnretainedValue())
+        )
+    }
+
+    // MARK: The self-test
+
+    /// The test needs its own thread, because the caller is in the middle of a job.
+    private static let tested = Threads.map([()]) { selfTest() }[0]
+
+    private static func selfTest() -> Self? {
+        guard MemoryLayout<UnsafeCurrentTask>.size == 8, MemoryLayout<UnownedJob>.size == 8 else { return nil }
+
+        let executor = ProbeExecutor()
+        Hook.receiver.value = Receiver(executor.take)
+        defer { Hook.receiver.value = nil }
+
+        let (stream, continuation) = AsyncStream<Void>.makeStream()
+        defer { continuation.finish() }
+
+        let sleeps = [
+            executor.probe { try await Task.sleep(nanoseconds: 86_400_000_000_000) },
+            executor.probe { try await ContinuousClock().sleep(for: .seconds(86_400)) },
+            executor.probe { try await SuspendingClock().sleep(for: .seconds(86_400)) },
+        ].compactMap { $0?.wait }
+        let other = executor.probe {
+            await withDiscardingTaskGroup { $0.addTask {} }
+            for await _ in stream {}
+        }
+
+        guard let other, let childStart = other.childStart, sleeps.count == 3 else { return nil }
+
+        let starts = [other.start, childStart]
+        guard !sleeps.contains(other.wait), Set(starts).isDisjoint(with: sleeps + [other.wait]) else { return nil }
+        return Self(startAddresses: starts, sleepAddresses: sleeps)
+    }
+}
+
+/// Stands for a task's heap object, which is reference counted like an instance of any Swift class.
+private final class TaskObject {}
+
+/// The start of the runtime's `Job` on 64-bit platforms (`swift/ABI/Task.h`). A task is its own job.
+private struct JobHeader {
+    let pointer: UnsafeRawPointer
+
+    init<Reference>(_ reference: Reference) {
+        pointer = unsafeBitCast(reference, to: UnsafeRawPointer.self)
+    }
+
+    private var flags: UInt32 { pointer.load(fromByteOffset: 32, as: UInt32.self) }
+    var isTask: Bool { flags & 0xff == 0 }
+    var isChild: Bool { flags & (1 << 24) != 0 }
+    var id: UInt32 { pointer.load(fromByteOffset: 36, as: UInt32.self) }
+    var resumeAddress: UInt { pointer.load(fromByteOffset: 56, as: UInt.self) }
+}
+
+private enum Hook {
+    typealias Enqueue = @convention(c) (UnsafeRawPointer) -> Void
+    typealias Function = @convention(c) (UnsafeRawPointer, Enqueue) -> Void
+
+    static let receiver = ThreadLocal<ConcurrencyRuntime.Receiver>()
+    private static let wasInstalled = Locked(false)
+    /// Only written while our hook is not installed.
+    private nonisolated(unsafe) static var previous: Function?
+    private nonisolated(unsafe) static let slot = dlsym(dlopen(nil, RTLD_NOW), "swift_task_enqueueGlobal_hook")?
+        .assumingMemoryBound(to: Function?.self)
+
+    private static let function: Function = { job, enqueue in
+        guard Hook.receiver.value?.take(unsafeBitCast(job, to: UnownedJob.self)) != true else { return }
+        guard let previous = Hook.previous else { return enqueue(job) }
+        previous(job, enqueue)
+    }
+
+    /// Returns true if our hook is in place. It leaves a later hook alone, because that one may call ours.
+    static func install() -> Bool {
+        guard let slot else { return false }
+
+        return wasInstalled { wasInstalled in
+            if !wasInstalled || slot.pointee == nil {
+                previous = slot.pointee
+                slot.pointee = function
+                wasInstalled = true
+            }
+            return unsafeBitCast(slot.pointee, to: UInt.self) == unsafeBitCast(function, to: UInt.self)
+        }
+    }
+}
+
+/// Runs the tasks of the self-test.
+private final class ProbeExecutor: TaskExecutor {
+    private let jobs = Locked<[UnownedJob]>([])
+
+    func enqueue(_ job: consuming ExecutorJob) {
+        _ = take(UnownedJob(job))
+    }
+
+    func take(_ job: UnownedJob) -> Bool {
+        jobs { $0.append(job) }
+        return true
+    }
+
+    /// Runs a detached task until it waits, and cancels it. Returns the addresses at which its jobs began, or nil if
+    /// they weren't as expected.
+    func probe(_ body: @escaping @Sendable () async throws -> Void) -> (start: UInt, childStart: UInt?, wait: UInt)? {
+        let seenID = Locked<UInt32?>(nil)
+        let task = Task.detached {
+            seenID { $0 = withUnsafeCurrentTask { $0.map { JobHeader($0).id } } }
+            try await body()
+        }
+
+        let before = runJobs()
+        task.cancel()
+        guard let wake = runJobs().first, let start = before.first, !start.isChild else { return nil }
+        guard start.id == wake.id, start.id == seenID({ $0 }), start.id == JobHeader(task).id else { return nil }
+        return (start.address, before.first { $0.isChild && $0.id > start.id }?.address, wake.address)
+    }
+
+    private func runJobs() -> [(id: UInt32, isChild: Bool, address: UInt)] {
+        var tasks: [(id: UInt32, isChild: Bool, address: UInt)] = []
+        while let job = jobs({ $0.popLast() }) {
+            let header = JobHeader(job)
+            if header.isTask {
+                tasks.append((header.id, header.isChild, header.resumeAddress))
+            }
+            job.runSynchronously(on: asUnownedTaskExecutor())
+        }
+        return tasks
+    }
+}

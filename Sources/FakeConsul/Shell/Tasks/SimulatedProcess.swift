@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: MIT
+
+/// An application process from one start until its death. Only accessed on the event loop.
+package final class ProcessIncarnation: @unchecked Sendable {
+    let sender: Request.Sender
+    private(set) var state = MachineCondition.running
+    private var deferred: [() -> Void] = []
+    /// The jobs that its tasks get to end after its death. Those that ignore their cancellation are then abandoned.
+    private var jobsLeft = 10_000
+
+    init(_ sender: Request.Sender) {
+        self.sender = sender
+    }
+
+    var taskName: String { "the process \(GoQuote.quote(sender.process))" }
+
+    func change(to state: MachineCondition) {
+        self.state = state
+        if state != .frozen {
+            for action in deferred.takeAll() {
+                action()
+            }
+        }
+    }
+
+    /// Calls `action` now, or as soon as the process is resumed or killed.
+    func whenNotFrozen(_ action: @escaping () -> Void) {
+        if state == .frozen {
+            deferred.append(action)
+        } else {
+            action()
+        }
+    }
+
+    /// Counts a job, and returns false if it must not run.
+    func admitJob() -> Bool {
+        jobsLeft -= state == .dead ? 1 : 0
+        return jobsLeft >= 0
+    }
+}
+
+/// Makes the tasks of an `ApplicationProcess` follow its state in the core. Only accessed on the event loop.
+final class SimulatedProcess: @unchecked Sendable {
+    let name: String
+    /// Nil while the process is dead.
+    private(set) var incarnation: ProcessIncarnation?
+    private let starts = AsyncStream<ProcessIncarnation>.makeStream()
+    private var streamCount = 0
+
+    init(_ name: String) {
+        self.name = name
+    }
+
+    /// Runs `main` after every start.
+    ///
+    /// A task does that, and not the event loop, so that each incarnation inherits the caller's task-local values. Test
+    /// frameworks keep the current test there.
+    func supervise(in run: SimulationRun, _ main: @escaping (ProcessIncarnation) async throws -> Void) {
+        nonisolated(unsafe) let main = main
+        _ = SimulatedTask(name, role: .spawned, on: run.scheduler).start(on: run.scheduler) { [self] in
+            for await incarnation in starts.stream where incarnation.state != .dead {
+                run.spawn(incarnation.taskName, as: .spawned, in: incarnation) {
+                    try Task.checkCancellation()
+                    try await main(incarnation)
+                }
+            }
+        }
+    }
+
+    func follow(_ process: ApplicationProcess, in run: SimulationRun) {
+        guard process.state != .dead else { return kill(in: run) }
+
+        if incarnation == nil {
+            let next = ProcessIncarnation(process.sender)
+            incarnation = next
+            starts.continuation.yield(next)
+        }
+        incarnation?.change(to: process.state)
+    }
+
+    /// Kills the process for the rest of the run.
+    func stop(in run: SimulationRun) {
+        starts.continuation.finish()
+        kill(in: run)
+    }
+
+    private func kill(in run: SimulationRun) {
+        guard let killed = incarnation.take() else { return }
+
+        // Cancellation handlers are the user's code, which must not run in the middle of the host's effects.
+        run.host.loop.perform { run.cancelTasks(of: killed) }
+        killed.change(to: .dead)
+    }
+
+    /// Returns a random stream that doesn't depend on what other processes do.
+    func makeRandom(seed: UInt64) -> SeededRandom {
+        streamCount += 1
+        return SeededRandom(seed: seed, name: "process \(name) \(streamCount)")
+    }
+}
