@@ -318,6 +318,12 @@ def test_overlapping_faults_are_listed_and_end_separately(consul_agent, inject, 
 
 
 @pytest.mark.fake_consul(paused=True)
+def test_trigger_fails_a_write_that_takes_effect(consul_agent):
+    consul_agent.faults.trigger("fail_response", on="write")
+    assert send(consul_agent, "PUT", "/v1/kv/color") == 500
+    assert send(consul_agent, "GET", "/v1/kv/color") == 200
+
+
 def test_random_faults_end_with_their_schedule(consul_agent):
     faults = consul_agent.faults
     with faults.random_faults("rate-limit", seed=7, lifetime="10m") as schedule:

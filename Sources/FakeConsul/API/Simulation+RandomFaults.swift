@@ -3,13 +3,13 @@
 extension FakeConsul.Simulation {
     /// Injects faults that the seed picks for some time, and then undoes them.
     ///
-    /// A fault starts about every 20 seconds and lasts from 1 to 90 seconds, so faults overlap. It can hit any agent,
-    /// the leader, or all servers. A fault that isn't possible because of another one is left out. Scenarios and the
-    /// command line pick the same faults for the same seed and agents.
+    /// Each seed picks some of the kinds, and its own rates and durations. Faults overlap, and one that isn't possible
+    /// because of another one is left out. ``RandomFault/defaults`` says what your code can rely on. Declare processes
+    /// and start service instances first, so that they get faults too.
     ///
     /// ```swift
     /// try await sim.randomFaults(for: .seconds(600))
-    /// try await sim.randomFaults(RandomFault.defaults + [.fault(.fail(.indexGoesBack))], for: .seconds(600))
+    /// try await sim.randomFaults(RandomFault.defaults + RandomFault.dataLoss, for: .seconds(600))
     /// ```
     ///
     /// - Parameters:
@@ -21,54 +21,41 @@ extension FakeConsul.Simulation {
         try run.checkCurrentTask(waitingFor: "random faults", at: nil)
         try FaultSchedule.checkDuration(duration, field: "duration")
 
-        let injection = Injection(.randomFaults(kinds), lifetime: duration)
-        let count = run.countSchedule()
-        let schedule = try await consul.run { try $0.world.drawSchedule(of: injection, after: count) }
-        let start = clock.now
-        var injected: [FaultID] = []
-        var rejection: FakeConsulError?
-
         let gap = run.evidence.openGap("randomFaults injected no fault: await it in the body, with kinds that apply")
         if run.settings.faults != nil {
             run.evidence.closeGap(gap)
         }
 
-        // The faults are injected one by one, so that a rerun can leave some of them out.
-        try await withCleanup({ await undo(injected) }) {
-            for entry in schedule.entries {
-                try await clock.sleep(until: start + entry.at)
-                guard let number = run.admitFault() else { continue }
+        let end = clock.now + duration
+        let playback = try await consul.play(Injection(.randomFaults(kinds), lifetime: duration), in: run, closing: gap)
+        try await withCleanup({ await undo(playback.id) }) { try await clock.sleep(until: end) }
 
-                do throws(FakeConsulError) {
-                    let fault = try await consul.perform(.inject(entry.injection))[0]
-                    injected.append(fault.id)
-                    run.recordFault(number, fault)
-                    run.evidence.closeGap(gap)
-                } catch {
-                    rejection = kinds.contains(.fault(entry.injection.fault)) ? error : rejection
-                }
-            }
-
-            // The test must not pass because the fault that it names was never possible.
-            if injected.isEmpty, let rejection {
-                throw rejection
-            }
-            try await clock.sleep(until: start + duration)
+        // The test must not pass because its faults were never possible.
+        if let rejection = playback.rejection {
+            throw rejection
         }
+        run.evidence.closeGap(gap)
     }
 
-    private func undo(_ faults: [FaultID]) async {
+    private func undo(_ schedule: FaultID) async {
         // After a failure, the cluster keeps the state that the test may want to inspect.
-        guard run.isRunning else { return }
-
-        for id in faults.reversed() {
-            _ = try? await consul.perform(.undo(id))
+        if run.isRunning {
+            try? await consul.undoSchedule(schedule)
         }
     }
 }
 
 extension FakeConsul {
-    fileprivate func perform(_ operation: ControlOperation) throws(FakeConsulError) -> [FaultState] {
-        try runningHost().perform(operation).faults
+    fileprivate func play(_ injection: Injection, in run: SimulationRun, closing gap: Int) throws -> SchedulePlayback {
+        let host = try runningHost()
+        defer { host.run() }
+        return try host.world.play(injection, admit: run.admitFault) { [weak run] number, fault in
+            run?.recordFault(number, fault)
+            run?.evidence.closeGap(gap)
+        }
+    }
+
+    fileprivate func undoSchedule(_ id: FaultID) throws(FakeConsulError) {
+        try runningHost().perform(.undo(id))
     }
 }

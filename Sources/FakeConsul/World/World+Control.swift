@@ -4,6 +4,8 @@
 /// all construct these, and pass them to `World.perform`.
 package indirect enum ControlOperation: Sendable {
     case inject(Injection)
+    /// Injects random faults without the entries of their schedule that have these indexes.
+    case injectSchedule(Injection, omitting: [Int])
     /// Ends one fault, with everything that it has created.
     case undo(FaultID)
     /// Ends all faults.
@@ -23,6 +25,8 @@ package indirect enum ControlOperation: Sendable {
 package struct ControlResult {
     /// The faults that were injected or undone.
     package var faults: [FaultState] = []
+    /// The entries that `injectSchedule` has not left out.
+    package var entries: [FaultSchedule.Entry] = []
     /// The names of the servers that have started an election.
     var candidates: [String] = []
     /// The number of entries that were removed from the journal.
@@ -65,9 +69,13 @@ extension World {
         var result = ControlResult()
         switch operation {
         case .inject(let injection):
-            // A rejected fault doesn't use up an ID.
-            result.faults = [try start(injection, as: FaultID(cluster.faults.lastNumber + 1))]
-            cluster.faults.lastNumber += 1
+            result.faults = [try inject(injection)]
+        case .injectSchedule(let injection, let indexes):
+            let omitted = Set(indexes)
+            let entries = cluster.drawSchedule(of: injection, after: cluster.faults.scheduleCount)?.entries ?? []
+            result.entries = entries.indices.filter { !omitted.contains($0) }.map { entries[$0] }
+            result.faults = [try inject(injection)]
+            cluster.faults[result.faults[0].id]?.omittedEntries = omitted
         case .undo(let id):
             if let fault = cluster.faults[id], !fault.isPart {
                 result.faults = [cluster.state(of: fault)]
@@ -102,6 +110,13 @@ extension World {
 
     // MARK: Faults
 
+    private func inject(_ injection: Injection) throws(FakeConsulError) -> FaultState {
+        // A rejected fault doesn't use up an ID.
+        let state = try start(injection, as: FaultID(cluster.faults.lastNumber + 1))
+        cluster.faults.lastNumber += 1
+        return state
+    }
+
     /// Starts a fault of any kind, and schedules the end of its lifetime.
     ///
     /// - Parameter isPart: true for a part of a named failure.
@@ -120,6 +135,10 @@ extension World {
         case .wire(let rule):
             try addRule(rule, as: &fault)
             state = cluster.register(fault)
+        case .trigger(_, _, let skip, _):
+            fault.requestsToSkip = skip
+            cluster.faults.insert(fault)
+            state = cluster.state(of: fault)
         case .randomFaults(let kinds, _):
             state = try startSchedule(kinds, as: fault)
         case .partition:
@@ -149,10 +168,11 @@ extension World {
         guard let fault = cluster.faults[id] else { return }
 
         cluster.undo(id)
+        playbacks[id] = nil
         if case .partition = fault.fault {
             updateListeners()
         }
-        if let timer = fault.nextEntry {
+        if let timer = fault.nextChild {
             cluster.machines.cancel(timer)
         }
         if let serial = fault.ruleSerial {
@@ -220,7 +240,7 @@ extension ControlOperation: BinaryCodable {
     /// Throws if the operation is invalid in any cluster. A recording could not read it back.
     fileprivate func validate() throws(FakeConsulError) {
         switch self {
-        case .inject(let injection): try injection.validate()
+        case .inject(let injection), .injectSchedule(let injection, _): try injection.validate()
         case .elect(let selector): _ = try AgentSelector(selector.description)
         case .undo, .heal, .addInstances, .addApplication, .destroyMachines, .clearJournal: break
         }
@@ -236,15 +256,20 @@ extension ControlOperation: BinaryCodable {
         case .clearJournal: writer.enumCase(5)
         case .destroyMachines(let agents): writer.enumCase(6, agents)
         case .addApplication(let name, let agent): writer.enumCase(7, name, agent)
+        case .injectSchedule(let injection, let omitted): writer.enumCase(8, injection.body, omitted)
         }
+    }
+
+    private static func injection(from reader: inout BinaryReader) throws(FormatError) -> Injection {
+        let body = try reader.value([UInt8].self)
+        guard let injection = try? Injection(body: body) else { throw reader.decodingError("invalid fault") }
+        return injection
     }
 
     package init(from reader: inout BinaryReader) throws(FormatError) {
         switch try reader.byte() {
         case 0:
-            let body = try reader.value([UInt8].self)
-            guard let injection = try? Injection(body: body) else { throw reader.decodingError("invalid fault") }
-            self = .inject(injection)
+            self = .inject(try Self.injection(from: &reader))
         case 1:
             self = .undo(FaultID(path: try reader.value()))
         case 2:
@@ -266,6 +291,8 @@ extension ControlOperation: BinaryCodable {
             self = .destroyMachines(try reader.value())
         case 7:
             self = .addApplication(try reader.value(), agent: try reader.value())
+        case 8:
+            self = .injectSchedule(try Self.injection(from: &reader), omitting: try reader.value())
         case let kind:
             throw reader.decodingError("unknown operation \(kind)")
         }

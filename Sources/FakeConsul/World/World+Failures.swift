@@ -230,10 +230,15 @@ extension World {
     }
 
     private func sendInternal(_ request: Request, at agent: Int? = nil) {
-        lastInternalRequest += 1
         var request = request
         request.headers.add(.consulToken, cluster.simulationToken)
-        dispatch(request, id: RequestID(.failureMode, serial: lastInternalRequest), at: agent ?? defaultAgent)
+        dispatchWithoutClient(request, at: agent ?? defaultAgent)
+    }
+
+    /// Executes a request whose response is ignored.
+    func dispatchWithoutClient(_ request: Request, at agent: Int) {
+        lastInternalRequest += 1
+        dispatch(request, id: RequestID(.failureMode, serial: lastInternalRequest), at: agent)
         cluster.settle()
     }
 

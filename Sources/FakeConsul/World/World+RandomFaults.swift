@@ -15,11 +15,12 @@ extension World {
         guard let schedule = cluster.drawSchedule(of: injection, after: count) else {
             throw FakeConsulError("must be random_faults", field: "kind")
         }
+        guard !schedule.entries.isEmpty else { throw FakeConsulError("none applies to this cluster", field: "kinds") }
         return schedule
     }
 
     func startSchedule(_ kinds: [RandomFault], as fault: ActiveFault) throws(FakeConsulError) -> FaultState {
-        guard cluster.faults.active.count(where: { $0.nextEntry != nil }) < Self.maxSchedules else {
+        guard cluster.faults.active.count(where: { $0.fault.kind == fault.fault.kind }) < Self.maxSchedules else {
             throw FakeConsulError("too many schedules of random faults (limit \(Self.maxSchedules)): undo some first")
         }
 
@@ -38,21 +39,90 @@ extension World {
 
         let entry = schedule.entries[index]
         let timer = cluster.schedule(after: since + entry.at - cluster.now, owner: self) { world in
-            _ = try? world.start(entry.injection, as: id.child(index + 1))
+            world.startEntry(entry.injection, at: index, of: id)
             world.play(schedule, from: index + 1, as: id)
         }
-        cluster.faults[id]?.nextEntry = timer
+        cluster.faults[id]?.nextChild = timer
+    }
+
+    private func startEntry(_ injection: Injection, at index: Int, of id: FaultID) {
+        guard cluster.faults[id]?.omittedEntries.contains(index) == false else {
+            // Leaving out a trigger that never fires must not change the run, not even the times of its events.
+            if case .trigger = injection.fault, let lifetime = injection.lifetime {
+                cluster.schedule(after: lifetime, owner: self) { _ in }
+            }
+            return
+        }
+
+        do throws(FakeConsulError) {
+            let state = try start(injection, as: id.child(index + 1))
+            if cluster.faults[state.id]?.isArmed != true {
+                scheduledFaultStarted(state)
+            }
+        } catch {
+            playbacks[id]?.rejections.append(error)
+        }
+    }
+
+    /// Counts and reports a fault that has taken effect, if it belongs to a schedule.
+    func scheduledFaultStarted(_ fault: FaultState) {
+        guard let owner = fault.id.owner, let position = fault.id.path.last else { return }
+
+        cluster.faults.scheduledFaultCount += 1
+        if let playback = playbacks[owner], let number = playback.numbers[position - 1] {
+            playback.onFault(number, fault)
+        }
+    }
+
+    /// Injects random faults for a test that may leave some of them out, in order to shrink a failure.
+    ///
+    /// - Parameters:
+    ///   - admit: called once for each entry, in advance. Returns its number, or nil to leave it out.
+    ///   - onFault: called with that number when the fault takes effect. For a trigger, that is when it fires.
+    func play(
+        _ injection: Injection,
+        admit: () -> Int?,
+        onFault: @escaping (Int, FaultState) -> Void
+    ) throws(FakeConsulError) -> SchedulePlayback {
+        let numbers = try drawSchedule(of: injection, after: cluster.faults.scheduleCount).entries.map { _ in admit() }
+        let playback = SchedulePlayback(FaultID(cluster.faults.lastNumber + 1), numbers: numbers, onFault: onFault)
+        playbacks[playback.id] = playback
+
+        do throws(FakeConsulError) {
+            try perform(.injectSchedule(injection, omitting: numbers.indices.filter { numbers[$0] == nil }))
+        } catch {
+            playbacks[playback.id] = nil
+            throw error
+        }
+        return playback
+    }
+}
+
+/// A schedule that the world plays for a test. Must only be used on the world's thread.
+final class SchedulePlayback: @unchecked Sendable {
+    let id: FaultID
+    fileprivate let numbers: [Int?]
+    fileprivate let onFault: (Int, FaultState) -> Void
+    fileprivate var rejections: [FakeConsulError] = []
+
+    /// The error of the last fault, if all of them were impossible.
+    var rejection: FakeConsulError? { rejections.count == numbers.count ? rejections.last : nil }
+
+    fileprivate init(_ id: FaultID, numbers: [Int?], onFault: @escaping (Int, FaultState) -> Void) {
+        self.id = id
+        self.numbers = numbers
+        self.onFault = onFault
     }
 }
 
 extension Cluster {
-    fileprivate func drawSchedule(of injection: Injection, after count: Int) -> FaultSchedule? {
+    func drawSchedule(of injection: Injection, after count: Int) -> FaultSchedule? {
         guard case .randomFaults(let kinds, let seed) = injection.fault, let duration = injection.lifetime else {
             return nil
         }
 
         let ownSeed = seed ?? FaultSchedule.defaultSeed(random.seed, after: count)
-        return FaultSchedule(seed: ownSeed, agents: directory.members, kinds: kinds, duration: duration)
+        return FaultSchedule(seed: ownSeed, in: directory, kinds: kinds, duration: duration)
     }
 }
 

@@ -3,7 +3,7 @@
 /// The requests that wire rules affect, or may yet affect. The rules are in the fault table.
 struct Wire {
     var interceptions: [RequestID: WireInterception] = [:]
-    /// The in-flight requests that no rule has matched, with their agents. A new rule may apply to them.
+    /// The in-flight requests that no rule has matched, with their agents. A new rule or a trigger may apply to them.
     var waiting: [RequestID: (request: Request, agent: Int)] = [:]
 
     mutating func removeCompleted(after effect: Effect) {
@@ -52,7 +52,9 @@ extension Sequence<RequestID> {
 extension World {
     // MARK: Rules
 
-    var isWireIdle: Bool { cluster.faults.rules.isEmpty && wire.interceptions.isEmpty }
+    var isWireIdle: Bool {
+        cluster.faults.rules.isEmpty && wire.interceptions.isEmpty && !cluster.faults.hasArmedTrigger
+    }
 
     /// Adds the rule of a fault after the others.
     func addRule(_ rule: WireRule, as fault: inout ActiveFault) throws(FakeConsulError) {
@@ -156,7 +158,9 @@ extension World {
     // MARK: Requests
 
     func receivedOnWire(_ request: Request, id: RequestID, at agent: Int) {
-        if !applyRules(request, id: id, at: agent) {
+        if !applyRules(request, id: id, at: agent), !fireTrigger(onArrivalOf: request, id: id, at: agent) {
+            // A trigger may act on the response, even if that is immediate.
+            wire.waiting[id] = (request, agent)
             dispatch(request, id: id, at: agent)
         }
     }
@@ -180,9 +184,24 @@ extension World {
             only: serial
         )
 
-        guard let match = new.last else { return false }
+        guard !new.isEmpty else { return false }
 
-        let matches = (wire.interceptions[id]?.matches ?? []) + new
+        intercept(request, id: id, at: agent, with: (wire.interceptions[id]?.matches ?? []) + new, isNew: serial == nil)
+        return true
+    }
+
+    func intercept(_ request: Request, id: RequestID, at agent: Int, with matches: [WireRuleTable.Match], isNew: Bool) {
+        begin(makeInterception(of: request, id: id, at: agent, with: matches), id, isNew: isNew)
+    }
+
+    /// Records that rules apply to a request, in place of any earlier ones. There must be at least one.
+    func makeInterception(
+        of request: Request,
+        id: RequestID,
+        at agent: Int,
+        with matches: [WireRuleTable.Match]
+    ) -> WireInterception {
+        let match = matches[matches.count - 1]
         removeInterception(id)
         wire.waiting[id] = nil
         cluster.journal.recordRuleMatch(id, rule: match.rule)
@@ -196,8 +215,7 @@ extension World {
         case .hang: interception.phase = .hanging
         }
 
-        begin(interception, id, isNew: serial == nil)
-        return true
+        return interception
     }
 
     private func begin(_ interception: WireInterception, _ id: RequestID, isNew: Bool) {

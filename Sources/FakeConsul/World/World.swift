@@ -21,6 +21,8 @@ package final class World {
     var requiredFaults: Set<FaultID> = []
     /// The requests of application processes that are in flight, with the names of these.
     var applicationRequests: [RequestID: String] = [:]
+    /// The schedules whose faults a test numbers and lists.
+    var playbacks: [FaultID: SchedulePlayback] = [:]
     /// The history of the cluster, for diagrams.
     let history = History()
     /// The time at which the world was ready for its first client.
@@ -425,6 +427,9 @@ package final class World {
         var taken = cluster.effects.takeAll()
         if !taken.isEmpty {
             recorder?.record(.effectsTaken)
+            if cluster.faults.hasArmedTrigger {
+                fireTriggers(onResponsesIn: taken)
+            }
         }
         if !wire.interceptions.isEmpty {
             taken = applyWireRules(taken)

@@ -289,6 +289,13 @@ private struct RecordedSteps {
             if let renamed = try? renamedInjection(injection.json) {
                 add(.fault(renamed.fault), at: time, named: name, for: renamed.lifetime)
             }
+        case .injectSchedule:
+            start = start ?? time - .seconds(1)
+            for entry in result.entries {
+                guard let renamed = try? renamedInjection(entry.injection.json) else { continue }
+                add(.fault(renamed.fault), at: time + entry.at, for: renamed.lifetime)
+                allSteps[allSteps.count - 1].isOptional = true
+            }
         case .undo:
             if !name.isEmpty, allSteps.contains(where: { $0.name == name }) {
                 add(.heal(name), at: time)

@@ -89,6 +89,13 @@ extension RunningScenario {
         }
         guard !scenario.steps[step].isOptional else { return nil }
 
+        // The seed has picked these faults without knowing what the clients send.
+        if case .fault(.randomFaults(let kinds, _)) = scenario.steps[step].action,
+            kinds.contains(where: RandomFault.defaults.contains)
+        {
+            return nil
+        }
+
         // One effective repetition is enough.
         let verdicts = timeline.faults.filter { $0.step == step }.map { verdict(of: $0) }
         return verdicts.allSatisfy { $0?.isPass == false } ? verdicts.first??.reason : nil

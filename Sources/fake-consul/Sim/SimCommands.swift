@@ -476,6 +476,9 @@ extension Subcommand {
         if name == "upgrade" {
             return ("SELECTOR -to RELEASE", CommandHelp(of: "faults of releases").details)
         }
+        if name == "trigger" {
+            return ("ACTION -on REQUEST", CommandHelp(of: "faults that wait").details)
+        }
         if name == "restart" {
             return ("SELECTOR", CommandHelp(of: "faults that restart").details)
         }

@@ -308,7 +308,7 @@ struct SimulationTests {
             }
 
             sim.always("one agent never refuses") { refusingAgents.count < 2 }
-            try await sim.randomFaults(for: .seconds(1800))
+            try await sim.randomFaults([.crash, .restart, .pause], for: .seconds(1800))
         }
 
         let faults = try require(error.report?.faults)
@@ -337,7 +337,7 @@ struct SimulationTests {
         }
 
         let kinds = Set(report.faults.map { $0.summary.prefix { $0 != " " } })
-        expectEqual(kinds, ["crash", "restart", "partition", "pause", "slow"])
+        expectGreaterThan(kinds.count, 4)
     }
 
     @Test func randomFaults_rejectAnUnknownAgent() async throws {

@@ -54,6 +54,46 @@ struct RandomFaultsTests {
         expectEqual(report.faults.map(\.time), times)
     }
 
+    @Test func faults_stayTheSame_whenTheTestDrawsRandomNumbers() async throws {
+        var reports: [SimulationReport] = []
+        for count in [0, 3] {
+            let report = try await FakeConsul.simulate(.init(clients: 1, seed: 7), allowsInconclusive: true) { sim in
+                for _ in 1...2 {
+                    for _ in 0..<count {
+                        var random = sim.makeRandomNumberGenerator()
+                        _ = random.next()
+                    }
+                    try await sim.randomFaults(for: .seconds(60))
+                }
+            }
+            reports.append(report)
+        }
+        expectGreaterThan(reports[0].faults.count, 2)
+        expectEqual(reports[0].faults, reports[1].faults)
+    }
+
+    @Test(arguments: ["dc1=1", "dc1=3+2,dc2=1"])
+    func defaults_drawOnlyFaultsThatApply(datacenters: String) throws {
+        let world = try TestWorld(datacenters: datacenters)
+        let schedule = try world.world.drawSchedule(of: Injection(.randomFaults(), lifetime: .seconds(3_600)), after: 0)
+        expectGreaterThan(schedule.entries.count, 100)
+        for entry in schedule.entries {
+            try entry.injection.validate()
+            try StepValidator(world.world).check(entry.injection.fault)
+            expectAtMost(entry.at + (entry.injection.lifetime ?? .zero), .seconds(3_600))
+        }
+    }
+
+    @Test func seeds_pickTheirOwnKindsAndRates() throws {
+        let directory = try TestWorld().cluster.directory
+        let schedules = (1...40).map {
+            FaultSchedule(seed: $0, in: directory, kinds: [.crash, .pause, .restart], duration: .seconds(300)).entries
+        }
+        let kindCounts = schedules.filter { $0.count > 15 }.map { Set($0.map(\.injection.fault.kind)).count }
+        expectEqual(Set(kindCounts), [1, 2, 3])
+        expect(schedules.contains { $0.count < 5 })
+    }
+
     @Test func nextSchedule_differs_unlessItHasASeed() throws {
         let world = try TestWorld(servers: 3, seed: 7)
         let first = try schedule(#""for":"2m""#, in: world)
@@ -99,6 +139,7 @@ struct RandomFaultsTests {
         (#""seed":1"#, "for: is required for random faults"),
         (#""for":"25h""#, "at most 24h"),
         (#""for":"1m","seed":-1"#, "seed: must be a non-negative integer"),
+        (#""for":"1m","kinds":["instance"]"#, "none applies to this cluster"),
         (#""for":"1m","kinds":[]"#, "kinds: must not be empty"),
         (#""for":"1m","kinds":["crush"]"#, #"kinds[0]: unknown kind "crush""#),
         (#""for":"1m","kinds":["crash",{"kind":"pause","selector":"typo"}]"#, #"no agent matches "typo""#),

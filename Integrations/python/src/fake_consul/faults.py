@@ -419,13 +419,36 @@ class Faults:
             allow_inconclusive=allow_inconclusive,
         )
 
+    def trigger(
+        self,
+        action: str,
+        *,
+        on: str,
+        skip: int = 0,
+        lasting: Duration = "30s",
+        lifetime: Duration | None = None,
+    ) -> Fault:
+        """Waits for one request, and breaks it: `trigger("lose_response", on="write")`.
+
+        `skip` lets such requests through first. `lasting` is the duration of an action that takes
+        time, such as `delay_response`.
+        """
+        return self._inject(
+            "trigger",
+            action=action,
+            on=on,
+            skip=skip,
+            lasting=duration_text(lasting),
+            lifetime=lifetime,
+        )
+
     def random_faults(
         self, *kinds: str | Json, seed: int | None = None, lifetime: Duration
     ) -> Fault:
         """Injects faults that a seed picks, for at most 24 hours. Returns immediately.
 
-        A kind is `crash`, `restart`, `partition`, `pause`, `slow`, `defaults` for all five,
-        `firewall`, `fill_disk`, the name of a failure, or a fault such as
+        A kind is `defaults` for everything that a correct client must survive, `data_loss`, a
+        single kind such as `crash` or `lost_response`, the name of a failure, or a fault such as
         `{"kind": "crash", "selector": "web-2"}`. By default, the seed is derived from the
         simulation's. `active()` lists the picked faults with IDs such as `f1.2`, and `undo()` ends
         them too.

@@ -33,6 +33,7 @@ struct AgentDirectory: Sendable {
     /// The instances, in the order of their numbers.
     var instances: [ServiceInstance] = []
     var applications: [ApplicationProcess] = []
+    var hasACLs = false
     /// The datacenters of each service that has had instances, even if it was scaled to zero.
     var serviceDatacenters: [String: [String]] = [:]
     /// Returns the reason why a node or service of a copy can't be selected; nil for other names.

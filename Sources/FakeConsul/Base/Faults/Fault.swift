@@ -82,6 +82,12 @@ public enum Fault: Hashable, Sendable {
     indirect case fail(FailureMode)
     /// Adds a wire rule after the existing ones. Undoing it resets the connections that it blocks with `.hang`.
     indirect case wire(WireRule)
+    /// Waits for one request, and breaks it or its client at that moment: `.trigger(.pause, on: .lock)` freezes the next
+    /// process that acquires a lock. The fault ends with its action, or when its lifetime is over.
+    ///
+    /// - `skip`: the number of such requests to let through first.
+    /// - `lasting`: the duration of an action that takes time.
+    case trigger(TriggerAction, on: Moment, skip: Int = 0, lasting: Duration = .seconds(30))
     /// Injects faults that a seed picks, for a required lifetime of at most 24 hours. Each of them is listed with an ID
     /// such as `f1.2`, and ends with this fault at the latest.
     ///
@@ -178,7 +184,7 @@ public enum Fault: Hashable, Sendable {
             try scaleTarget(service, to: count, creates: creates, in: resolver.directory)
         case .deploy(let selector, _):
             FaultTarget(agents: try instances(selector, &resolver))
-        case .fail, .wire, .randomFaults:
+        case .fail, .wire, .trigger, .randomFaults:
             FaultTarget()
         }
     }
@@ -240,7 +246,7 @@ public enum Fault: Hashable, Sendable {
             graceful || down != nil ? .onAgents { _ in } : .instantaneous
         case .resume, .transferLeadership, .scale, .recover:
             .instantaneous
-        case .fail, .wire, .randomFaults:
+        case .fail, .wire, .trigger, .randomFaults:
             .appliedByWorld
         }
     }
@@ -313,7 +319,9 @@ extension AgentFaults {
 /// The definition of every kind of fault. Its JSON coding, its schema and its command are derived from its `Codec`.
 extension Fault: CodecRepresentable {
     package static let codecs: [Codec<Fault>] =
-        processCodecs + networkCodecs + serverCodecs + instanceCodecs + clientCodecs + [randomFaultsCodec]
+        processCodecs + networkCodecs + serverCodecs + instanceCodecs + clientCodecs + [
+            triggerCodec, randomFaultsCodec,
+        ]
 
     private static let agents = Field.selector("selector", "")
     private static let to = Field.optional(.selector("to", "Only the links to these agents."))

@@ -26,21 +26,55 @@ package struct FaultSchedule: Sendable {
     /// How often faults start, and how long they last. All durations must be at least 100 ms.
     struct Timing {
         var interval: Range<Duration> = .seconds(1) ..< .seconds(40)
-        /// Each range is equally likely. The defaults are shorter than an election, longer than an election or a
-        /// failure detection, and longer than most TTLs.
-        var lifetimes: [Range<Duration>] = [
-            .seconds(1) ..< .seconds(5), .seconds(5) ..< .seconds(30), .seconds(30) ..< .seconds(90),
-        ]
+        /// Each range is equally likely.
+        var lifetimes = [short, medium, long]
+
+        /// Shorter than an election.
+        static let short = Duration.seconds(1) ..< .seconds(5)
+        /// Longer than an election, a failure detection or a request's timeout.
+        static let medium = Duration.seconds(5) ..< .seconds(30)
+        /// Longer than most TTLs with their lock-delay.
+        static let long = Duration.seconds(30) ..< .seconds(90)
     }
 
     package let seed: UInt64
     /// The faults in the order of their times.
     package private(set) var entries: [Entry] = []
 
-    /// The longest schedule that users can request. It has about 4,000 faults.
+    /// The longest schedule that users can request.
     static let maxDuration = Duration.seconds(86_400)
 
+    /// The time after which a schedule picks other kinds, rates and durations.
+    private static let phase = Duration.seconds(300)
+    /// The latest time of a group's first fault in a phase.
+    private static let maxLeadTime = Duration.seconds(20)
+    /// How long a trigger waits for its request, in addition to the duration of its action.
+    private static let triggerWindow = Duration.seconds(60)
+
     /// Draws a schedule. It doesn't depend on the cluster's state, so leaving a fault out doesn't change the others.
+    ///
+    /// This is swarm testing: the seed picks some kinds of each group, and their timing. With all kinds at once, long
+    /// outages would hide the other faults, and no kind would occur several times in a row.
+    init(seed: UInt64, in directory: AgentDirectory, kinds: [RandomFault], duration: Duration) {
+        self.seed = seed
+        var generator = FaultGenerator(seed: seed, in: directory)
+        let kinds = kinds.filter(generator.applies)
+
+        for group in RandomFault.Group.allCases {
+            let candidates = kinds.filter { $0.group == group }
+            var start = Duration.zero
+            while start < duration, !candidates.isEmpty {
+                let period = start..<(group == .specific ? duration : min(duration, start + Self.phase))
+                let picked = group == .specific ? candidates : generator.subset(of: candidates)
+                add(picked, during: period, generator.timing(of: group), using: &generator)
+                start = period.upperBound
+            }
+        }
+
+        entries = entries.map { $0.ending(by: duration) }.sorted { $0.at < $1.at }
+    }
+
+    /// Draws a schedule from all of the kinds, with a given timing.
     ///
     /// - Parameter agents: the agents to pick from. May be empty if all kinds are specific faults.
     init(
@@ -51,18 +85,36 @@ package struct FaultSchedule: Sendable {
         timing: Timing = Timing()
     ) {
         self.seed = seed
-        var generator = FaultGenerator(seed: seed, agents: agents)
-        // Even a short period gets a fault.
-        var time = generator.duration(in: .zero..<min(duration, timing.interval.upperBound / 2))
+        var generator = FaultGenerator(seed: seed, in: AgentDirectory(members: agents))
+        add(kinds.filter(generator.applies), during: .zero..<duration, timing, using: &generator)
+        entries = entries.map { $0.ending(by: duration) }.sorted { $0.at < $1.at }
+    }
 
-        while time < duration,
+    private mutating func add(
+        _ kinds: [RandomFault],
+        during period: Range<Duration>,
+        _ timing: Timing,
+        using generator: inout FaultGenerator
+    ) {
+        // Even a short period gets a fault.
+        let leadTime = min(period.upperBound - period.lowerBound, timing.interval.upperBound / 2, Self.maxLeadTime)
+        var time = period.lowerBound + generator.duration(in: .zero..<leadTime)
+
+        while time < period.upperBound,
             let kind = generator.random.pick(from: kinds),
             let lifetimes = generator.random.pick(from: timing.lifetimes)
         {
             let lifetime = generator.duration(in: lifetimes)
             let fault = generator.fault(of: kind, lasting: lifetime)
-            let injection = Injection(fault, lifetime: fault.takesLifetime ? lifetime : nil)
-            entries.append(Entry(at: time, injection).ending(by: duration))
+            if case .trigger = fault {
+                // Clients send some requests only when they start, so early triggers often wait from the beginning.
+                let isEarly = time < Self.maxLeadTime && generator.random.chance(Ratio(1, in: 2))
+                entries.append(
+                    Entry(at: isEarly ? .zero : time, Injection(fault, lifetime: lifetime + Self.triggerWindow))
+                )
+            } else {
+                entries.append(Entry(at: time, Injection(fault, lifetime: fault.takesLifetime ? lifetime : nil)))
+            }
             time += generator.duration(in: timing.interval)
         }
     }
@@ -80,65 +132,5 @@ package struct FaultSchedule: Sendable {
         guard duration > .zero, duration <= maxDuration else {
             throw FakeConsulError("must be greater than zero and at most 24h", field: field)
         }
-    }
-}
-
-private struct FaultGenerator {
-    var random: SeededRandom
-    private let servers: [String]
-    private let clients: [String]
-
-    init(seed: UInt64, agents: [AgentDirectory.Member]) {
-        random = SeededRandom(seed: seed, name: "fault schedule")
-        servers = agents.filter { $0.isServer }.map { $0.name }
-        clients = agents.filter { !$0.isServer }.map { $0.name }
-    }
-
-    /// Returns a duration in whole tenths of a second, which is easier to read in a report.
-    mutating func duration(in range: Range<Duration>) -> Duration {
-        .milliseconds(random.duration(in: range).nanoseconds / 100_000_000 * 100)
-    }
-
-    mutating func fault(of kind: RandomFault, lasting lifetime: Duration) -> Fault {
-        let hasNetwork = servers.count + clients.count > 1
-        switch kind.kind {
-        case .fixed(let fault):
-            return fault
-        case .drawn(.crash):
-            return .crash(random.chance(Ratio(1, in: 8)) ? .servers : pickAgent())
-        case .drawn(.restart):
-            return .restart(pickAgent(), graceful: true, down: lifetime)
-        case .drawn(.partition) where hasNetwork:
-            return .partition([random.chance(Ratio(1, in: 3)) ? pickGroup() : [pickAgent()]])
-        case .drawn(.slow) where hasNetwork:
-            let latency = Duration.milliseconds(50 * (1 + random.below(60)))
-            return .slow(pickAgent(), latency: latency, jitter: latency / 4)
-        case .drawn(.firewall) where hasNetwork:
-            let only = random.chance(Ratio(1, in: 4)) ? nil : random.pick(from: BlockedTraffic.allCases)
-            return .partition([[pickAgent()]], only: only, reject: only == nil || random.chance(Ratio(1, in: 2)))
-        case .drawn(.fillDisk):
-            return .fillDisk(pickAgent())
-        case .drawn(.pause), .drawn(.partition), .drawn(.slow), .drawn(.firewall):
-            // To the clients of a single agent, the closest thing to a network fault is that it doesn't respond.
-            return .pause(pickAgent())
-        }
-    }
-
-    /// Picks the leader, a server or a client agent. The code under test usually talks to a client agent.
-    private mutating func pickAgent() -> AgentSelector {
-        if random.chance(Ratio(1, in: 4)) {
-            return .leader
-        }
-
-        let wantsClient = random.chance(Ratio(2, in: 3)) && !clients.isEmpty
-        return random.pick(from: wantsClient ? clients : servers).map(AgentSelector.named) ?? .all
-    }
-
-    /// Picks up to half of the agents.
-    private mutating func pickGroup() -> [AgentSelector] {
-        var names = servers + clients
-        random.shuffle(&names)
-        let count = 1 + Int(random.below(UInt64(min(names.count / 2, 20))))
-        return names.prefix(count).sorted().map(AgentSelector.named)
     }
 }

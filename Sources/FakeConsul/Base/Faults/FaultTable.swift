@@ -85,6 +85,8 @@ final class FaultTable {
     var lastNumber = 0
     /// The number of `random_faults` injections so far.
     var scheduleCount = 0
+    /// The number of faults that these have started.
+    var scheduledFaultCount = 0
     /// The rules of the `wire` faults, with their counters.
     var rules = WireRuleTable()
     /// The pending restarts of agents and service instances, by number.
@@ -102,6 +104,11 @@ final class FaultTable {
             }
         }
     }
+
+    /// The number of faults so far, with the faults of a schedule in its place.
+    var injectedCount: Int { lastNumber - scheduleCount + scheduledFaultCount }
+
+    var hasArmedTrigger: Bool { active.contains { $0.isArmed } }
 
     func children(of id: FaultID) -> [ActiveFault] {
         active.filter { $0.id.owner == id }
@@ -253,7 +260,7 @@ struct ActiveFault: Sendable {
     let id: FaultID
     let injection: Injection
     let since: Instant
-    /// True for a part of a named failure. Users see and undo only the whole.
+    /// True for a part of a named failure or a trigger. Users see and undo only the whole.
     let isPart: Bool
     /// The numbers of the affected agents, in order. For network faults, these are the selected agents.
     private(set) var agents: [Int] = []
@@ -264,8 +271,12 @@ struct ActiveFault: Sendable {
     /// The affected agents and instances whose machines have lost power.
     var withoutPower: Set<Int> = []
     var expiry: EventID?
-    /// The timer for the next fault of a random schedule.
-    var nextEntry: EventID?
+    /// The timer for the next fault that a schedule or a trigger starts.
+    var nextChild: EventID?
+    /// The indexes of the entries that a schedule leaves out.
+    var omittedEntries: Set<Int> = []
+    /// The number of requests that a trigger still lets through; nil once it has fired, and for other faults.
+    var requestsToSkip: Int?
     /// The entry of a wire rule in `FaultTable.rules`.
     var ruleSerial: UInt64?
     /// The number of queries that a `dns` fault has broken.
@@ -276,6 +287,8 @@ struct ActiveFault: Sendable {
     var waitsFor: String?
     var advisories: [String] = []
 
+    /// True for a trigger that has not fired. It has no effect yet, so the trace and the history leave it out.
+    var isArmed: Bool { requestsToSkip != nil }
     var fault: Fault { injection.fault }
     var until: Instant? { injection.lifetime.map { since + $0 } }
 

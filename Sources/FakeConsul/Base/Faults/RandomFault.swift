@@ -4,8 +4,20 @@
 public struct RandomFault: Hashable, Sendable {
     /// The kinds whose agents and settings are drawn, too.
     enum Drawn: String, CaseIterable {
-        case crash, restart, partition, pause, slow, firewall
+        case crash, restart, pause, machine, election, partition, firewall, slow, gray, dns, isolation, overload, error,
+            instance
+        case packetLoss = "packet_loss"
         case fillDisk = "fill_disk"
+        case slowDisk = "slow_disk"
+        case processPause = "process_pause"
+        case processCrash = "process_crash"
+        case sessionLoss = "session_loss"
+        case lostResponse = "lost_response"
+        case slowResponse = "slow_response"
+        case lateWrite = "late_write"
+        case staleRead = "stale_read"
+        case earlyResponse = "early_response"
+        case halfOpen = "half_open"
     }
 
     enum Kind: Hashable {
@@ -15,23 +27,89 @@ public struct RandomFault: Hashable, Sendable {
 
     let kind: Kind
 
-    /// Kills agents, and later starts them again with their data.
+    // MARK: Agents and their network
+
+    /// Kills an agent or all servers, and later starts them again with their data.
     public static let crash = RandomFault(kind: .drawn(.crash))
     /// Stops an agent with SIGTERM, and later starts it again. A client agent leaves the cluster in the meantime.
     public static let restart = RandomFault(kind: .drawn(.restart))
-    /// Cuts one or several agents off from the others. Their own clients can still reach them.
-    public static let partition = RandomFault(kind: .drawn(.partition))
-    /// Freezes agents, so that requests to them get no response.
+    /// Freezes an agent, so that requests to it get no response.
     public static let pause = RandomFault(kind: .drawn(.pause))
-    /// Adds 50 ms to 3 s of latency between an agent and all others.
-    public static let slow = RandomFault(kind: .drawn(.slow))
+    /// Freezes an agent's machine or cuts its power, with the processes and service instances on it.
+    public static let machine = RandomFault(kind: .drawn(.machine))
+    /// Transfers the leadership, kills the leader, or takes away the quorum.
+    public static let election = RandomFault(kind: .drawn(.election))
+    /// Cuts one or several agents, or a datacenter, off from the others. Their own clients can still reach them.
+    public static let partition = RandomFault(kind: .drawn(.partition))
     /// Blocks RPCs, gossip or UDP between an agent and all others, or rejects all of its packets.
     public static let firewall = RandomFault(kind: .drawn(.firewall))
+    /// Drops 10 to 50% of an agent's packets, or all packets in one direction.
+    public static let packetLoss = RandomFault(kind: .drawn(.packetLoss))
+    /// Adds 50 ms to 3 s of latency between an agent and all others.
+    public static let slow = RandomFault(kind: .drawn(.slow))
+    /// Makes an agent fail or stall requests, while it still takes part in Raft and gossip.
+    public static let gray = RandomFault(kind: .drawn(.gray))
     /// Fills the disk of a server or a client agent.
     public static let fillDisk = RandomFault(kind: .drawn(.fillDisk))
+    /// Adds 50 ms to 1 s to each disk write of the leader or of all servers.
+    public static let slowDisk = RandomFault(kind: .drawn(.slowDisk))
+    /// Makes DNS queries fail with SERVFAIL, or get no response.
+    public static let dns = RandomFault(kind: .drawn(.dns))
 
-    /// Crashes, graceful restarts, partitions, pauses and latency.
-    public static let defaults: [RandomFault] = [.crash, .restart, .partition, .pause, .slow]
+    // MARK: Clients
+
+    /// Freezes a declared process, at any time or between two of its requests. Other clients get a late response.
+    public static let processPause = RandomFault(kind: .drawn(.processPause))
+    /// Kills a declared process, at any time or between two of its requests, and later starts it again.
+    public static let processCrash = RandomFault(kind: .drawn(.processCrash))
+    /// Cuts a client's agent off just after a request has succeeded, such as the one that acquires a lock.
+    public static let isolation = RandomFault(kind: .drawn(.isolation))
+    /// Destroys all sessions, or puts a node into maintenance mode. Lock-delays still apply.
+    public static let sessionLoss = RandomFault(kind: .drawn(.sessionLoss))
+    /// Fails, delays or stalls all requests of some kind for a while, at one agent or at all of them.
+    public static let overload = RandomFault(kind: .drawn(.overload))
+
+    // MARK: Single requests
+
+    /// Fails a few requests with 429, 500, 502, 503 or a broken connection, and with 403 if ACLs are enabled.
+    public static let error = RandomFault(kind: .drawn(.error))
+    /// Lets a write take effect, and then resets its connection or responds with 500.
+    public static let lostResponse = RandomFault(kind: .drawn(.lostResponse))
+    /// Delays one response, so that it is outdated or the client times out.
+    public static let slowResponse = RandomFault(kind: .drawn(.slowResponse))
+    /// Fails a KV write or a transaction with 500, and lets it take effect later.
+    public static let lateWrite = RandomFault(kind: .drawn(.lateWrite))
+    /// Makes followers lag, at any time or from a write on, so that stale reads return old data.
+    public static let staleRead = RandomFault(kind: .drawn(.staleRead))
+    /// Ends blocking queries although nothing has changed, sometimes with a lower index.
+    public static let earlyResponse = RandomFault(kind: .drawn(.earlyResponse))
+    /// Silently breaks the connection of a blocking query, so that the client needs a timeout.
+    public static let halfOpen = RandomFault(kind: .drawn(.halfOpen))
+
+    // MARK: Service instances
+
+    /// Kills, freezes, restarts, partitions or replaces a service instance, or makes it return errors.
+    public static let instance = RandomFault(kind: .drawn(.instance))
+
+    // MARK: Sets and specific faults
+
+    /// All kinds of faults that a correct client must survive in production. Those that don't apply to the cluster are
+    /// skipped.
+    ///
+    /// Any request can fail, a failed write can still take effect, and a session can end at any time. But:
+    ///
+    /// - No acknowledged write or registration is lost, except by Consul's own rules, such as those of sessions.
+    /// - The body of a successful response is Consul's own.
+    /// - Clocks are correct, and no fault shortens a lock-delay on purpose.
+    /// - All faults end with their schedule. The cluster then needs time to recover, and a half-open connection stays
+    ///   silent until its client gives up.
+    public static let defaults = Drawn.allCases.map { RandomFault(kind: .drawn($0)) }
+
+    /// Faults that destroy acknowledged data: the servers start empty, the agents lose their registrations, or a restore
+    /// lowers all indexes. No lock is safe under them, but watches and registrations should recover.
+    public static let dataLoss: [RandomFault] = [
+        .fault(.fail(.startsEmpty)), .fault(.fail(.unknownService)), .fault(.fail(.indexGoesBack)),
+    ]
 
     /// A specific fault, such as `.crash("web-1")` or `.fail(.rateLimit)`, at random times and for random durations.
     public static func fault(_ fault: Fault) -> RandomFault {
@@ -51,7 +129,7 @@ extension RandomFault {
         }
     }
 
-    /// Reads one element of a list. The name `defaults` stands for several kinds.
+    /// Reads one element of a list. The names `defaults` and `data_loss` stand for several kinds.
     fileprivate static func read(_ json: JSONValue, at path: String) throws(FakeConsulError) -> [RandomFault] {
         guard case .string(let name) = json else {
             var object = try StrictObject(json, at: path)
@@ -65,6 +143,9 @@ extension RandomFault {
         if name == "defaults" {
             return defaults
         }
+        if name == "data_loss" {
+            return dataLoss
+        }
         if let kind = Drawn(rawValue: name) {
             return [RandomFault(kind: .drawn(kind))]
         }
@@ -72,7 +153,7 @@ extension RandomFault {
             return [.fault(.fail(failure))]
         }
 
-        let names = ["defaults"] + Drawn.allCases.map { $0.rawValue }
+        let names = ["defaults", "data_loss"] + Drawn.allCases.map { $0.rawValue }
         let hint = SpellingSuggestion.hint(for: name, among: names + FailureMode.all.map { $0.name })
         let list = "; use \(names.joined(separator: ", ")) or the name of a failure"
         throw FakeConsulError("unknown kind \(GoQuote.quote(name))\(hint ?? list)", field: path)
@@ -97,7 +178,7 @@ extension Fault {
     private static let kindsField = Field<[RandomFault]>(
         "kinds",
         .list(.any),
-        "The kinds to pick from: defaults, crash, restart, partition, pause, slow, firewall, fill_disk, "
+        "The kinds to pick from: defaults, data_loss, single kinds such as crash or lost_response, "
             + "names of failures, or whole faults.",
         else: RandomFault.defaults,
         write: { kinds, json in json.document(.array(kinds.map { $0.json })) }
@@ -108,6 +189,9 @@ extension Fault {
         var kinds: [RandomFault] = []
         for (path, value) in elements {
             kinds += try RandomFault.read(value, at: path)
+        }
+        guard kinds.count <= RandomFault.maxKinds else {
+            throw object.error("kinds", "must stand for at most \(RandomFault.maxKinds) kinds")
         }
         return kinds
     }

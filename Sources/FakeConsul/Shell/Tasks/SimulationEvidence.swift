@@ -79,8 +79,9 @@ package final class SimulationEvidence {
         gaps += world.takeFaultGaps()
 
         // Setting up data shows nothing about how the code under test handles faults.
-        let faultCount = world.cluster.faults.lastNumber
-        let requestCount = world.cluster.journal.clientRequestCount + (faultCount == 0 ? helperRequestCount : 0)
+        let faultCount = world.cluster.faults.injectedCount
+        let requestCount =
+            world.cluster.journal.clientRequestCount + (world.cluster.faults.lastNumber == 0 ? helperRequestCount : 0)
         let invariants = counted(syncInvariantCount + asyncInvariants.count, "invariant")
         return Verdict(
             violation: nil,

@@ -74,7 +74,6 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     private var latencyRandom: SeededRandom
     private var streamCount = 0
     private var faultCount = 0
-    private var scheduleCount = 0
     private var faults: [SimulationReport.InjectedFault] = []
     private var requestHash = FNV1a()
 
@@ -306,12 +305,6 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
 
     func nextLatency() -> Duration {
         latencyRandom.duration(in: Self.latency)
-    }
-
-    /// Counts a schedule of random faults. Returns the number of earlier ones.
-    func countSchedule() -> Int {
-        defer { scheduleCount += 1 }
-        return scheduleCount
     }
 
     /// Numbers the next fault. Returns nil if this run leaves it out.

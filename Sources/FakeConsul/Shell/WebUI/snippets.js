@@ -7,7 +7,7 @@ import { duration, swift } from "./swift.js";
 const shortNames = { transfer_leadership: "transfer", skew_clock: "skew" };
 
 // Returns the arguments of `fake-consul sim` for a fault.
-export function command({ kind, selector, name, rule, kinds = [], groups = [], ...fault }) {
+export function command({ kind, selector, name, action, rule, kinds = [], groups = [], ...fault }) {
   if (kind === "scale") {
     const flags = fault.create ? ["-create"] : [];
     return ["scale", fault.service, fault.count, ...flags].map(quote).join(" ");
@@ -16,7 +16,7 @@ export function command({ kind, selector, name, rule, kinds = [], groups = [], .
   const isTransfer = kind === "transfer_leadership";
   const { to, ...rest } = fault;
   const args = [...kinds, ...groups.map((group) => group.join(","))];
-  const subject = selector ?? name ?? JSON.stringify(rule);
+  const subject = selector ?? name ?? action ?? JSON.stringify(rule);
   if (subject) {
     args.push(subject);
   }
@@ -46,12 +46,13 @@ function hcl(value) {
 }
 
 // Returns a scenario step. Its first attribute is the fault's kind, with the target as its value.
-export function step({ kind, selector, service, name, rule, kinds, groups, from, ...fault }) {
+export function step(injection) {
+  const { kind, selector, service, name, action, rule, kinds, groups, from, ...fault } = injection;
   const { to = "", ...rest } = fault;
   const isTransfer = kind === "transfer_leadership";
   const fallback = kind === "random_faults" ? true : to;
   const members = {
-    [kind]: selector ?? service ?? name ?? rule ?? kinds ?? groups ?? from ?? fallback,
+    [kind]: selector ?? service ?? name ?? action ?? rule ?? kinds ?? groups ?? from ?? fallback,
     ...(isTransfer ? rest : fault),
   };
 

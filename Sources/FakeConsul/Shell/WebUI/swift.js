@@ -114,6 +114,12 @@ const customArguments = {
         : `.error(${stringLiteral(error)})`,
   }),
   dns: ({ answers }) => ({ "": `.${dnsFailureModes[answers] ?? answers}` }),
+  trigger: ({ action, on, skip, lasting }) => ({
+    "": `.${camelCase(action)}`,
+    on: `.${on}`,
+    skip,
+    lasting: lasting && duration(lasting),
+  }),
   random_faults: ({ kinds, seed }) => ({ "": kinds && list(kinds.flatMap(randomFaults)), seed }),
 };
 
@@ -123,15 +129,45 @@ const capitalized = (word) => acronyms[word] ?? word[0].toUpperCase() + word.sli
 // Returns the member of FailureMode for a failure's name: .cutJSON for cut-json.
 const failureMode = (name) => `.${name.replace(/-(\w+)/g, (_, word) => capitalized(word))}`;
 
-const defaultKinds = ["crash", "restart", "partition", "pause", "slow"];
-const drawnKinds = [...defaultKinds, "firewall", "fill_disk"];
+const defaultKinds = [
+  "crash",
+  "restart",
+  "pause",
+  "machine",
+  "election",
+  "partition",
+  "firewall",
+  "slow",
+  "gray",
+  "dns",
+  "isolation",
+  "overload",
+  "error",
+  "instance",
+  "packet_loss",
+  "fill_disk",
+  "slow_disk",
+  "process_pause",
+  "process_crash",
+  "session_loss",
+  "lost_response",
+  "slow_response",
+  "late_write",
+  "stale_read",
+  "early_response",
+  "half_open",
+];
+const dataLoss = ["starts-empty", "unknown-service", "index-goes-back"];
 
 // Returns the values of RandomFault that a name stands for.
 function randomFaults(name) {
   if (name === "defaults") {
     return defaultKinds.flatMap(randomFaults);
   }
-  if (drawnKinds.includes(name)) {
+  if (name === "data_loss") {
+    return dataLoss.flatMap(randomFaults);
+  }
+  if (defaultKinds.includes(name)) {
     return [`.${camelCase(name)}`];
   }
   return [`.fault(.fail(${failureMode(name)}))`];

@@ -33,6 +33,7 @@ extension Cluster {
             directory.add(entry, exists: instance.exists)
         }
 
+        directory.hasACLs = agents.first?.configuration.acl.isEnabled ?? false
         directory.applications = applications.all
         return directory
     }
@@ -162,7 +163,10 @@ extension Cluster {
     }
 
     private func addRequestCounts(of fault: ActiveFault, to state: inout FaultState) {
-        if case .dns = fault.fault {
+        if case .trigger = fault.fault {
+            let count = fault.isArmed ? 0 : 1
+            state.add(matched: count, applied: count, affected: count)
+        } else if case .dns = fault.fault {
             state.add(matched: fault.queryCount, applied: fault.queryCount, affected: fault.queryCount)
         } else if let entry = faults.rules.entries.first(where: { $0.serial == fault.ruleSerial }) {
             state.add(matched: entry.matched, applied: entry.applied, affected: entry.affected)
@@ -294,7 +298,9 @@ extension Cluster {
             machines.cancel(expiry)
         }
 
-        record(.fault(fault, isOver: true))
+        if !fault.isArmed {
+            record(.fault(fault, isOver: true))
+        }
         guard let changed = fault.links else { return }
 
         if case .onLinks = fault.fault.effect {

@@ -328,6 +328,7 @@ extension Fault {
         switch self {
         case .fail(let failure): failure.name
         case .wire(let rule): rule.detail
+        case .trigger(let action, let moment, _, _): "\(action.rawValue) on \(moment.rawValue)"
         case .randomFaults(_, let seed): seed.map { "seed \($0)" } ?? ""
         default: Injection(self).json.summary(without: ["kind", "selector", "groups"])
         }

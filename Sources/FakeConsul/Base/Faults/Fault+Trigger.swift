@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: MIT
+
+extension Fault {
+    /// A kind of request that a trigger waits for. Requests of test helpers and to service instances don't count.
+    public enum Moment: String, Hashable, Sendable, CaseIterable {
+        /// Any request.
+        case request
+        /// Any read, including a blocking query.
+        case read
+        /// Any write except a renewal.
+        case write
+        /// The acquisition of a lock with `?acquire`.
+        case lock
+        /// The release of a lock, or the removal of a key, a session or a registration.
+        case release
+        /// The renewal of a session, or the update of a TTL check.
+        case renewal
+
+        func matches(_ request: Request) -> Bool {
+            let path = request.rawPath
+            return switch self {
+            case .request: true
+            case .read: request.method == .get
+            case .write: request.method != .get && !Moment.renewal.matches(request)
+            case .lock: request.method == .put && request.query.has("acquire")
+            case .release:
+                request.method == .delete || request.query.has("release")
+                    || Self.removalPaths.contains(where: path.hasPrefix)
+            case .renewal: Self.renewalPaths.contains(where: path.hasPrefix)
+            }
+        }
+
+        private static let renewalPaths =
+            ["/v1/session/renew/"] + ["pass", "warn", "fail", "update"].map { "/v1/agent/check/\($0)/" }
+        private static let removalPaths =
+            ["/v1/session/destroy/"] + ["agent/service", "agent/check", "catalog"].map { "/v1/\($0)/deregister" }
+    }
+
+    /// What a trigger does to a request, or to the client that has sent it.
+    ///
+    /// `reject`, `lateWrite`, `halfOpen` and `lag` act when the request arrives. The others wait for a request that
+    /// succeeds, and act before its response is sent.
+    public enum TriggerAction: String, Hashable, Sendable, CaseIterable {
+        /// Responds with 500 without executing the request.
+        case reject
+        /// Responds to a KV write or a transaction with 500, and executes it after the duration.
+        case lateWrite = "late_write"
+        /// Silently breaks the connection of a blocking query, which is only reset after 15 minutes. It skips queries
+        /// whose wait time outlasts the trigger, so a client with a timeout recovers in time.
+        case halfOpen = "half_open"
+        /// Makes the followers lag for the duration, so that stale reads miss the write.
+        case lag
+        /// Resets the connection.
+        case loseResponse = "lose_response"
+        /// Replaces the response with a 500.
+        case failResponse = "fail_response"
+        /// Delays the response for the duration.
+        case delayResponse = "delay_response"
+        /// Freezes the client's process for the duration, or its agent if it is not a declared process.
+        case pause
+        /// Kills the client's process for the duration, or its agent if it is not a declared process.
+        case crash
+        /// Cuts the client's agent off from all others for the duration.
+        case partition
+
+        var actsOnArrival: Bool { self == .reject || self == .lateWrite || self == .halfOpen || self == .lag }
+        var takesTime: Bool { ![.reject, .halfOpen, .loseResponse, .failResponse].contains(self) }
+    }
+
+    static let triggerCodec = Codec<Fault>(
+        "trigger",
+        "Waits for a request, and breaks it or its client",
+        Field<TriggerAction>.choice("action", "What happens to the request or to its client."),
+        Field<Moment>.choice("on", "The kind of request to wait for."),
+        .integer("skip", in: 0...1_000_000_000, else: 0, "The number of such requests to let through first."),
+        .duration(
+            "lasting",
+            in: Duration.nanoseconds(1)...WireDelay.maximum,
+            else: .seconds(30),
+            "The duration of an action that takes time. Default: 30s."
+        ),
+        make: { .trigger($0, on: $1, skip: $2, lasting: $3) }
+    ) {
+        if case .trigger(let action, let moment, let skip, let lasting) = $0 {
+            (action, moment, skip, lasting)
+        } else {
+            nil
+        }
+    }
+}

@@ -1,0 +1,264 @@
+// SPDX-License-Identifier: MIT
+
+extension RandomFault {
+    /// Kinds that share a rate. A schedule draws each group on its own, so that a large one doesn't displace the others.
+    enum Group: CaseIterable {
+        case agents, clients, requests, instances, specific
+    }
+
+    var group: Group {
+        guard case .drawn(let kind) = kind else { return .specific }
+        return switch kind {
+        case .crash, .restart, .pause, .machine, .election, .partition, .firewall, .packetLoss, .slow, .gray, .fillDisk,
+            .slowDisk, .dns:
+            .agents
+        case .processPause, .processCrash, .isolation, .sessionLoss, .overload: .clients
+        case .error, .lostResponse, .slowResponse, .lateWrite, .staleRead, .earlyResponse, .halfOpen: .requests
+        case .instance: .instances
+        }
+    }
+}
+
+/// Draws the targets and settings of random faults. It uses only the names in the directory, not the current roles.
+struct FaultGenerator {
+    var random: SeededRandom
+    private let directory: AgentDirectory
+    private let servers: [String]
+    private let clients: [String]
+
+    /// The most requests that a rule answers immediately. It limits the cost of a client that retries without a delay.
+    private static let maxRequests = 200
+
+    init(seed: UInt64, in directory: AgentDirectory) {
+        random = SeededRandom(seed: seed, name: "fault schedule")
+        self.directory = directory
+        servers = directory.members.filter { $0.isServer }.map { $0.name }
+        clients = directory.members.filter { !$0.isServer }.map { $0.name }
+    }
+
+    /// Returns false if the cluster has nothing that this kind could affect.
+    func applies(_ kind: RandomFault) -> Bool {
+        guard case .drawn(let kind) = kind.kind else { return true }
+        return switch kind {
+        case .partition, .firewall, .packetLoss, .slow, .isolation: directory.members.count > 1
+        case .election, .staleRead: servers.count > directory.datacenters.count
+        case .processCrash: !directory.applications.isEmpty
+        case .instance: !directory.instances.isEmpty
+        default: true
+        }
+    }
+
+    // MARK: The settings of a seed
+
+    /// Picks a third, half or all of the kinds, and at least one.
+    mutating func subset(of kinds: [RandomFault]) -> [RandomFault] {
+        var kinds = kinds
+        random.shuffle(&kinds)
+        let divisor = pick(1, 2, 3)
+        return Array(kinds.prefix((kinds.count + divisor - 1) / divisor))
+    }
+
+    mutating func timing(of group: RandomFault.Group) -> FaultSchedule.Timing {
+        typealias Timing = FaultSchedule.Timing
+        let (short, medium, long) = (Timing.short, Timing.medium, Timing.long)
+        let maxInterval: Int
+        switch group {
+        case .specific: return Timing()
+        case .agents: maxInterval = pick(30, 80, 240)
+        case .clients, .instances: maxInterval = pick(20, 40, 60)
+        case .requests: maxInterval = pick(5, 10, 20)
+        }
+
+        let lifetimes =
+            group == .requests
+            ? pick([short, short, medium], [short, medium])
+            : pick([short, medium], [short, medium, long], [medium, long], [short, long, long])
+        return Timing(interval: .seconds(1) ..< .seconds(maxInterval), lifetimes: lifetimes)
+    }
+
+    // MARK: Faults
+
+    mutating func fault(of kind: RandomFault, lasting lifetime: Duration) -> Fault {
+        switch kind.kind {
+        case .fixed(let fault): fault
+        case .drawn(let kind): fault(of: kind, lasting: lifetime)
+        }
+    }
+
+    private mutating func fault(of kind: RandomFault.Drawn, lasting lifetime: Duration) -> Fault {
+        switch kind {
+        case .crash:
+            return .crash(oneIn(8) ? .servers : pickAgent())
+        case .restart:
+            return .restart(pickAgent(), graceful: true, down: lifetime)
+        case .pause:
+            return .pause(pickAgent())
+        case .machine:
+            let machine = AgentSelector.machine(pickAgent().description)
+            return oneIn(3) ? .pause(machine) : .crash(machine)
+        case .election:
+            return pick(.transferLeadership(), .crash(.leader), .crash(.followers), .fail(.noLeader))
+        case .partition:
+            if directory.datacenters.count > 1, oneIn(3) {
+                return .fail(.datacenterCut)
+            }
+            return .partition([oneIn(3) ? pickGroup() : [pickAgent()]])
+        case .firewall:
+            let only = oneIn(4) ? nil : random.pick(from: BlockedTraffic.allCases)
+            return .partition([[pickAgent()]], only: only, reject: only == nil || oneIn(2))
+        case .packetLoss:
+            return oneIn(2) ? oneWayPartition() : .lose(pickAgent(), Ratio(1, in: pick(2, 4, 10)))
+        case .slow:
+            let latency = Duration.milliseconds(50 * (1 + random.below(60)))
+            return .slow(pickAgent(), latency: latency, jitter: latency / 4)
+        case .gray:
+            return .gray(pickAgent(), pick(.error("rpc error making call: EOF"), .stall(.seconds(pick(2, 10)))))
+        case .fillDisk:
+            return .fillDisk(pickAgent())
+        case .slowDisk:
+            return .slowDisk(pick(.leader, .servers), latency: .milliseconds(pick(50, 200, 1_000)))
+        case .dns:
+            return .dns(.all, pick(.serverFailure, .silence))
+        case .processPause where directory.applications.isEmpty:
+            return trigger(.delayResponse, on: pickMoment(), lasting: lifetime)
+        case .processPause:
+            return oneIn(3) ? .pause(pickProcess()) : trigger(.pause, on: pickMoment(), lasting: lifetime)
+        case .processCrash:
+            // A supervisor usually restarts a process before its session has expired.
+            let down = pick(.seconds(1), lifetime)
+            return oneIn(3) ? .restart(pickProcess(), down: down) : trigger(.crash, on: pickWrite(), lasting: down)
+        case .isolation:
+            return trigger(.partition, on: pickMoment(), lasting: lifetime)
+        case .sessionLoss:
+            return .fail(oneIn(4) ? .maintenance : .sessionGone)
+        case .overload:
+            return .wire(overloadRule())
+        case .error where oneIn(3):
+            return trigger(.reject, on: pick(.read, .write, .release, .renewal))
+        case .error:
+            return .wire(WireRule("", pickRequests(), pickError(), count: pick(1, 2, 5), includesInFlight: oneIn(2)))
+        case .lostResponse:
+            return trigger(pick(.loseResponse, .failResponse), on: pickWrite())
+        case .slowResponse:
+            return trigger(.delayResponse, on: pickMoment(), lasting: lifetime)
+        case .lateWrite:
+            return trigger(.lateWrite, on: pickWrite(), lasting: lifetime)
+        case .staleRead where oneIn(3):
+            return trigger(.lag, on: .write, lasting: lifetime)
+        case .staleRead:
+            return .lag(pick(.follower, .followers), by: .time(lifetime))
+        case .earlyResponse:
+            let queries = RequestMatch(method: "GET", query: [.present("index")])
+            let action: WireAction = pick(.respondEarly(), .indexBack(by: pick(1, 1_000)))
+            return .wire(WireRule("", queries, action, count: pick(1, 3, 30), includesInFlight: true))
+        case .halfOpen:
+            return trigger(.halfOpen, on: .read)
+        case .instance:
+            return instanceFault(lasting: lifetime)
+        }
+    }
+
+    /// Skips up to three requests, so that the trigger can hit any request of a sequence.
+    private mutating func trigger(
+        _ action: Fault.TriggerAction,
+        on moment: Fault.Moment,
+        lasting: Duration? = nil
+    ) -> Fault {
+        let skip = moment == .lock || moment == .release ? 0 : pick(0, 0, 0, 1, 1, 2, 3)
+        return lasting.map { .trigger(action, on: moment, skip: skip, lasting: $0) }
+            ?? .trigger(action, on: moment, skip: skip)
+    }
+
+    private mutating func oneWayPartition() -> Fault {
+        var names = servers + clients
+        random.shuffle(&names)
+        let one = [AgentSelector.named(names[0])]
+        let others = names.dropFirst().prefix(20).sorted().map(AgentSelector.named)
+        return oneIn(2) ? .oneWay(from: one, to: others) : .oneWay(from: others, to: one)
+    }
+
+    private mutating func overloadRule() -> WireRule {
+        var requests = pickRequests()
+        requests.agent = oneIn(2) ? random.pick(from: clients) : nil
+        let action = oneIn(3) ? pick(.hang, .delay(.uniform(.zero ..< .seconds(pick(2, 10))))) : pickError()
+        return WireRule("", requests, action, count: Self.maxRequests, includesInFlight: true)
+    }
+
+    private mutating func instanceFault(lasting lifetime: Duration) -> Fault {
+        let instance = AgentSelector.named(random.pick(from: directory.instances)?.name ?? "")
+        return pick(
+            .crash(instance),
+            .pause(instance),
+            .restart(instance, graceful: true, down: lifetime),
+            .partition([[instance]]),
+            .gray(instance, .error("internal error")),
+            .deploy(instance)
+        )
+    }
+
+    // MARK: Choices
+
+    /// Returns a duration in whole tenths of a second, which is easier to read in a report.
+    mutating func duration(in range: Range<Duration>) -> Duration {
+        .milliseconds(random.duration(in: range).nanoseconds / 100_000_000 * 100)
+    }
+
+    private mutating func oneIn(_ count: UInt64) -> Bool {
+        random.chance(Ratio(1, in: count))
+    }
+
+    private mutating func pick<Value>(_ values: Value...) -> Value {
+        values[Int(random.below(UInt64(values.count)))]
+    }
+
+    private mutating func pickMoment() -> Fault.Moment {
+        pick(.request, .read, .write, .lock, .lock, .renewal)
+    }
+
+    private mutating func pickWrite() -> Fault.Moment {
+        pick(.write, .write, .write, .write, .lock, .release)
+    }
+
+    private mutating func pickRequests() -> RequestMatch {
+        RequestMatch(method: pick(nil, nil, "GET", "PUT"))
+    }
+
+    private mutating func pickError() -> WireAction {
+        if directory.hasACLs, oneIn(6) {
+            return .aclNotFound
+        }
+
+        return pick(
+            .respond(status: 500, body: "No cluster leader"),
+            .respond(status: 500, body: "rpc error making call: EOF"),
+            .rateLimit(perSecond: 0, .server),
+            .rateLimit(perSecond: 0, .rpc),
+            .rateLimit(perSecond: 0, .leader),
+            .htmlPage(),
+            pick(.reset(), .emptyReply),
+            .reset(afterBytes: 1)
+        )
+    }
+
+    private mutating func pickProcess() -> AgentSelector {
+        .named(random.pick(from: directory.applications)?.name ?? "")
+    }
+
+    /// Picks the leader, a server or a client agent. The code under test usually talks to a client agent.
+    private mutating func pickAgent() -> AgentSelector {
+        if oneIn(4) {
+            return .leader
+        }
+
+        let wantsClient = random.chance(Ratio(2, in: 3)) && !clients.isEmpty
+        return random.pick(from: wantsClient ? clients : servers).map(AgentSelector.named) ?? .all
+    }
+
+    /// Picks up to half of the agents.
+    private mutating func pickGroup() -> [AgentSelector] {
+        var names = servers + clients
+        random.shuffle(&names)
+        let count = 1 + Int(random.below(UInt64(min(names.count / 2, 20))))
+        return names.prefix(count).sorted().map(AgentSelector.named)
+    }
+}

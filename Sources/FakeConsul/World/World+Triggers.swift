@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: MIT
+
+/// The fault `trigger`, which waits for a request and then acts like a wire rule, or starts another fault.
+extension World {
+    /// The time after which TCP gives up on a connection whose packets are lost.
+    private static let halfOpenTimeout = Duration.seconds(900)
+    private static let defaultQueryWait = Duration.seconds(300)
+    /// Not zero, because a replay would run such an event before the other inputs of the same instant.
+    private static let nextInstant = Duration.nanoseconds(1)
+    private static let rpcError = WireAction.respond(status: 500, body: "rpc error making call: EOF")
+
+    /// Lets a trigger act on a new request. Returns true if Consul must not get the request.
+    func fireTrigger(onArrivalOf request: Request, id: RequestID, at agent: Int) -> Bool {
+        guard let match = fireTrigger(for: request, id: id, at: agent, isArriving: true) else { return false }
+        intercept(request, id: id, at: agent, with: [match], isNew: true)
+        return true
+    }
+
+    /// Lets triggers act on the successful responses among these effects, before wire rules apply to them.
+    func fireTriggers(onResponsesIn effects: [Effect]) {
+        for case .respond(let id, let response) in effects {
+            guard let (request, agent) = wire.waiting[id], response.isSuccess(for: request),
+                let match = fireTrigger(for: request, id: id, at: agent, isArriving: false)
+            else {
+                continue
+            }
+
+            wire.interceptions[id] = makeInterception(of: request, id: id, at: agent, with: [match])
+        }
+    }
+
+    /// Fires the oldest trigger that waits for this request. Returns what happens to the request itself, if anything.
+    private func fireTrigger(
+        for request: Request,
+        id: RequestID,
+        at agent: Int,
+        isArriving: Bool
+    ) -> WireRuleTable.Match? {
+        guard agent < Instance.first, !request.isOwn, !id.isFrom(.agent) else { return nil }
+
+        for armed in cluster.faults.active {
+            guard let skip = armed.requestsToSkip, case .trigger(let action, let moment, _, let lasting) = armed.fault,
+                action.actsOnArrival == isArriving, moment.matches(request),
+                applies(action, to: request, until: armed.until)
+            else {
+                continue
+            }
+            guard skip == 0 else {
+                cluster.faults[armed.id]?.requestsToSkip = skip - 1
+                continue
+            }
+
+            let duration = armed.until.map { min(lasting, max(Self.nextInstant, $0 - cluster.now)) } ?? lasting
+            var rule = WireRule(action.rawValue)
+            rule.actions = fire(armed, action, for: duration, request, at: agent)
+            guard !rule.actions.isEmpty, let plan = try? WirePlan(rule) else { return nil }
+            return WireRuleTable.Match(rule: rule.name, serial: 0, plan: plan)
+        }
+
+        return nil
+    }
+
+    private func applies(_ action: Fault.TriggerAction, to request: Request, until end: Instant?) -> Bool {
+        switch action {
+        case .lateWrite:
+            return request.method != .get && (request.rawPath.hasPrefix("/v1/kv/") || request.rawPath == "/v1/txn")
+        case .halfOpen:
+            let wait = request.query["wait"].flatMap { try? GoDuration.parse($0) } ?? Self.defaultQueryWait
+            return request.blockingIndex != nil && end.map { wait <= $0 - cluster.now } ?? true
+        default:
+            return true
+        }
+    }
+
+    /// Replaces an armed trigger with one that lasts as long as its action. Returns the actions for the request.
+    private func fire(
+        _ armed: ActiveFault,
+        _ action: Fault.TriggerAction,
+        for duration: Duration,
+        _ request: Request,
+        at agent: Int
+    ) -> [WireAction] {
+        let id = armed.id
+        let process = request.sender.flatMap { cluster.applications.named($0.process) }
+        let target = action == .partition ? agent : process?.number ?? agent
+        let lifetime = action.takesTime ? duration : nil
+
+        var fired = ActiveFault(id: id, injection: Injection(armed.fault, lifetime: lifetime), since: cluster.now)
+        fired.setAgents([target])
+        fired.expiry = cluster.schedule(after: lifetime ?? Self.nextInstant, owner: self) { world in
+            if action == .lateWrite {
+                world.dispatchWithoutClient(request, at: agent)
+            }
+            world.end(id)
+        }
+        cluster.undo(id)
+        scheduledFaultStarted(cluster.register(fired))
+
+        let selector = AgentSelector.named(cluster.name(of: target))
+        let part: Fault
+        switch action {
+        case .reject, .lateWrite, .failResponse: return [Self.rpcError]
+        case .halfOpen: return [.delay(.fixed(Self.halfOpenTimeout)), .reset()]
+        case .loseResponse: return [.reset()]
+        case .delayResponse: return [.delay(.fixed(duration))]
+        case .lag: part = .lag(.followers, by: .time(duration))
+        case .pause: part = .pause(selector)
+        case .crash: part = .crash(selector)
+        case .partition: part = .partition([[selector]])
+        }
+
+        // The cluster must not change while its effects are being taken.
+        let timer = cluster.schedule(after: Self.nextInstant, owner: self) {
+            _ = try? $0.start(Injection(part), as: id.child(1), isPart: true)
+        }
+        cluster.faults[id]?.nextChild = timer
+        return []
+    }
+}
+
+extension Response {
+    /// False for an error, a lost CAS and a lock that was not acquired. A read of a missing key has succeeded.
+    fileprivate func isSuccess(for request: Request) -> Bool {
+        if request.method == .get {
+            return status.code == 200 || status.code == 404
+        }
+        return status.code == 200 && !body.starts(with: "false".utf8)
+    }
+}

@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulTestSupport
+import Testing
+
+@testable import FakeConsul
+
+struct TriggerTests {
+    private let world: TestWorld
+
+    init() throws {
+        world = try TestWorld(servers: 1, clients: 1)
+    }
+
+    /// Returns the status after a second, or 0 if there is none.
+    private func status(_ method: String, _ target: String) -> Int {
+        let id = world.submit(method, target, at: "c1")
+        world.advance(by: .seconds(1))
+        return world.responses[id]?.response?.status.code ?? 0
+    }
+
+    @Test(arguments: [
+        (Fault.TriggerAction.reject, [500, 404, 404]),
+        (.lateWrite, [500, 404, 200]),
+        (.failResponse, [500, 200, 200]),
+        (.loseResponse, [0, 200, 200]),
+        (.delayResponse, [0, 200, 200]),
+        (.pause, [200, 0, 200]),
+    ])
+    func action_hitsOneWrite(_ action: Fault.TriggerAction, _ expected: [Int]) throws {
+        try world.inject(.trigger(action, on: .write, skip: 1, lasting: .seconds(3)))
+        expectEqual(status("GET", "/v1/kv/a"), 404)
+        expectEqual(status("PUT", "/v1/kv/skipped"), 200)
+
+        let early = [status("PUT", "/v1/kv/a"), status("GET", "/v1/kv/a")]
+        world.advance(by: .seconds(3))
+        expectEqual(early + [status("GET", "/v1/kv/a")], expected)
+        expectEqual(world.cluster.faultStates, [])
+    }
+
+    @Test func lockTrigger_waitsForALockThatIsAcquired() throws {
+        let (holder, rival) = (world.session(), world.session())
+        expectEqual(status("PUT", "/v1/kv/a?acquire=\(holder)"), 200)
+        try world.inject(.trigger(.partition, on: .lock))
+
+        expectEqual(status("PUT", "/v1/kv/a?acquire=\(rival)"), 200)
+        expect(world.cluster.state.links.isEmpty)
+        expectEqual(status("PUT", "/v1/kv/b?acquire=\(rival)"), 200)
+        expect(!world.cluster.state.links.isEmpty)
+    }
+
+    @Test func halfOpen_sparesAQueryThatOutlastsIt() throws {
+        try world.inject(.trigger(.halfOpen, on: .read), for: .seconds(10))
+        let queries = ["20s", "5s"].map { world.submit("GET", "/v1/kv/a?index=9999&wait=\($0)", at: "c1") }
+        world.advance(by: .seconds(30))
+        expectEqual(queries.map(world.isWaiting), [false, true])
+    }
+
+    @Test func blindRetry_isShrunkToOneLostResponse() async throws {
+        struct AppliedTwice: Error {}
+        let error = await #expect(throws: FakeConsulError.self) {
+            try await FakeConsul.simulate(.init(seed: 1)) { sim in
+                sim.spawn {
+                    for number in 1... {
+                        try await sim.clock.sleep(for: .seconds(1))
+                        let create = { try? await sim.send("PUT", "/v1/kv/\(number)?cas=0") }
+                        if await create()?.status != 200, await create()?.text.hasPrefix("false") == true, number > 40 {
+                            throw AppliedTwice()
+                        }
+                    }
+                }
+                try await sim.randomFaults([.lostResponse], for: .seconds(200))
+            }
+        }
+        expectEqual(error?.report?.faults.count, 1)
+        try expect(require(error).reason, contains: "FAKE_CONSUL_FAULTS=")
+    }
+}
