@@ -55,8 +55,8 @@ func runBlocking<Value: Sendable>(_ body: @escaping @Sendable () async throws ->
 }
 
 /// An executor with a serial queue, which gets a thread even if all threads of Swift's pool are blocked.
-private final class QueueExecutor: TaskExecutor {
-    private let queue = DispatchQueue(label: "FakeConsul.blocking")
+final class QueueExecutor: TaskExecutor {
+    private let queue = DispatchQueue(label: "FakeConsul")
 
     func enqueue(_ job: consuming ExecutorJob) {
         let job = UnownedJob(job)

@@ -74,10 +74,16 @@ extension XCTestCase {
     /// If the environment variable `FAKE_CONSUL_SEED` is set, only that seed runs. Failures and recordings are handled
     /// as by `startFakeConsul`.
     ///
+    /// If the first seed calls `simulate`, the others start without ports, and their simulations run in parallel,
+    /// unless `parallel` is false. The rest of `body` never runs on two threads at once, so it can capture variables.
+    /// Only the lowest seed that fails is shrunk and named, but XCTest also lists the assertions that have failed in
+    /// higher seeds until then.
+    ///
     /// - Throws: `FakeConsulError` if a simulation cannot start, or any error that `body` throws.
     public func forEachFakeConsul(
         _ options: FakeConsul.Options = FakeConsul.Options(),
         seeds: ClosedRange<Int>,
+        parallel: Bool = true,
         function: String = #function,
         isolation: isolated (any Actor)? = #isolation,
         _ body: (FakeConsul) async throws -> Void
@@ -85,23 +91,28 @@ extension XCTestCase {
         try FakeConsul.checkIsNotEnclosed()
         let observer = await MainActor.run { FailureObserver.shared }
 
-        for options in try options.forEachSeed(seeds) {
-            try Task.checkCancellation()
-            let hasFailed = try await withFakeConsul(options, function: function) { consul in
-                // If the body throws, the observer keeps the simulation until XCTest has recorded the error.
-                observer.add(consul, to: self)
-                try await body(consul)
-                try await consul.checkFaultsHadEffect()
-                observer.remove(consul)
-                return consul.hasTestFailed
-            }
+        let runner = try SeedRunner(options, seeds: seeds, isParallel: parallel, name: function)
+        let test = ObjectIdentifier(self)
+        let queue = parallel ? QueueExecutor() : nil
 
-            guard !hasFailed else { return }
+        let summary = try await withoutActuallyEscaping(body) { body in
+            // The calls share an actor or the queue, so they alternate only where they suspend.
+            nonisolated(unsafe) let body = body
+            return try await runner.run { consul in
+                try await observer.observe(seed: consul, of: test) {
+                    try await withTaskExecutorPreference(queue) { try await body(consul) }
+                    try await consul.checkFaultsHadEffect()
+                }
+            }
+        }
+
+        if let summary {
+            print(summary)
         }
     }
 
     private func adopt(_ consul: FakeConsul, _ observer: FailureObserver) -> FakeConsul {
-        observer.add(consul, to: self)
+        observer.add(consul, to: ObjectIdentifier(self))
         // Teardown blocks run in reverse order.
         addTeardownBlock { await consul.stop() }
         addTeardownBlock { try await consul.checkFaultsHadEffect() }
@@ -118,14 +129,42 @@ private final class FailureObserver: NSObject, XCTestObservation, @unchecked Sen
         return observer
     }()
 
-    private let entries = Locked<[(test: ObjectIdentifier, consul: FakeConsul)]>([])
+    private struct Entry {
+        let test: ObjectIdentifier
+        let consul: FakeConsul
+        var hasShownSeed = false
+    }
 
-    func add(_ consul: FakeConsul, to test: XCTestCase) {
-        entries { $0.append((ObjectIdentifier(test), consul)) }
+    private let entries = Locked<[Entry]>([])
+    /// The simulation of the seed that the current task belongs to.
+    private let currentSeed = TaskLocal<FakeConsul?>(wrappedValue: nil)
+
+    func add(_ consul: FakeConsul, to test: ObjectIdentifier) {
+        entries { $0.append(Entry(test: test, consul: consul)) }
+    }
+
+    /// Observes one of a test's seeds while `body` runs.
+    func observe(seed consul: FakeConsul, of test: ObjectIdentifier, _ body: () async throws -> Void) async throws {
+        add(consul, to: test)
+        var thrown: (any Error)?
+        do {
+            try await currentSeed.withValue(consul, operation: body)
+        } catch {
+            thrown = error
+        }
+
+        guard await consul.awaitTurn() else { return remove(consul) }
+
+        showSeedIfFailed(of: consul)
+        if let thrown {
+            // The simulation is kept until XCTest has recorded the error.
+            throw thrown
+        }
+        remove(consul)
     }
 
     /// Stops observing a simulation, and removes its recording unless its test has failed.
-    func remove(_ consul: FakeConsul) {
+    private func remove(_ consul: FakeConsul) {
         entries { $0.removeAll { $0.consul === consul } }
         consul.removeRecordingIfPassed()
     }
@@ -145,15 +184,33 @@ private final class FailureObserver: NSObject, XCTestObservation, @unchecked Sen
     func testCaseDidFinish(_ testCase: XCTestCase) {
         for consul in simulations(of: testCase) {
             remove(consul)
+            if let summary = consul.summaryIfPassed {
+                print(summary)
+            }
         }
     }
 
     private func fail(_ test: XCTestCase, _ message: String, inFile path: String?, line: Int) {
-        for consul in simulations(of: test) {
-            if !consul.hasTestFailed {
-                print("\(test.name): \(consul.markTestFailed())")
-            }
+        let all = simulations(of: test)
+        let source = all.first { $0.isOnSimulationThread } ?? currentSeed.get()
+        // A failure of unknown origin counts for the lowest seed.
+        let failed = source.flatMap { $0.hasTurn ? nil : [$0] } ?? all.filter(\.hasTurn)
+
+        for consul in failed {
+            _ = consul.markTestFailed()
+            showSeedIfFailed(of: consul)
             consul.failSimulation(message, inFile: path ?? "", line: line)
+        }
+    }
+
+    private func showSeedIfFailed(of consul: FakeConsul) {
+        guard consul.hasTestFailed, consul.hasTurn else { return }
+
+        entries { entries in
+            if let index = entries.firstIndex(where: { $0.consul === consul && !$0.hasShownSeed }) {
+                entries[index].hasShownSeed = true
+                print("\(consul.testName): \(consul.markTestFailed())")
+            }
         }
     }
 

@@ -127,9 +127,7 @@ struct FakeConsulTraitFailureTests {
             }
         }
 
-        expectEqual(result.seeds, [1])
-        expectEqual(result.failures.map { $0.error is FakeConsulError }, [false, true])
-        expectEqual(result.issues.count, 2)
+        expectEqual(result.issues.map(\.sourceLocation), [place])
 
         let error = try require(result.failures.last?.error as? FakeConsulError)
         expect(error.reason, contains: "Expectation failed: isUp (FakeConsulTraitTests.swift:\(place.line))")
@@ -143,8 +141,7 @@ struct FakeConsulTraitFailureTests {
             _ = try? await consul.simulate { _ in Issue.record("planted") }
         }
 
-        expectEqual(result.seeds, [1])
-        expectEqual(result.failures.first?.comments.first, "planted")
+        expectEqual(result.failures.map(\.comments.first), ["planted"])
         expect(result.lastComment, contains: "FAKE_CONSUL_SEED=1")
     }
 
@@ -157,6 +154,72 @@ struct FakeConsulTraitFailureTests {
         }
 
         expectEqual(result.failures.map { "\($0)".contains("/v1/kv/planted") }, [true, false])
+    }
+
+    @Test func expectationInSimulate_showsOnlyTheValuesOfTheLastRun() async throws {
+        let runs = Locked(0)
+        let result = try await run(seeds: 1...1) { consul in
+            try await consul.simulate { _ in
+                runs { $0 += 1 }
+                let number = runs { $0 }
+                #expect(number == 0)
+            }
+        }
+
+        expectEqual(result.issues.count, 1)
+        expect("\(result.failures)", contains: "(number → 2) == 0")
+    }
+
+    @Test func expectation_failsTheTest_whenItFailsAfterTheBodyHasReturned() async throws {
+        let result = try await run(seeds: 1...2) { consul in
+            try await consul.simulate { sim in
+                sim.spawn {
+                    try? await sim.clock.sleep(for: .seconds(60))
+                    Issue.record("cleanup")
+                }
+                try await sim.kv.put("k", "v")
+            }
+        }
+        expectEqual(result.failures.map(\.comments.first), ["cleanup"])
+    }
+
+    @Test func higherSeeds_leaveNoIssuesOrRecordings() async throws {
+        let higherSeed = DispatchSemaphore(value: 0)
+        let result = try await run(seeds: 1...2) { consul in
+            if consul.seed == 2 {
+                Issue.record("before")
+                Issue.record("warning", severity: .warning)
+            }
+
+            try await consul.simulate { _ in
+                Issue.record("seed \(consul.seed)")
+                if consul.seed == 1 {
+                    higherSeed.block()
+                }
+                higherSeed.signal()
+            }
+        }
+
+        expectEqual(result.issues.map { ($0.error as? FakeConsulError)?.report?.seed }, [1])
+        expectEqual(result.recordings.count, 1)
+    }
+
+    @Test(arguments: [true, false])
+    func failureOfAHigherSeed_failsTheTest_evenIfItDoesNotRepeat(isInSimulate: Bool) async throws {
+        let hasFailed = Locked(false)
+        let result = try await run(seeds: 1...4) { consul in
+            expect(isInSimulate || consul.seed != 3)
+            try await consul.simulate { sim in
+                if isInSimulate, consul.seed == 3, !hasFailed({ $0 }) {
+                    hasFailed { $0 = true }
+                    Issue.record("once")
+                }
+                try await sim.kv.put("k", "v")
+            }
+        }
+
+        expectEqual(result.failures.count, 1)
+        expect("\(result.failures)", contains: isInSimulate ? "Seed 3 failed" : "FAKE_CONSUL_SEED=3")
     }
 
     private struct Outcome {
@@ -178,7 +241,9 @@ struct FakeConsulTraitFailureTests {
         let folder = FileManager.default.temporaryDirectory.appendingPathComponent("\(UUID())").path
         defer { try? FileManager.default.removeItem(atPath: folder) }
 
-        let trait: FakeConsulTrait = .fakeConsul(.init(recordingDirectory: folder), seeds: seeds)
+        var options = FakeConsul.Options(recordingDirectory: folder)
+        options.reportDirectory = ""
+        let trait: FakeConsulTrait = .fakeConsul(options, seeds: seeds)
 
         let test = try require(Test.current)
         let outcome = Locked(Outcome())
@@ -189,10 +254,12 @@ struct FakeConsulTraitFailureTests {
 
         do {
             try await collector.provideScope(for: test, testCase: Test.Case.current) { [trait] in
-                try await trait.provideScope(for: test, testCase: Test.Case.current) {
-                    let consul = try FakeConsul.current
-                    outcome { $0.simulations.append(consul) }
-                    try await body(consul)
+                try await SeedRunner.capacity.withValue(SeedCapacity(cores: 4)) {
+                    try await trait.provideScope(for: test, testCase: Test.Case.current) {
+                        let consul = try FakeConsul.current
+                        outcome { $0.simulations.append(consul) }
+                        try await body(consul)
+                    }
                 }
             }
         } catch {

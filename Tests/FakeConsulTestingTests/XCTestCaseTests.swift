@@ -36,6 +36,15 @@ final class XCTestCaseTests: XCTestCase {
         try await forEachFakeConsul(seeds: 3...5) { seeds.append($0.seed) }
         XCTAssertEqual(seeds, [3, 4, 5])
     }
+
+    func testForEach_returnsFromSimulateInTheOrderOfTheSeeds() async throws {
+        var seeds: [UInt64] = []
+        try await forEachFakeConsul(seeds: 1...8) { consul in
+            let report = try await consul.simulate { try await $0.kv.put("k", "v") }
+            seeds.append(report.seed)
+        }
+        XCTAssertEqual(seeds, Array(1...8))
+    }
 }
 
 extension FakeConsul {
@@ -71,8 +80,25 @@ final class XCTestFailureTests: XCTestCase {
         XCTAssertTrue(result.output.contains("Faults that cause it (1 of "), result.output)
     }
 
-    private func runPlanted(_ name: String) throws -> (status: Int32, output: String, seeds: [String], recordings: Int)
-    {
+    func testPassedSeeds_printOneLine() throws {
+        let result = try runPlanted("testSimulates")
+        XCTAssertEqual(result.status, 0)
+        XCTAssertEqual(
+            result.output.split(separator: "\n").filter { $0.contains("request") },
+            ["testSimulates(): 3 seeds, 3 requests, 0 faults"]
+        )
+    }
+
+    func testSometimes_isNotRequired_whenTheEnvironmentSelectsASeed() throws {
+        let result = try runPlanted("testSimulates", seed: "1")
+        XCTAssertEqual(result.status, 0)
+        XCTAssertTrue(result.output.contains(#"1 seed, 1 request, 0 faults, never true: "seed 2""#), result.output)
+    }
+
+    private func runPlanted(
+        _ name: String,
+        seed: String = ""
+    ) throws -> (status: Int32, output: String, seeds: [String], recordings: Int) {
         let folder = FileManager.default.temporaryDirectory.appendingPathComponent("\(UUID())").path
         defer { try? FileManager.default.removeItem(atPath: folder) }
 
@@ -81,7 +107,7 @@ final class XCTestFailureTests: XCTestCase {
         process.executableURL = Bundle.main.executableURL
         process.arguments = ["FakeConsulTestingTests.PlantedFailures/" + name]
         process.environment = ProcessInfo.processInfo.environment.merging(
-            ["FAKE_CONSUL_RECORDINGS": folder, PlantedFailures.variable: "1"]
+            ["FAKE_CONSUL_RECORDINGS": folder, "FAKE_CONSUL_SEED": seed, PlantedFailures.variable: "1"]
         ) { $1 }
         process.standardOutput = pipe
         try process.run()
@@ -106,6 +132,15 @@ final class PlantedFailures: XCTestCase {
 
     func testPasses() throws {
         XCTAssertEqual(try startFakeConsul(.init(seed: 42)).seed, 42)
+    }
+
+    func testSimulates() async throws {
+        try await forEachFakeConsul(seeds: 1...3) { consul in
+            try await consul.simulate { sim in
+                sim.sometimes("seed 2") { consul.seed == 2 }
+                try await sim.send("PUT", "/v1/kv/a")
+            }
+        }
     }
 
     func testAssertsTwice() throws {

@@ -55,6 +55,8 @@ extension FakeConsul {
         var testName: String?
         /// True to start with the cluster of `simulate`, instead of one with ports.
         var startsIsolated = false
+        /// Nil unless the simulation is for one of a range of seeds.
+        var seedRun: SeedRun?
         /// The datacenters of a scenario, such as `dc1=3+2,dc2=3`, because `KeyValuePairs` can only be literals.
         package var datacenterList: String?
         /// Settings in HCL or JSON that `configuration` overrides.
@@ -190,22 +192,6 @@ extension FakeConsul.Options {
         guard let text = Environment["FAKE_CONSUL_SEED"] else { return nil }
         guard let seed = UInt64(text) else { throw FakeConsulError("must be a number", field: "FAKE_CONSUL_SEED") }
         return seed
-    }
-
-    /// Returns a copy of the options for each seed, or only for `FAKE_CONSUL_SEED` if that is set.
-    ///
-    /// The seeds are not `UInt64`, because Swift 6.3 can't infer that type for a literal range inside `@Test(…)`.
-    package func forEachSeed(_ seeds: ClosedRange<Int>) throws(FakeConsulError) -> some Sequence<Self> {
-        guard seed == nil else { throw FakeConsulError("set either seed or seeds, not both") }
-        guard seeds.lowerBound >= 0 else { throw FakeConsulError("must not be negative", field: "seeds") }
-
-        let seeds =
-            try Self.seedFromEnvironment().map { $0...$0 } ?? UInt64(seeds.lowerBound)...UInt64(seeds.upperBound)
-        return seeds.lazy.map { seed in
-            var options = self
-            options.seed = seed
-            return options
-        }
     }
 
     /// Returns the options for a test, with a new file in the recording directory if there is one.

@@ -59,11 +59,9 @@ extension FakeConsul {
         }
 
         let test = SimulationTest(consul: self, body: body, callSite: CallSite(fileID, line))
+        options.seedRun?.beginSimulation()
         let outcome = try await test.run(settings)
-        if case .inconclusive(let reason) = outcome.report.verdict, !allowsInconclusive {
-            let message = "Seed \(seed) is inconclusive: \(reason). To accept that, pass allowsInconclusive: true."
-            throw FakeConsulError(.inconclusive, message, report: outcome.report)
-        }
+        try await checkEvidence(of: outcome, allowsInconclusive: allowsInconclusive)
         guard outcome.failure != nil else { return outcome.report }
 
         let name = (options.testName ?? function).prefix { $0 != "(" }
@@ -72,9 +70,8 @@ extension FakeConsul {
 
     /// Starts a cluster, runs your own code inside it, and stops it.
     ///
-    /// The run is the same as with ``simulate(timeLimit:allowsInconclusive:function:fileID:line:_:)``. It starts
-    /// sooner, because no cluster with ports is started first. Without the trait, a failed `#expect` doesn't end the
-    /// run and isn't shrunk, so use `always` and `eventually`.
+    /// The run is the same as with ``simulate(timeLimit:allowsInconclusive:function:fileID:line:_:)``. Without the
+    /// trait, a failed `#expect` doesn't end the run and isn't shrunk, so use `always` and `eventually`.
     ///
     /// - Returns: the summary of the run.
     /// - Throws: ``FakeConsulError`` if the cluster cannot start or the run fails, or `CancellationError`.
@@ -98,6 +95,27 @@ extension FakeConsul {
                 line: line,
                 body
             )
+        }
+    }
+
+    /// Hands in the first run's summary, waits for the seed's turn, and throws if the run is inconclusive.
+    private func checkEvidence(of outcome: SimulationOutcome, allowsInconclusive: Bool) async throws {
+        let hasFailed = outcome.failure != nil
+        if let run = options.seedRun {
+            run.endFirstRun(
+                .init(summary: outcome.summary, hasFailed: hasFailed, allowsInconclusive: allowsInconclusive)
+            )
+            try await run.turn.wait()
+        } else if !hasFailed {
+            runSummary { $0 = outcome.summary }
+        }
+
+        guard case .inconclusive(let reason) = outcome.report.verdict, !allowsInconclusive else { return }
+
+        // Other seeds can make up for missing requests, faults and conditions, but not for a check that wasn't made.
+        let reasons = options.seedRun == nil ? [reason] : outcome.gaps
+        if !reasons.isEmpty {
+            throw FakeConsulError.inconclusive("Seed \(seed)", reasons.joined(separator: "; "), report: outcome.report)
         }
     }
 
@@ -267,6 +285,6 @@ private struct SimulationTest: Sendable {
         Another run with the same seed took a different course, so the seed may not reproduce this failure. Look for \
         state that outlives the body, the real clock, UUIDs or random numbers that don't come from \
         sim.makeRandomNumberGenerator(), and code that depends on the order of a Dictionary or a Set, \
-        such as JSONEncoder without .sortedKeys.
+        such as JSONEncoder without .sortedKeys. If seeds share state, run them with parallel: false.
         """
 }

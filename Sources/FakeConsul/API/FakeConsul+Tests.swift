@@ -88,8 +88,27 @@ extension FakeConsul {
     ///   recording.
     package nonisolated func markTestFailed() -> String {
         hasFailed { $0 = true }
-        let message = "FakeConsul ran with FAKE_CONSUL_SEED=\(seed)"
+        var message = "FakeConsul ran with FAKE_CONSUL_SEED=\(seed)"
+        if let run = options.seedRun, !run.hasPorts, !run.hasSimulated {
+            message += ", and without ports, because the first seed called simulate"
+        }
         return replayCommand.map { message + "; replay with: " + $0 } ?? message
+    }
+
+    package nonisolated var testName: String { options.testName ?? "" }
+
+    /// The line to print for a test without a range of seeds; nil if it has failed, or has not called `simulate`.
+    package nonisolated var summaryIfPassed: String? {
+        hasTestFailed ? nil : runSummary { $0 }.map { "\(testName): \($0.text)" }
+    }
+
+    /// False while a lower seed of the test has not passed. See `SeedRunner`.
+    package nonisolated var hasTurn: Bool { options.seedRun?.turn.isOpen ?? true }
+
+    /// Waits until all lower seeds of the test have passed. Returns false if this seed is discarded instead.
+    package nonisolated func awaitTurn() async -> Bool {
+        try? await options.seedRun?.turn.wait()
+        return hasTurn
     }
 
     /// The command that replays the recording; nil if there is none.
@@ -103,8 +122,10 @@ extension FakeConsul {
         loop.isCurrent || SimulatedTask.current.get() != nil ? loop.simulation : nil
     }
 
-    /// True if the caller is part of a run of `simulate` that only repeats a failed one. The test framework has already
-    /// reported the failure.
+    /// True if the caller is part of a run of `simulate`.
+    package nonisolated var isInRun: Bool { callersRun != nil }
+
+    /// True if the caller is part of a run of `simulate` that only repeats a failed one.
     package nonisolated var isInRerun: Bool { callersRun?.settings.isRerun == true }
 
     /// Ends the caller's run of `simulate`, if any, because the test framework has recorded a failure in it.
@@ -117,7 +138,13 @@ extension FakeConsul {
 
     /// Removes the recording of a finished test, unless the test has failed.
     package nonisolated func removeRecordingIfPassed() {
-        if !recording.isEmpty, !hasTestFailed {
+        if !hasTestFailed {
+            removeRecording()
+        }
+    }
+
+    nonisolated func removeRecording() {
+        if !recording.isEmpty {
             try? Files.remove(recording)
         }
     }

@@ -61,6 +61,8 @@ public actor FakeConsul {
     nonisolated let recording: String
     /// True if the test that uses the simulation has failed.
     nonisolated let hasFailed = Locked(false)
+    /// The summary of a run of `simulate` that has passed, unless it is part of a range of seeds.
+    nonisolated let runSummary = Locked<RunSummary?>(nil)
 
     /// The thread on which the simulation runs.
     public nonisolated var unownedExecutor: UnownedSerialExecutor { loop.asUnownedSerialExecutor() }
@@ -124,6 +126,11 @@ public actor FakeConsul {
     ///
     /// - Throws: ``FakeConsulError`` if the options are invalid, or if a port or another resource is unavailable.
     public static func start(_ options: Options = Options()) async throws(FakeConsulError) -> FakeConsul {
+        try await start(options, configuration(for: options))
+    }
+
+    /// Checks the options, and returns the configuration, which is the same for every seed.
+    static func configuration(for options: Options) throws(FakeConsulError) -> AgentConfiguration {
         guard (0...65_535).contains(options.port) else {
             throw FakeConsulError("must be from 0 to 65535, not \(options.port)", field: "port")
         }
@@ -132,7 +139,13 @@ public actor FakeConsul {
         var configuration = try options.agentConfiguration()
         try checkMemory(for: configuration)
         configuration.tls.certificateExpiry = TLSMaterial.certificateExpiry(configuration.tls.internalRPC)
+        return configuration
+    }
 
+    static func start(
+        _ options: Options,
+        _ configuration: AgentConfiguration
+    ) async throws(FakeConsulError) -> FakeConsul {
         var seed = options.seed ?? configuration.simulation.seed
         if seed == nil {
             seed = try Options.seedFromEnvironment()

@@ -21,20 +21,19 @@ extension FakeConsul.Simulation {
         try run.checkCurrentTask(waitingFor: "random faults", at: nil)
         try FaultSchedule.checkDuration(duration, field: "duration")
 
-        let gap = run.evidence.openGap("randomFaults injected no fault: await it in the body, with kinds that apply")
+        let goal = run.evidence.declareSchedule()
         if run.settings.faults != nil {
-            run.evidence.closeGap(gap)
+            run.evidence.reach(goal)
         }
 
         let end = clock.now + duration
-        let playback = try await consul.play(Injection(.randomFaults(kinds), lifetime: duration), in: run, closing: gap)
+        let playback = try await consul.play(Injection(.randomFaults(kinds), lifetime: duration), in: run, goal: goal)
         try await withCleanup({ await undo(playback.id) }) { try await clock.sleep(until: end) }
 
         // The test must not pass because its faults were never possible.
         if let rejection = playback.rejection {
             throw rejection
         }
-        run.evidence.closeGap(gap)
     }
 
     private func undo(_ schedule: FaultID) async {
@@ -46,12 +45,16 @@ extension FakeConsul.Simulation {
 }
 
 extension FakeConsul {
-    fileprivate func play(_ injection: Injection, in run: SimulationRun, closing gap: Int) throws -> SchedulePlayback {
+    fileprivate func play(
+        _ injection: Injection,
+        in run: SimulationRun,
+        goal: RunSummary.Goal
+    ) throws -> SchedulePlayback {
         let host = try runningHost()
         defer { host.run() }
         return try host.world.play(injection, admit: run.admitFault) { [weak run] number, fault in
             run?.recordFault(number, fault)
-            run?.evidence.closeGap(gap)
+            run?.evidence.reach(goal)
         }
     }
 

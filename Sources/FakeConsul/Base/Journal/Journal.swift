@@ -18,8 +18,9 @@ final class Journal {
     /// The time at which each index was reached, by datacenter.
     private(set) var indexes: [String: IndexHistory] = [:]
     private(set) var coverage = JournalCoverage()
-    /// The number of requests that are not the simulation's own, including those that were dropped or cleared.
-    private(set) var clientRequestCount = 0
+    /// Unaffected by clearing the journal. It lacks the outcome of a request whose record was dropped before its end.
+    private(set) var clients = ClientCounts()
+    var clientRequestCount: Int { clients.requests }
     /// True to keep what new HTTP requests write and read.
     var keepsDetails = false
     /// The requests whose log entries have not been committed.
@@ -133,7 +134,7 @@ final class Journal {
 
     private func add(_ id: RequestID, isOwn: Bool = false, now: Instant, _ make: (UInt64) -> JournalRecord) {
         total += 1
-        clientRequestCount += isOwn ? 0 : 1
+        clients.requests += isOwn ? 0 : 1
         if capacity == 0 {
             return coverage.recordEviction(ofRequestAt: now, isOwn: isOwn)
         }
@@ -141,7 +142,7 @@ final class Journal {
         var record = make(total)
         record.isOwn = isOwn
         if record.hasFailed {
-            failures[record.agent, default: 0] += 1
+            countFailure(of: record)
         }
 
         if records.count < capacity {
@@ -249,6 +250,10 @@ final class Journal {
         proposals.removeValue(forKey: position)
     }
 
+    func recordLostSessions(_ count: Int) {
+        clients.lostSessions += count
+    }
+
     func recordIndex(_ index: UInt64, in datacenter: String, now: Instant) {
         if capacity > 0 {
             indexes[datacenter, default: IndexHistory()].add(index, at: now)
@@ -320,7 +325,20 @@ final class Journal {
         change(&records[position])
 
         if !hadFailed, records[position].hasFailed {
-            failures[records[position].agent, default: 0] += 1
+            countFailure(of: records[position])
+        }
+    }
+
+    private func countFailure(of record: JournalRecord) {
+        failures[record.agent, default: 0] += 1
+        guard !record.isOwn else { return }
+
+        if record.isRefused {
+            clients.refusals += 1
+        } else if record.isError {
+            clients.errors += 1
+        } else {
+            clients.disconnects += 1
         }
     }
 

@@ -45,11 +45,22 @@ package final class SimulationEvidence {
     static let maxEvaluationTime = Duration.seconds(30)
 
     private var asyncInvariants: [AsyncInvariant] = []
-    private var helperRequestCount = 0
+    private var summary = RunSummary()
+    /// The synchronous conditions of `sometimes` that have not been true yet.
+    private var conditions: [(goal: RunSummary.Goal, isTrue: () -> Bool)] = []
+    /// The number of asynchronous conditions of `sometimes` that are still being checked.
+    var asyncConditionCount = 0
     private var openGaps: [Int: String] = [:]
     private var lastGap = 0
+    private var scheduleCount = 0
 
-    var awaitsFinalEvaluation: Bool { asyncInvariants.contains { !$0.hasFinalEvaluation } }
+    init(_ cluster: Cluster) {
+        summary.runs = 1
+        cluster.addObserver { [weak self] in self?.summary.count($1) }
+    }
+
+    var asyncInvariantCount: Int { asyncInvariants.count }
+    var awaitsFinalEvaluation: Bool { asyncConditionCount > 0 || asyncInvariants.contains { !$0.hasFinalEvaluation } }
 
     func addAsyncInvariant(_ name: String, at now: Instant) -> AsyncInvariant {
         let invariant = AsyncInvariant(name, start: now)
@@ -58,7 +69,7 @@ package final class SimulationEvidence {
     }
 
     func countHelperRequest() {
-        helperRequestCount += 1
+        summary.helperRequests += 1
     }
 
     /// Makes the run inconclusive, unless `closeGap` gets the returned number before the run ends.
@@ -73,25 +84,49 @@ package final class SimulationEvidence {
         openGaps[number] = nil
     }
 
-    func verdict(of world: World, syncInvariantCount: Int, at now: Instant) -> Verdict {
+    func declare(_ goal: RunSummary.Goal) {
+        summary.declare(goal)
+    }
+
+    /// Returns the goal that the next schedule of random faults reaches with its first fault.
+    func declareSchedule() -> RunSummary.Goal {
+        let goal = RunSummary.Goal.randomFault(schedule: scheduleCount)
+        scheduleCount += 1
+        declare(goal)
+        return goal
+    }
+
+    func hasReached(_ goal: RunSummary.Goal) -> Bool {
+        summary.hasReached(goal)
+    }
+
+    func reach(_ goal: RunSummary.Goal) {
+        summary.reach(goal)
+        conditions = conditions.filter { $0.goal != goal }
+    }
+
+    /// Checks the condition now, and in every call to `checkConditions`, until the goal is reached.
+    func reach(_ goal: RunSummary.Goal, when isTrue: @escaping () -> Bool) {
+        if isTrue() {
+            return reach(goal)
+        }
+        conditions.append((goal, isTrue))
+    }
+
+    func checkConditions() {
+        while let met = conditions.first(where: { $0.isTrue() }) {
+            reach(met.goal)
+        }
+    }
+
+    /// Returns what the run has observed, and the reasons why it could have missed a violation.
+    func finish(in world: World, at now: Instant) -> (summary: RunSummary, gaps: [String]) {
+        conditions = []
+        summary.clients = world.cluster.journal.clients
+        summary.faults = world.cluster.faults.injectedCount
+
         var gaps = asyncInvariants.compactMap { $0.gap(at: now) }
         gaps += openGaps.keys.sorted().compactMap { openGaps[$0] }
-        gaps += world.takeFaultGaps()
-
-        // Setting up data shows nothing about how the code under test handles faults.
-        let faultCount = world.cluster.faults.injectedCount
-        let requestCount =
-            world.cluster.journal.clientRequestCount + (world.cluster.faults.lastNumber == 0 ? helperRequestCount : 0)
-        let invariants = counted(syncInvariantCount + asyncInvariants.count, "invariant")
-        return Verdict(
-            violation: nil,
-            gaps: gaps,
-            evidence: Verdict.Evidence(
-                requestCount,
-                "request",
-                detail: "\(counted(faultCount, "fault")), \(invariants)"
-            ),
-            otherwise: "the code under test sent no request: start it with sim.spawn, and give it a transport"
-        )
+        return (summary, gaps + world.takeFaultGaps())
     }
 }

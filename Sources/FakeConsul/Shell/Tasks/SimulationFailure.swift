@@ -3,6 +3,9 @@
 /// The result of one run of the user's tasks.
 struct SimulationOutcome: Sendable {
     var report: SimulationReport
+    let summary: RunSummary
+    /// The reasons why the run could have missed a violation.
+    let gaps: [String]
     /// Nil unless the run has recorded its timeline.
     let details: FailureReport.Details?
     /// Nil if the run has passed or is inconclusive.

@@ -21,7 +21,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         var timeLimit: Duration
         /// The numbers of the faults to inject; nil for all.
         var faults: Set<Int>?
-        /// True for a rerun after a failure, which the test framework has already reported.
+        /// True for a rerun after a failure.
         var isRerun = false
         /// True for the last rerun, which the report describes.
         var recordsTimeline = false
@@ -34,7 +34,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     let host: Host
     let scheduler: TaskScheduler
     let settings: Settings
-    package let evidence = SimulationEvidence()
+    package let evidence: SimulationEvidence
     let commits: CommitTracker
     private let timeline: TimelineRecorder?
     private let start: Instant
@@ -95,6 +95,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         self.settings = settings
         scheduler = TaskScheduler(on: host.loop, runtime: Self.loadRuntime.get()(), seed: host.plan.seed)
         start = host.now
+        evidence = SimulationEvidence(host.world.cluster)
         commits = CommitTracker(host.world.cluster)
         timeline = settings.recordsTimeline ? TimelineRecorder(host.world, commits: commits) : nil
         orderRandom = SeededRandom(seed: host.plan.seed, name: "task order")
@@ -262,6 +263,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         if phase == .running, let violated = invariants.first(where: { !$0.holds() }) {
             fail(violated.failure)
         }
+        evidence.checkConditions()
     }
 
     /// Calls `wake` when other tasks have run and all wait again, at the deadline at the latest.
@@ -446,14 +448,20 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
 
         var hash = requestHash
         hash.add(host.world.cluster.trace.hash.utf8)
+        let (summary, gaps) = evidence.finish(in: host.world, at: host.now)
         outcome = SimulationOutcome(
             report: SimulationReport(
-                verdict: evidence.verdict(of: host.world, syncInvariantCount: invariants.count, at: host.now),
+                verdict: summary.verdictOfRun(
+                    gaps: gaps,
+                    invariantCount: invariants.count + evidence.asyncInvariantCount
+                ),
                 seed: host.plan.seed,
                 duration: host.now - start,
                 faults: faults,
                 traceHash: hexadecimal(hash.value)
             ),
+            summary: summary,
+            gaps: gaps,
             details: timeline?.details
         )
 

@@ -231,11 +231,13 @@ extension Cluster {
             if case .command(let command) = entry.kind {
                 server.sampleOverview(at: now)
                 sampleUsage(of: agent)
+                let sessionCount = server.store.tables.sessions.count
                 result = apply(command, of: entry, server)
                 parked.changed(server: agent)
                 count(command, index: index, on: agent, server)
 
                 if server.leadership != nil {
+                    countSessions(lostTo: command, sessionCount - server.store.tables.sessions.count)
                     journal.recordIndex(index, in: agent.identity.datacenter, now: now)
                     raftCallbacks.applied(self)(command, result, agent, server)
                 }
@@ -250,6 +252,14 @@ extension Cluster {
             guard let completion = server.proposals.removeValue(forKey: index) else { continue }
             callbacks.append { [result] cluster in completion(cluster, .success(result)) }
         }
+    }
+
+    private func countSessions(lostTo command: Command, _ count: Int) {
+        // The command doesn't say whether a client has asked for it. The leader counts expired sessions itself.
+        if case .session = command {
+            return
+        }
+        journal.recordLostSessions(count)
     }
 
     /// Applies an entry to a server's state. Equal logs give equal states, so the first server of a Raft group computes

@@ -23,7 +23,10 @@ extension Cluster {
 
         let command = Command.session(.delete(id: id))
         propose(command, on: agent) { cluster, outcome in
-            guard case .failure(let error) = outcome else { return finish(cluster) }
+            guard case .failure(let error) = outcome else {
+                cluster.journal.recordLostSessions(1)
+                return finish(cluster)
+            }
 
             let reason = String(error.message.dropFirst(command.failurePrefix.count))
             cluster.log(

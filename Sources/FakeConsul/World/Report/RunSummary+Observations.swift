@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: MIT
+
+extension RunSummary {
+    mutating func count(_ observation: Observation) {
+        switch observation {
+        case .became(_, .leader, _):
+            elections += 1
+        case .process(let number, .frozen) where number >= ApplicationProcess.first:
+            processFreezes += 1
+        case .process(let number, .dead) where number >= ApplicationProcess.first:
+            processKills += 1
+        default:
+            break
+        }
+    }
+}
