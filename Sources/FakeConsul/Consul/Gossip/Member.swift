@@ -2,9 +2,7 @@
 
 /// A member of a gossip pool, as an agent sees it (serf's `Member`).
 struct Member: Equatable, Sendable, JSONWritable {
-    enum Status: Int, Sendable {
-        case none, alive, leaving, left, failed
-    }
+    typealias Status = GossipStatus
 
     var name: String
     var address: String

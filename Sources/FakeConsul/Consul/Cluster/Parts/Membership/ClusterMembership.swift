@@ -156,7 +156,7 @@ final class ClusterMembership {
         }
 
         if changed == nil {
-            let gossipLinks = links.isHealthy ? GossipLinks() : GossipLinks(links, machines: agents.map(\.machine))
+            let gossipLinks = links.isHealthy ? .healthy : GossipLinks(links, machines: agents.map(\.machine))
             gossip.inAll { [now] in $0.linksChanged(gossipLinks, at: now) }
         }
 

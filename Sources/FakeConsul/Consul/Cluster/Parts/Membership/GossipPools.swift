@@ -18,7 +18,7 @@ struct GossipPools {
     }
 
     /// The datacenters that have a pool, by name.
-    var datacenters: [String] { lan.keys.sorted { $0.precedesInBytes($1) } }
+    private(set) var datacenters: [String] = []
 
     var nextDeadline: Instant? {
         var next = wan.nextDeadline
@@ -30,9 +30,9 @@ struct GossipPools {
     }
 
     var nextLogTime: Instant? {
-        var next = wan.log?.queue.next
+        var next = wan.nextLogTime
         for pool in lan.values {
-            guard let time = pool.log?.queue.next else { continue }
+            guard let time = pool.nextLogTime else { continue }
             next = min(next ?? time, time)
         }
         return next
@@ -65,6 +65,10 @@ struct GossipPools {
     /// Runs the closure on the pool of an agent's datacenter. A new pool takes its settings from this agent.
     mutating func inLAN<Result>(of agent: Agent, _ body: (inout GossipPool) -> Result) -> Result {
         let datacenter = agent.identity.datacenter
+        if !datacenters.contains(datacenter) {
+            datacenters = (datacenters + [datacenter]).sorted { $0.precedesInBytes($1) }
+        }
+
         return body(
             &lan[
                 datacenter,
@@ -80,11 +84,7 @@ struct GossipPools {
     /// (`gossip_wan`, `reconnect_timeout_wan`).
     mutating func recordSettings(of agent: Agent) {
         if agent.configuration.isObserved {
-            inPools(of: agent) { pool in
-                if pool.log == nil {
-                    pool.log = GossipLog(random: pool.random.fork("log"))
-                }
-            }
+            inPools(of: agent) { $0.enableLog() }
         }
 
         let leave = agent.configuration.leave

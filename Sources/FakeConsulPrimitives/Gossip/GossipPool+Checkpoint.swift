@@ -1,35 +1,29 @@
 // SPDX-License-Identifier: MIT
 
 /// A member of a gossip pool.
-struct MemberCheckpoint: BinaryRecord {
+package struct MemberCheckpoint: Sendable {
     /// The member's view of a suspect, failed or departed peer.
-    struct View: BinaryRecord {
-        var status = Member.Status.alive
-        var next = Member.Status.failed
-        var since = Instant(nanoseconds: 0), suspectedFrom = Instant(nanoseconds: 0)
+    package struct View: Sendable {
+        package var status = GossipStatus.alive
+        package var next = GossipStatus.failed
+        package var since = Instant(nanoseconds: 0), suspectedFrom = Instant(nanoseconds: 0)
         /// The time at which the suspicion expires and the status changes to `next`; nil if there is no suspicion.
-        var due: Instant?
-        var observers = 0
+        package var due: Instant?
+        package var observers = 0
 
-        mutating func fields(_ io: inout some BinaryFields) {
-            io(&status, &since)
-            io(&next, &due)
-            io(&suspectedFrom, &observers)
-        }
+        package init() {}
     }
 
-    var component: Int?
-    var hasLeft = false
-    var views: [Int: View] = [:]
+    package var component: Int?
+    package var hasLeft = false
+    package var views: [Int: View] = [:]
 
-    mutating func fields(_ io: inout some BinaryFields) {
-        io(&component, &hasLeft, &views)
-    }
+    package init() {}
 }
 
 extension GossipPool {
     /// The state of the members, indexed by number. Nil while any change other than a suspicion is in progress.
-    var checkpoint: [MemberCheckpoint]? {
+    package var checkpoint: [MemberCheckpoint]? {
         guard !falseSuspicions.values.contains(where: \.hasVerdict) else { return nil }
 
         var members: [MemberCheckpoint] = []
@@ -39,9 +33,13 @@ extension GossipPool {
                 || participant.hasJoinedGroup && !participant.isLeaving && !participant.hasLeft
             guard isSettled, participant.pendingJoin == nil, !participant.isRejected else { return nil }
 
-            var member = MemberCheckpoint(component: participant.group, hasLeft: participant.hasLeft)
+            var member = MemberCheckpoint()
+            member.component = participant.group
+            member.hasLeft = participant.hasLeft
             for (subject, view) in participant.views {
-                var saved = MemberCheckpoint.View(status: view.status, since: view.since)
+                var saved = MemberCheckpoint.View()
+                saved.status = view.status
+                saved.since = view.since
                 if let step = view.transition {
                     guard case .suspicion(let from, let observers) = step.cause else { return nil }
                     saved.next = step.status
@@ -60,7 +58,7 @@ extension GossipPool {
     }
 
     /// Restores the views of members that have just started, without emitting membership events.
-    mutating func resume(_ members: [MemberCheckpoint], at now: Instant) {
+    package mutating func resume(_ members: [MemberCheckpoint], at now: Instant) {
         groups = [:]
         for member in participants.indices where isKnown(member) {
             let saved = members.dropFirst(member).first ?? MemberCheckpoint()
@@ -89,5 +87,3 @@ extension GossipPool {
         _ = takeMemberEvents()
     }
 }
-
-extension Member.Status: BinaryCodable {}

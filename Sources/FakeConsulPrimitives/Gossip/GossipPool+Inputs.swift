@@ -6,7 +6,7 @@ extension GossipPool {
     /// - Parameters:
     ///   - hasNewAddress: true if its address differs from that of the previous process.
     ///   - isAggregated: true if its views are never read. Ignored after the member's first start.
-    mutating func started(
+    package mutating func started(
         _ member: Int,
         atNewAddress hasNewAddress: Bool = false,
         aggregated isAggregated: Bool = false,
@@ -43,7 +43,7 @@ extension GossipPool {
 
     /// Starts simulating an aggregated client individually, because its views are being read. From now on, it and the
     /// remaining aggregated clients have explicit views of each other.
-    mutating func track(_ member: Int, at now: Instant) {
+    package mutating func track(_ member: Int, at now: Instant) {
         guard isKnown(member),
             participants[member].isAggregated,
             let group = participants[member].group
@@ -95,7 +95,7 @@ extension GossipPool {
 
     /// Schedules a member's join through a contact. Returns the time at which the two will know each other.
     @discardableResult
-    mutating func joined(
+    package mutating func joined(
         _ member: Int,
         to contact: Int,
         after delay: GossipDelay = .join,
@@ -120,20 +120,20 @@ extension GossipPool {
     }
 
     /// Returns true if the member's last join failed, and clears that flag. The member should then retry.
-    mutating func takeFailedJoin(of member: Int) -> Bool {
+    package mutating func takeFailedJoin(of member: Int) -> Bool {
         guard isKnown(member), participants[member].hasFailedJoin else { return false }
         participants[member].hasFailedJoin = false
         return true
     }
 
-    mutating func stopped(_ member: Int, at now: Instant) {
+    package mutating func stopped(_ member: Int, at now: Instant) {
         guard isKnown(member) else { return }
         resetViews(of: member)
         participants[member].condition = .dead
         reconcile(after: member, at: now)
     }
 
-    mutating func froze(_ member: Int, at now: Instant) {
+    package mutating func froze(_ member: Int, at now: Instant) {
         guard isKnown(member), participants[member].condition == .running else { return }
         participants[member].condition = .frozen
         for subject in participants[member].views.keys.sorted() {
@@ -142,7 +142,7 @@ extension GossipPool {
         reconcile(after: member, at: now)
     }
 
-    mutating func resumed(_ member: Int, at now: Instant) {
+    package mutating func resumed(_ member: Int, at now: Instant) {
         guard isKnown(member), participants[member].condition == .frozen else { return }
 
         participants[member].condition = .running
@@ -157,7 +157,7 @@ extension GossipPool {
     }
 
     /// Records a change to the links.
-    mutating func linksChanged(_ links: GossipLinks, at now: Instant) {
+    package mutating func linksChanged(_ links: GossipLinks, at now: Instant) {
         guard links != self.links else { return }
         let mayHeal = !self.links.brokenPairs.isEmpty
         self.links = links
@@ -198,7 +198,7 @@ extension GossipPool {
 
     /// Starts a graceful leave: the member announces that it is leaving, and later that it has left. Its process keeps
     /// running until `stopped` is called.
-    mutating func leaves(_ member: Int, at now: Instant) {
+    package mutating func leaves(_ member: Int, at now: Instant) {
         guard isGossiping(member), !participants[member].isLeaving else { return }
 
         participants[member].isLeaving = true
@@ -219,7 +219,7 @@ extension GossipPool {
     }
 
     /// Records that a member has left. It no longer responds to probes, but this does not count as a failure.
-    mutating func hasLeft(_ member: Int, at now: Instant) {
+    package mutating func hasLeft(_ member: Int, at now: Instant) {
         participants[member].hasLeft = true
         participants[member].isLeaving = false
         reconcile(after: member, at: now)
@@ -227,7 +227,7 @@ extension GossipPool {
 
     /// Makes `member` announce that `subject` has left. If `prune` is true, the subject is also removed from the member
     /// list. Does nothing if the subject is alive, because it would refute the announcement.
-    mutating func forcedToLeave(_ subject: Int, by member: Int, prune: Bool, at now: Instant) {
+    package mutating func forcedToLeave(_ subject: Int, by member: Int, prune: Bool, at now: Instant) {
         guard isKnown(subject),
             isGossiping(member),
             subject != member,
@@ -246,7 +246,7 @@ extension GossipPool {
             case .none:
                 continue
             case .failed, .left:
-                let status = prune ? Member.Status.none : .left
+                let status = prune ? GossipStatus.none : .left
                 let due = now + (prune ? GossipDelay.prune : .forceLeave).draw(&random)
                 schedule(status, of: subject, seenBy: observer, at: due, because: .gossip, now: now)
             case .alive, .leaving:
@@ -349,7 +349,7 @@ extension GossipPool {
     }
 
     /// Makes a restarted member rejoin its group. It only learns of members that are alive.
-    mutating func rejoin(_ member: Int, at now: Instant) {
+    package mutating func rejoin(_ member: Int, at now: Instant) {
         guard isGossiping(member), !participants[member].hasJoinedGroup else { return }
 
         if let entry = participants[member].pendingJoin {
@@ -436,7 +436,7 @@ extension GossipPool {
     }
 
     /// Returns true if an observer would accept a new address for a member's name.
-    func acceptsNewAddress(of member: Int, seenBy observer: Int, at now: Instant) -> Bool {
+    package func acceptsNewAddress(of member: Int, seenBy observer: Int, at now: Instant) -> Bool {
         switch status(of: member, seenBy: observer) {
         case .none, .left:
             participants[observer].hasJoinedGroup
@@ -448,7 +448,7 @@ extension GossipPool {
     }
 
     /// Announces a member that the others have ignored so far.
-    mutating func accept(_ member: Int, at now: Instant) {
+    package mutating func accept(_ member: Int, at now: Instant) {
         guard isKnown(member) else { return }
 
         computeComponents()

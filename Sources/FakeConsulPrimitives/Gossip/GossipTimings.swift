@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: MIT
 
 /// The timings of a gossip pool: memberlist's and serf's settings, and the rules that follow from them.
-struct GossipTimings: Equatable, Sendable {
+package struct GossipTimings: Equatable, Sendable {
     /// The interval at which a member probes another. A failed probe takes as long.
-    var probeInterval: Duration
+    package var probeInterval: Duration
     /// How long a member waits for a direct response, before it also probes through other members and over TCP.
-    var probeTimeout = Duration.milliseconds(500)
+    package var probeTimeout = Duration.milliseconds(500)
     /// A member gossips to `gossipNodes` others at this interval.
-    var gossipInterval = Duration.milliseconds(200)
-    var gossipNodes = 3
-    var retransmitMultiplier = 4
+    package var gossipInterval = Duration.milliseconds(200)
+    package var gossipNodes = 3
+    package var retransmitMultiplier = 4
     /// memberlist's `TCPTimeout`.
     var tcpTimeout = Duration.seconds(10)
     /// The push/pull interval, as a multiple of that of a LAN pool.
     var pushPullFactor = 1
-    var suspicionMultiplier: Int
+    package var suspicionMultiplier: Int
     /// A suspicion without confirmations lasts this many times longer than one with enough of them.
     var suspicionMaxMultiplier = 6
     /// How long a failed member still receives gossip, in case it is alive.
@@ -24,23 +24,23 @@ struct GossipTimings: Equatable, Sendable {
     /// How long after its failure a member is not allowed to return with a different address.
     var reclaimTime = Duration.seconds(30)
     /// How long a failed member is remembered.
-    var reconnectTimeout = Duration.seconds(72 * 3600)
+    package var reconnectTimeout = Duration.seconds(72 * 3600)
     /// How long a member that left is remembered.
     var tombstoneTimeout = Duration.seconds(24 * 3600)
     /// The interval at which members reap failed and left members whose timeout has expired.
-    var reapInterval = Duration.seconds(15)
+    package var reapInterval = Duration.seconds(15)
     /// The longest time until all members of a component know of a failure that one has detected. Measured in
     /// small pools.
-    var gossipSpread: Duration
+    package var gossipSpread: Duration
 
-    static let lan = GossipTimings(
+    package static let lan = GossipTimings(
         probeInterval: .seconds(1),
         suspicionMultiplier: 4,
         gossipToTheDead: .seconds(30),
         gossipSpread: .milliseconds(350)
     )
 
-    static let wan = GossipTimings(
+    package static let wan = GossipTimings(
         probeInterval: .seconds(5),
         probeTimeout: .seconds(3),
         gossipInterval: .milliseconds(500),
@@ -73,14 +73,14 @@ struct GossipTimings: Equatable, Sendable {
 
     /// Returns the push/pull interval, at which a member exchanges its full state with another member. It grows by 30
     /// seconds each time the pool size doubles beyond 32 members (memberlist's `pushPullScale`).
-    static func pushPullInterval(members: Int) -> Duration {
+    package static func pushPullInterval(members: Int) -> Duration {
         let multiples: Int = (max(1, members) - 1) / 32
         let doublings: Int = Int.bitWidth - multiples.leadingZeroBitCount
         return Duration.seconds(30) * (1 + doublings)
     }
 
     /// Returns how long gossip takes to spread if each member gossips to `nodes` others per interval.
-    func gossipSpread(every interval: Duration, to nodes: Int, insteadOf standard: Duration) -> Duration {
+    package func gossipSpread(every interval: Duration, to nodes: Int, insteadOf standard: Duration) -> Duration {
         guard interval > .zero, nodes > 0, interval != standard || nodes != 3 else { return gossipSpread }
         let rounds = naturalLogarithm(4) / naturalLogarithm(Double(nodes) + 1)
         let spread = Double(gossipSpread.nanoseconds) * Double(interval.nanoseconds) / Double(standard.nanoseconds)
@@ -155,7 +155,7 @@ func naturalLogarithm(_ value: Double) -> Double {
 }
 
 /// The measured duration of a step in gossip: minimum, median and maximum.
-struct GossipDelay: Equatable, Sendable {
+package struct GossipDelay: Equatable, Sendable {
     let minimum: Duration
     let median: Duration
     let maximum: Duration
@@ -168,26 +168,26 @@ struct GossipDelay: Equatable, Sendable {
     }
 
     /// Returns a random delay. Half of them are below the median.
-    func draw(_ random: inout SeededRandom) -> Duration {
+    package func draw(_ random: inout SeededRandom) -> Duration {
         random.chance(Ratio(1, in: 2)) ? random.duration(in: minimum..<median) : random.duration(in: median..<maximum)
     }
 
     /// From a member's join until others see it.
-    static let join = GossipDelay(80, 160, 390)
+    package static let join = GossipDelay(80, 160, 390)
     /// From a restart until the member has joined, including the start of its process. Others see it up to 50 ms later.
-    static let restart = GossipDelay(70, 115, 330)
+    package static let restart = GossipDelay(70, 115, 330)
     /// From the moment when a restarted process is ready until it and the others see each other.
-    static let rejoin = GossipDelay(5, 30, 150)
+    package static let rejoin = GossipDelay(5, 30, 150)
     /// Until others see a resumed member, and until that member has caught up.
-    static let resume = GossipDelay(10, 20, 160)
+    package static let resume = GossipDelay(10, 20, 160)
     /// Until others see that a member is leaving.
-    static let leaving = GossipDelay(80, 150, 230)
+    package static let leaving = GossipDelay(80, 150, 230)
     /// From a member's decision to leave until it sees itself as left.
-    static let left = GossipDelay(240, 350, 510)
+    package static let left = GossipDelay(240, 350, 510)
     /// From seeing that a member is leaving until seeing that it has left.
     static let leftAfterLeaving = GossipDelay(160, 200, 280)
     /// Until others see a failed member as left after a force-leave.
-    static let forceLeave = GossipDelay(10, 80, 210)
+    package static let forceLeave = GossipDelay(10, 80, 210)
     /// Like `forceLeave`, but with `prune`, which removes the member from the list.
     static let prune = GossipDelay(30, 150, 410)
     /// Until a single isolated member reconnects with the others, if their gossip reaches it.
@@ -197,5 +197,5 @@ struct GossipDelay: Equatable, Sendable {
     /// From the first contact between two partitioned members until both see each other as alive.
     static let afterReconnect = GossipDelay(200, 600, 2_000)
     /// Until a message reaches a member.
-    static let message = GossipDelay(1, 60, 250)
+    package static let message = GossipDelay(1, 60, 250)
 }

@@ -7,19 +7,19 @@
 /// cut. From these inputs it derives which members can still communicate, and when the others notice, using
 /// memberlist's rules for probes and suspicions. A healthy pool schedules no events. Members are identified by numbers
 /// that the caller assigns.
-struct GossipPool: Sendable {
-    struct MemberEvent: Equatable, Sendable {
-        let observer: Int
-        let subject: Int
-        let status: Member.Status
+package struct GossipPool: Sendable {
+    package struct MemberEvent: Equatable, Sendable {
+        package let observer: Int
+        package let subject: Int
+        package let status: GossipStatus
         /// True if the subject stayed alive in the observer's view, and only its tags have changed.
-        var isUpdate = false
+        package var isUpdate = false
     }
 
     /// One member's view of another. It is only stored if the other member is not alive, or its status is about to
     /// change.
     struct View: Sendable {
-        var status: Member.Status
+        var status: GossipStatus
         var since: Instant
         var transition: Transition?
         var reaping: EventID?
@@ -38,7 +38,7 @@ struct GossipPool: Sendable {
         }
 
         let cause: Cause
-        var status: Member.Status
+        var status: GossipStatus
         let due: Instant
         let event: EventID
     }
@@ -118,9 +118,9 @@ struct GossipPool: Sendable {
         case probes
     }
 
-    var timings: GossipTimings
+    package var timings: GossipTimings
     /// How long a failed member is remembered, for members that advertise their own reconnect timeout.
-    var reconnectTimeouts: [Int: Duration] = [:]
+    package var reconnectTimeouts: [Int: Duration] = [:]
     var random: SeededRandom
     var participants: [Participant] = []
     /// The groups, by ID.
@@ -128,7 +128,7 @@ struct GossipPool: Sendable {
     var links = GossipLinks()
     var queue = EventQueue<Event>()
     /// The members that each member ignores, by member number.
-    var ignoredMembers: [Int: Set<Int>] = [:]
+    package var ignoredMembers: [Int: Set<Int>] = [:]
     /// The members that were frozen at the last reconciliation and have since resumed. Messages to them were not lost.
     var resumedMembers: Set<Int> = []
     /// For each restarted member, the observers that still have its old tags.
@@ -148,7 +148,7 @@ struct GossipPool: Sendable {
     var log: GossipLog?
     private var memberEvents: [MemberEvent] = []
 
-    init(timings: GossipTimings, random: SeededRandom) {
+    package init(timings: GossipTimings, random: SeededRandom) {
         self.timings = timings
         self.random = random
     }
@@ -156,7 +156,7 @@ struct GossipPool: Sendable {
     // MARK: Queries
 
     /// Returns how a member sees another, or itself.
-    func status(of subject: Int, seenBy observer: Int) -> Member.Status {
+    package func status(of subject: Int, seenBy observer: Int) -> GossipStatus {
         guard isKnown(observer), isKnown(subject), !ignores(subject, observer) else { return .none }
 
         if observer != subject {
@@ -175,14 +175,14 @@ struct GossipPool: Sendable {
         return participants[subject].hasLeft ? .left : .failed
     }
 
-    func reached(from member: Int) -> [Int] {
+    package func reached(from member: Int) -> [Int] {
         guard isKnown(member) else { return [] }
         guard isGossiping(member) else { return [member] }
         return group(of: member).members.filter { canCommunicate($0, member) }
     }
 
     /// Returns the number of members that a member knows, itself included.
-    func knownCount(by member: Int) -> Int {
+    package func knownCount(by member: Int) -> Int {
         guard isKnown(member) else { return 0 }
         let members = group(of: member).members
         guard participants[member].hasJoinedGroup, ignoredMembers.isEmpty else {
@@ -193,21 +193,30 @@ struct GossipPool: Sendable {
 
     /// Returns true if a member sees all others as alive. It also returns false if the member's view is about to
     /// change.
-    func seesAll(_ member: Int) -> Bool {
+    package func seesAll(_ member: Int) -> Bool {
         guard isGossiping(member), groups.count == 1, group(of: member).isConnected else { return false }
         return participants[member].hasJoinedGroup && participants[member].views.isEmpty && ignoredMembers.isEmpty
     }
 
-    var nextDeadline: Instant? { queue.next }
+    package var nextDeadline: Instant? { queue.next }
 
-    mutating func takeMemberEvents() -> [MemberEvent] {
+    package var nextLogTime: Instant? { log?.queue.next }
+
+    /// Collects log lines from now on.
+    package mutating func enableLog() {
+        if log == nil {
+            log = GossipLog(random: random.fork("log"))
+        }
+    }
+
+    package mutating func takeMemberEvents() -> [MemberEvent] {
         defer { memberEvents.removeAll(keepingCapacity: !memberEvents.isEmpty) }
         return memberEvents
     }
 
     // MARK: Time
 
-    mutating func advance(to now: Instant) {
+    package mutating func advance(to now: Instant) {
         while let (deadline, event) = queue.popNext(upTo: now) {
             switch event {
             case .transition(let observer, let subject):
@@ -287,7 +296,7 @@ extension GossipPool {
         participants[member].isAggregated ? group.tracked : group.members
     }
 
-    mutating func set(_ status: Member.Status, of subject: Int, seenBy observer: Int, at now: Instant) {
+    mutating func set(_ status: GossipStatus, of subject: Int, seenBy observer: Int, at now: Instant) {
         let before = self.status(of: subject, seenBy: observer)
         cancelTransition(of: observer, about: subject)
 
@@ -312,7 +321,7 @@ extension GossipPool {
         !ignoredMembers.isEmpty && ignoredMembers[observer]?.contains(subject) == true
     }
 
-    mutating func notify(_ status: Member.Status, of subject: Int, to observer: Int) {
+    mutating func notify(_ status: GossipStatus, of subject: Int, to observer: Int) {
         if ignores(subject, observer) {
             return
         }
@@ -320,7 +329,7 @@ extension GossipPool {
     }
 
     /// Records that a member has restarted with different tags, such as a new node ID or release.
-    mutating func changedTags(of member: Int) {
+    package mutating func changedTags(of member: Int) {
         outdatedObservers[member] = group(of: member).tracked.filter { $0 != member }
     }
 
@@ -351,7 +360,7 @@ extension GossipPool {
     private mutating func scheduleReaping(
         of subject: Int,
         seenBy observer: Int,
-        as status: Member.Status,
+        as status: GossipStatus,
         at now: Instant
     ) -> EventID? {
         guard observer != subject else { return nil }
@@ -368,7 +377,7 @@ extension GossipPool {
     }
 
     mutating func schedule(
-        _ status: Member.Status,
+        _ status: GossipStatus,
         of subject: Int,
         seenBy observer: Int,
         at due: Instant,

@@ -4,6 +4,7 @@ import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
+@testable import FakeConsulPrimitives
 
 /// Each value was measured on a cluster of real agents; the pool's medians and ranges must be those, give or take a
 /// quarter.

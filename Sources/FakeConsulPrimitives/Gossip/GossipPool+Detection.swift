@@ -2,7 +2,7 @@
 
 extension GossipPool {
     /// Returns true if two members can exchange messages, directly or through other members.
-    func canCommunicate(_ a: Int, _ b: Int) -> Bool {
+    package func canCommunicate(_ a: Int, _ b: Int) -> Bool {
         isGossiping(a) && isGossiping(b) && participants[a].component == participants[b].component
     }
 
@@ -80,7 +80,7 @@ extension GossipPool {
     }
 
     private func knows(_ subject: Int, _ observer: Int) -> Bool {
-        participants[observer].hasJoinedGroup && participants[observer].views[subject]?.status != Member.Status.none
+        participants[observer].hasJoinedGroup && participants[observer].views[subject]?.status != GossipStatus.none
             && !ignores(subject, observer)
     }
 

@@ -4,6 +4,7 @@ import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
+@testable import FakeConsulPrimitives
 
 /// Pools so large that only the views of some members are simulated.
 struct AggregatedClientsGossipTests {

@@ -4,6 +4,7 @@ import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
+@testable import FakeConsulPrimitives
 
 struct GossipPoolTests {
     @Test func seriesOfDeaths_doesNotHideTheFirst() {

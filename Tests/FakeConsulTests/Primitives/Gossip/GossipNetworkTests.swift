@@ -4,6 +4,7 @@ import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
+@testable import FakeConsulPrimitives
 
 /// Gossip over bad links. The comments give the results of Consul 1.22.7 behind a router that drops or delays packets.
 struct GossipNetworkTests {

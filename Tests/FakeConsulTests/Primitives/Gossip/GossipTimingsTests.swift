@@ -4,6 +4,7 @@ import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
+@testable import FakeConsulPrimitives
 
 struct GossipTimingsTests {
     @Test func exchangeInterval_growsWithEachDoubling() {
