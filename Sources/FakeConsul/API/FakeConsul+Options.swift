@@ -49,6 +49,9 @@ extension FakeConsul {
         /// A directory in which `withFakeConsul` and the test integrations record each run to a new file. Nil for the
         /// environment variable `FAKE_CONSUL_RECORDINGS`. If neither is set, nothing is recorded.
         public var recordingDirectory: String?
+        /// True if agents collect logs and metrics inside `simulate`, which takes time. Otherwise, a request for them
+        /// fails the run. Outside `simulate`, agents always collect them.
+        public var simulatesTelemetry: Bool
         /// The directory for the HTML reports of `simulate`; empty for none, and nil for the default.
         package var reportDirectory: String?
         /// The name of the test that uses the simulation, for the command that repeats it; nil if it is unknown.
@@ -77,7 +80,8 @@ extension FakeConsul {
             startsCold: Bool = false,
             clock: ClockMode = .running(),
             recordingFile: String? = nil,
-            recordingDirectory: String? = nil
+            recordingDirectory: String? = nil,
+            simulatesTelemetry: Bool = false
         ) {
             self.servers = servers
             self.clients = clients
@@ -93,6 +97,7 @@ extension FakeConsul {
             self.clock = clock
             self.recordingFile = recordingFile
             self.recordingDirectory = recordingDirectory
+            self.simulatesTelemetry = simulatesTelemetry
         }
     }
 

@@ -42,7 +42,8 @@ extension FakeConsul {
         }
 
         /// Fails the simulation as soon as the condition is false. From now on, it is checked whenever a task suspends,
-        /// and after every event.
+        /// and after every event. Up to 10 ms of messages between agents count as one event, unless they change a
+        /// role, a member or the data.
         public func always(
             _ name: String,
             fileID: StaticString = #fileID,

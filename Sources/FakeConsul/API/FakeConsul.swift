@@ -71,7 +71,7 @@ public actor FakeConsul {
         var plan = plan
         plan.recording = try RecordingFile.open(configuration.simulation)
         let loop = try EventLoop()
-        let world = options.startsIsolated ? World(plan, now: .simulationStart) : nil
+        let world = options.startsIsolated ? Self.isolatedWorld(plan, options) : nil
         let host = Host(loop: loop, plan: plan, world: world)
         let agents: [AgentInfo]
         let controlAddress: String
@@ -243,12 +243,20 @@ public actor FakeConsul {
     func restartInIsolation() {
         if hasSimulated || !host.isIsolated {
             host.close()
-            host = Host(loop: loop, plan: plan, world: World(plan, now: .simulationStart), sharedClock: time)
+            host = Host(loop: loop, plan: plan, world: Self.isolatedWorld(plan, options), sharedClock: time)
         }
 
         hasSimulated = true
         host.run()
         knownAgents { [host] in $0 = host.plan.agents.indices.map { AgentInfo($0, of: host) } }
+    }
+
+    private static func isolatedWorld(_ plan: WorldPlan, _ options: Options) -> World {
+        var plan = plan
+        for agent in plan.agents.indices {
+            plan.agents[agent].configuration.isObserved = options.simulatesTelemetry
+        }
+        return World(plan, now: .simulationStart, keepsHistory: false)
     }
 
     /// Calls the closure on the simulation's thread.

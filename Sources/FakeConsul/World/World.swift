@@ -24,7 +24,7 @@ package final class World {
     /// The schedules whose faults a test numbers and lists.
     var playbacks: [FaultID: SchedulePlayback] = [:]
     /// The history of the cluster, for diagrams.
-    let history = History()
+    let history: History
     /// The time at which the world was ready for its first client.
     package var readyAt: Instant
     /// The reason why a copy's catalog was not that of its source at that time; nil if it was, or if there is no copy.
@@ -52,8 +52,11 @@ package final class World {
 
     /// Creates a world. Its agents have started and, if they can, elected leaders.
     ///
-    /// - Parameter now: The virtual time when this returns.
-    init(_ plan: WorldPlan, now: Instant) {
+    /// - Parameters:
+    ///   - now: the virtual time when this returns.
+    ///   - keepsHistory: false to leave the history empty until `History.enable` is called.
+    init(_ plan: WorldPlan, now: Instant, keepsHistory: Bool = true) {
+        history = History(isEnabled: keepsHistory)
         let warmUp = plan.warmUp
         cluster = Cluster(
             seed: plan.seed,

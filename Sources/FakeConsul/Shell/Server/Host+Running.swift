@@ -48,6 +48,24 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
         return next.flatMap { clock.virtual.realDeadline(of: $0) }
     }
 
+    /// Moves a paused clock to a time, and then from event to event for as long as the events are internal: they have
+    /// no effect, and don't appear in the trace. Most messages between agents are. Call `run` afterwards.
+    ///
+    /// - Returns: the new time.
+    func skip(to first: Instant, andOverInternalEventsBefore limit: Instant) -> Instant {
+        let cluster = world.cluster
+        let recorded = cluster.trace.recorded
+        var time = first
+        while true {
+            clock.skip(by: time - now)
+            cluster.advance(to: time)
+
+            let isInternal = cluster.effects.isEmpty && cluster.trace.recorded == recorded
+            guard isInternal, let next = cluster.machines.nextDeadline, next < limit else { return time }
+            time = next
+        }
+    }
+
     /// Runs the simulated clients of a shared world. The world's own time advances through the replicated log.
     private func run(upTo now: Instant, with replication: any HostReplication) -> Instant? {
         // A pending command may be about to advance the clock by an amount that the cluster has already advanced.

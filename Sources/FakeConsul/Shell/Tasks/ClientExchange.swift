@@ -58,6 +58,9 @@ final class ClientExchange {
         }
 
         parsed.sender = request.sender
+        if address == nil {
+            try checkTelemetry(for: parsed)
+        }
         if request.isOwn {
             parsed.markAsOwn()
         }
@@ -75,6 +78,20 @@ final class ClientExchange {
         afterLatency { self.connect(to: address, parsed) }
         return cancel
     }
+
+    /// Rejects a request for logs or metrics that the agents have not collected. It also fails the run, because the
+    /// code under test may ignore the error.
+    private func checkTelemetry(for parsed: Request) throws(FakeConsulError) {
+        guard Self.telemetryPaths.contains(parsed.path), !host.world.cluster.agents[0].configuration.isObserved else {
+            return
+        }
+
+        let message = "to read \(parsed.rawPath) from the cluster of simulate, set the option simulatesTelemetry"
+        host.loop.simulation?.fail(.check(message, at: "FakeConsul.Options"))
+        throw FakeConsulError(message)
+    }
+
+    private static let telemetryPaths = ["metrics", "metrics/stream", "monitor"].map { Array("/v1/agent/\($0)".utf8) }
 
     /// Returns the `host:port` of the target unless it is the client's agent, and the path with the query.
     private func splitTarget() -> (address: String?, path: String) {

@@ -85,6 +85,8 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     private static let maxJobsForLeftovers = 20_000
     /// The number of instants after which the event loop gets a turn, so that it notices a cancellation.
     private static let instantsPerSlice = 256
+    /// The cluster's internal events within this time count as one, so conditions are not checked between them.
+    private static let maxBatchTime = Duration.milliseconds(10)
     /// The time that a request or a response takes between a client and its agent.
     private static let latency = Duration.microseconds(50)..<Duration.milliseconds(1)
     /// Tests replace this, to run as if the self-test had failed.
@@ -368,6 +370,8 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     }
 
     private func runObservers(arePassive: Bool) {
+        guard !observers.isEmpty else { return }
+
         for observer in observers.takeAll() {
             if (observer.deadline == nil) == arePassive {
                 observer.wake()
@@ -401,23 +405,29 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     }
 
     private func advanceClock() {
-        let deadlines = observers.compactMap(\.deadline) + [host.nextEvent].compactMap { $0 }
-        let next = deadlines.min() ?? .latest
+        var wakeUp = host.clock.nextWakeUp ?? .latest
+        if !observers.isEmpty {
+            wakeUp = observers.reduce(wakeUp) { min($0, $1.deadline ?? $0) }
+        }
+
+        let next = min(wakeUp, host.world.cluster.machines.nextDeadline ?? wakeUp)
         if let finalDeadline {
             guard next <= finalDeadline else { return cancelTasks() }
         } else {
             // A process that is frozen or dead may run again.
             let canWake = activeWaitCount > 0 || processes.contains { $0.incarnation?.state != .running }
-            guard canWake, !deadlines.isEmpty else { return fail(.deadlock(waitSummary)) }
+            guard canWake, next < .latest else { return fail(.deadlock(waitSummary)) }
             guard next <= start + settings.timeLimit else { return fail(.timeLimit(settings.timeLimit, waitSummary)) }
         }
 
         if next > host.now {
-            let key = host.plan.seed &+ UInt64(truncatingIfNeeded: next.nanoseconds)
+            let end = finalDeadline ?? start + settings.timeLimit
+            let now = host.skip(to: next, andOverInternalEventsBefore: min(wakeUp, min(end, next + Self.maxBatchTime)))
+
+            let key = host.plan.seed &+ UInt64(truncatingIfNeeded: now.nanoseconds)
             orderRandom = SeededRandom(seed: key)
             latencyRandom = SeededRandom(seed: ~key)
             jobsLeft = Self.maxJobsPerInstant
-            host.clock.skip(by: next - host.now)
         }
 
         host.run()

@@ -23,6 +23,7 @@ final class History {
     private(set) var faults = IntervalLog()
     private(set) var locks = IntervalLog()
 
+    private var isEnabled: Bool
     private var latest: [Int: State] = [:]
     /// The index of the last change to each datacenter's services and checks that this history knows.
     private var catalogIndexes: [String: UInt64] = [:]
@@ -39,14 +40,37 @@ final class History {
     private static let maxLinkChanges = 1_000
     private static let maxLocks = 200
 
+    init(isEnabled: Bool) {
+        self.isEnabled = isEnabled
+    }
+
+    /// Starts a history that was disabled, with the current states, links and locks.
+    func enable(in cluster: Cluster) {
+        guard !isEnabled else { return }
+
+        isEnabled = true
+        linksChangedAt = cluster.now
+        begin(cluster)
+        for instance in cluster.instances.all {
+            recordState(of: instance, in: cluster)
+        }
+        for agent in cluster.serverAgents {
+            recordLocks(of: agent, at: cluster.now)
+        }
+    }
+
     /// Records the state of every agent when the world is ready.
     func begin(_ cluster: Cluster) {
+        guard isEnabled else { return }
+
         for agent in cluster.agents {
             recordState(of: agent, in: cluster)
         }
     }
 
     func record(_ observation: Observation, in cluster: Cluster) {
+        guard isEnabled else { return }
+
         updateLinks(of: cluster)
         switch observation {
         case .responded(Instance.first..., _):

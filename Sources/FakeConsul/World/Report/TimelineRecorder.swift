@@ -23,6 +23,7 @@ final class TimelineRecorder {
             states[datacenter] = commits.store(of: datacenter)?.tables
         }
 
+        world.history.enable(in: cluster)
         cluster.journal.keepsDetails = true
         cluster.addObserver { [weak self] in self?.record($1) }
         commits.onCommit = { [weak self] in self?.recordCommit(by: $0, index: $1, term: $2) }

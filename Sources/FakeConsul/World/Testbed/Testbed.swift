@@ -33,6 +33,7 @@ package class Testbed {
 
     package init(_ driver: any WorldDriver) {
         self.driver = driver
+        driver.world.history.enable(in: driver.world.cluster)
         state = ClusterInspector(driver: driver)
         journal = JournalInspector(driver)
         agents = driver.world.cluster.agents.map {
