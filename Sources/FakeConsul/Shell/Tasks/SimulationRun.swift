@@ -319,7 +319,10 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
 
     package func recordFault(_ number: Int, _ fault: FaultState, prefix: String = "") {
         let lifetime = fault.until.map { " for " + GoDuration.format($0 - fault.since) } ?? ""
-        let summary = prefix + fault.summary + lifetime
+        var summary = prefix + fault.summary + lifetime
+        if case .wire(let rule) = fault.fault, let count = rule.count {
+            summary += ", at most \(counted(count, "request"))"
+        }
         faults.append(SimulationReport.InjectedFault(number: number, time: host.now - start, summary: summary))
     }
 

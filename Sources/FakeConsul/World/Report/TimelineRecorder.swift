@@ -48,9 +48,7 @@ final class TimelineRecorder {
     private func record(_ observation: Observation) {
         switch observation {
         case .fault(let fault, let isOver) where !fault.isPart:
-            lastFaultChange = cluster.now
-            let phase = fault.fault.isInstantaneous ? "" : isOver ? "ends: " : "starts: "
-            add(phase + cluster.state(of: fault).summary, from: "fault", .fault)
+            record(fault, isOver: isOver)
         case .process(let number, let condition):
             // A fault's own row already says what it does at once.
             if lastFaultChange != cluster.now {
@@ -64,6 +62,20 @@ final class TimelineRecorder {
         default:
             break
         }
+    }
+
+    private func record(_ fault: ActiveFault, isOver: Bool) {
+        var isInstantaneous = fault.fault.isInstantaneous
+        switch fault.fault {
+        case .randomFaults: return
+        case .trigger(let action, _, _, _): isInstantaneous = !action.takesTime
+        default: break
+        }
+        guard !isInstantaneous || !isOver else { return }
+
+        lastFaultChange = cluster.now
+        let phase = isInstantaneous ? "" : isOver ? "ends: " : "starts: "
+        add(phase + cluster.state(of: fault).summary, from: "fault", .fault)
     }
 
     private func updateLeader(of datacenter: String) {
