@@ -82,6 +82,8 @@ extension Host {
     }
 
     private func forEachStorage(_ body: (any AgentStorage) throws(IOError) -> Void) {
+        guard !storage.isEmpty else { return }
+
         for (_, storage) in storage.sorted(by: { $0.key < $1.key }) {
             do throws(IOError) {
                 try body(storage)

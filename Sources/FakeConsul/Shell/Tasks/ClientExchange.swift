@@ -95,7 +95,9 @@ final class ClientExchange {
 
     /// Returns the `host:port` of the target unless it is the client's agent, and the path with the query.
     private func splitTarget() -> (address: String?, path: String) {
-        guard let scheme = ["http://", "https://"].first(where: request.target.hasPrefix) else {
+        guard !request.target.hasPrefix("/"),
+            let scheme = ["http://", "https://"].first(where: request.target.hasPrefix)
+        else {
             return (nil, request.target)
         }
 

@@ -4,6 +4,8 @@
 extension Cluster {
     func measure(_ caller: Caller, isError: Bool = false) {
         let agent = caller.agent
+        guard agent.configuration.isObserved else { return }
+
         let method = caller.client?.method ?? .get
         let isRead = method == .get || method == .head
 
@@ -41,7 +43,7 @@ extension Cluster {
     /// leader.
     func countRoots(of agent: Agent) {
         let type = "connect-ca-root"
-        guard agent.configuration.connect.isEnabled,
+        guard agent.configuration.isObserved, agent.configuration.connect.isEnabled,
             !agent.metrics.hasCounted(.cacheMissNew, [type])
         else {
             return

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: MIT
 
 /// A Unicode scalar decoded from bytes, as by Go's `utf8.DecodeRune`.
-struct DecodedScalar: Equatable {
+package struct DecodedScalar: Equatable {
     /// U+FFFD for invalid UTF-8 and at the end.
-    let value: UInt32
+    package let value: UInt32
     /// The number of bytes read: 1 for invalid UTF-8, 0 at the end.
-    let width: Int
+    package let width: Int
 
-    static let end = DecodedScalar(value: 0xfffd, width: 0)
-    static let invalid = DecodedScalar(value: 0xfffd, width: 1)
+    package static let end = DecodedScalar(value: 0xfffd, width: 0)
+    package static let invalid = DecodedScalar(value: 0xfffd, width: 1)
 
-    var isEnd: Bool { width == 0 }
-    var isInvalid: Bool { width == 1 && value == 0xfffd }
+    package var isEnd: Bool { width == 0 }
+    package var isInvalid: Bool { width == 1 && value == 0xfffd }
 }
 
 /// A position in source text. Line and column are 1-based, the offset is 0-based. Columns count scalars, offsets count
@@ -19,7 +19,7 @@ struct DecodedScalar: Equatable {
 package struct TextPosition: Sendable, CustomStringConvertible {
     package var line: Int
     package var column: Int
-    var offset: Int
+    package var offset: Int
 
     package init(line: Int = 0, column: Int = 0, offset: Int = 0) {
         self.line = line
@@ -33,7 +33,7 @@ package struct TextPosition: Sendable, CustomStringConvertible {
 
 extension [UInt8] {
     /// Returns the scalar that starts at `offset`, or `.end` at the end of the input.
-    func decodeScalar(at offset: Int) -> DecodedScalar {
+    package func decodeScalar(at offset: Int) -> DecodedScalar {
         guard offset < count else { return .end }
 
         let first = self[offset]
@@ -52,7 +52,7 @@ extension [UInt8] {
     }
 
     /// Appends the scalar as UTF-8. An invalid scalar becomes U+FFFD, as in Go's `utf8.AppendRune`.
-    mutating func appendScalar(_ value: UInt32) {
+    package mutating func appendScalar(_ value: UInt32) {
         append(contentsOf: String(Unicode.Scalar(value) ?? "\u{fffd}").utf8)
     }
 }

@@ -6,8 +6,13 @@ package struct PEMBlock: Sendable {
     package let type: String
     package let bytes: [UInt8]
 
+    package init(type: String, bytes: [UInt8]) {
+        self.type = type
+        self.bytes = bytes
+    }
+
     /// The PEM encoding, with 64 characters per line and a trailing newline.
-    var text: String {
+    package var text: String {
         let digits = Array(Base64.standard.encode(bytes).utf8)
         var lines: [UInt8] = Array("-----BEGIN \(type)-----\n".utf8)
         for start in stride(from: 0, to: digits.count, by: 64) {

@@ -12,7 +12,7 @@ package enum GoQuote {
     }
 
     /// Escapes a scalar like `strconv` does within quotes of this kind.
-    static func escaped(_ scalar: Unicode.Scalar, quote: Unicode.Scalar) -> String {
+    package static func escaped(_ scalar: Unicode.Scalar, quote: Unicode.Scalar) -> String {
         switch scalar {
         case quote, "\\": return "\\" + String(Character(scalar))
         case "\u{07}": return "\\a"
@@ -39,7 +39,7 @@ package enum GoQuote {
     }
 
     /// Works like Go's `unicode.IsPrint`, except for the space: false for control characters, spaces and so on.
-    static func isPrintable(_ scalar: Unicode.Scalar) -> Bool {
+    package static func isPrintable(_ scalar: Unicode.Scalar) -> Bool {
         switch scalar.properties.generalCategory {
         case .control, .format, .surrogate, .privateUse, .unassigned, .lineSeparator, .paragraphSeparator,
             .spaceSeparator:
@@ -51,7 +51,7 @@ package enum GoQuote {
 
     /// Returns true if Go's `unicode.IsPrint` is true for every character, as Consul requires of paths
     /// (`disable_http_unprintable_char_filter`). Invalid UTF-8 counts as U+FFFD, which is printable.
-    static func isPrintable(_ bytes: [UInt8]) -> Bool {
+    package static func isPrintable(_ bytes: [UInt8]) -> Bool {
         if bytes.allSatisfy({ (0x20..<0x7f).contains($0) }) {
             return true
         }
@@ -86,7 +86,7 @@ package enum GoQuote {
     }
 
     /// Returns the bytes of a literal in double quotes or backticks (`strconv.Unquote`); nil if malformed.
-    static func unquote(_ literal: some RandomAccessCollection<UInt8>) -> [UInt8]? {
+    package static func unquote(_ literal: some RandomAccessCollection<UInt8>) -> [UInt8]? {
         let bytes = Array(literal)
         guard bytes.count >= 2, let quote = bytes.first, quote == bytes.last else { return nil }
 
@@ -130,7 +130,7 @@ package enum GoQuote {
     }
 
     /// Appends the value of the escape whose letter is at `offset`. Returns the offset after it, or nil if invalid.
-    static func appendEscape(
+    package static func appendEscape(
         in bytes: [UInt8],
         at offset: Int,
         quote: UInt8,

@@ -2,7 +2,7 @@
 
 extension Hex {
     /// Decodes a string in upper or lower case. Throws Go's errors.
-    static func decode(_ text: String) throws(FormatError) -> [UInt8] {
+    package static func decode(_ text: String) throws(FormatError) -> [UInt8] {
         let digits = Array(text.utf8)
         var bytes: [UInt8] = []
         bytes.reserveCapacity(digits.count / 2)
@@ -55,7 +55,7 @@ package enum UUIDText {
     }
 
     /// Returns the bytes of a UUID or UUID prefix. Throws Consul's errors (`variableLengthUUIDStringToBytes`).
-    static func prefix(_ text: String) throws(FormatError) -> [UInt8] {
+    package static func prefix(_ text: String) throws(FormatError) -> [UInt8] {
         let length = text.utf8.count
         guard length <= 36 else {
             throw FormatError("Invalid UUID length. UUID have 36 characters; got \(length)")
@@ -64,7 +64,7 @@ package enum UUIDText {
     }
 
     /// Returns the index key of a complete UUID, like hashicorp/go-memdb. Throws go-memdb's errors.
-    static func tableKey(_ text: String) throws(FormatError) -> [UInt8] {
+    package static func tableKey(_ text: String) throws(FormatError) -> [UInt8] {
         guard text.utf8.count == 36 else { throw FormatError("UUID must be 36 characters") }
         return try bytes(text, "Input", "Invalid")
     }
