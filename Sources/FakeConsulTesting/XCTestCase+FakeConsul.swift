@@ -97,10 +97,10 @@ extension XCTestCase {
 
         let summary = try await withoutActuallyEscaping(body) { body in
             // The calls share an actor or the queue, so they alternate only where they suspend.
-            nonisolated(unsafe) let body = body
+            let body = SharedBody(run: body)
             return try await runner.run { consul in
                 try await observer.observe(seed: consul, of: test) {
-                    try await withTaskExecutorPreference(queue) { try await body(consul) }
+                    try await withTaskExecutorPreference(queue) { try await body.run(consul) }
                     try await consul.checkFaultsHadEffect()
                 }
             }
@@ -118,6 +118,11 @@ extension XCTestCase {
         addTeardownBlock { try await consul.checkFaultsHadEffect() }
         return consul
     }
+}
+
+/// The body of a test, whose caller ensures that it never runs on two threads at once.
+private struct SharedBody: @unchecked Sendable {
+    let run: (FakeConsul) async throws -> Void
 }
 
 /// Passes the failures of tests to their simulations. XCTest calls it on the thread of the failed assertion.
