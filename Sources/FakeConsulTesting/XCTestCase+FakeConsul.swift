@@ -96,6 +96,8 @@ extension XCTestCase {
         let queue = parallel ? QueueExecutor() : nil
 
         let summary = try await withoutActuallyEscaping(body) { body in
+            // Capturing the isolation keeps this closure on the caller's actor.
+            _ = isolation
             // The calls share an actor or the queue, so they alternate only where they suspend.
             let body = SharedBody(run: body)
             return try await runner.run { consul in
