@@ -80,7 +80,7 @@ struct SimulationReportTests {
         }
 
         try expect(line(with: #"?stale -> 200 "old""#, in: report), contains: "stale: the server was 3.")
-        expectEqual(report.split(separator: "\n").count { $0.contains("s  ") }, RunTimeline.maxRows)
+        expectAtMost(report.split(separator: "\n").count { $0.contains("s  ") }, RunTimeline.maxRows)
     }
 
     @Test func invalidatedSessions_areShownWithTheReason() async throws {
@@ -92,9 +92,9 @@ struct SimulationReportTests {
             try await sim.eventually(within: .seconds(60)) { sim.committed.sessions.isEmpty }
         }
 
-        expect(report, contains: "acquires the lock a")
+        expect(report, contains: "acquires the lock on a")
         expect(report, contains: "is invalidated: its TTL of 10s expired")
-        expect(report, contains: "loses the lock a")
+        expect(report, contains: "loses the lock on a")
         expect(report, contains: "is invalidated: check serfHealth on c1 is critical")
         expect(!report.contains("TTL of 11s"))
     }

@@ -50,10 +50,10 @@ struct DataChanges {
 
         let released = locks(in: old, notIn: new).map { key, session -> Change in
             let verb = isRequested ? "releases" : "loses"
-            return (verb, "session \(session) \(verb) the lock \(key.text)", isRequested ? .change : .anomaly)
+            return (verb, "session \(session) \(verb) the lock on \(key.text)", isRequested ? .change : .anomaly)
         }
         let acquired = locks(in: new, notIn: old).map { key, session -> Change in
-            ("acquires", "session \(session) acquires the lock \(key.text)", .change)
+            ("acquires", "session \(session) acquires the lock on \(key.text)", .change)
         }
         return released + acquired
     }
@@ -80,7 +80,7 @@ struct DataChanges {
 
         var states: [String: String] = [:]
         for node in nodes {
-            for record in catalog.services(onNode: node) {
+            for record in catalog.services(onNode: node) where record.value.service.name != "consul" {
                 states["service \(record.value.service.id) on \(node)"] = "registered"
             }
             for check in catalog.checks(onNode: node) {

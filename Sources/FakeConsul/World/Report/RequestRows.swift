@@ -15,14 +15,18 @@ struct RequestRows {
     private(set) var rows: [RunTimeline.Row] = []
     private let start: Instant
     private let end: Instant
+    /// The times of the faults after the newest request.
+    private var faultTimes: ArraySlice<Duration>
     private var series: [String: Series] = [:]
     /// The newest row of each sender with an error, an anomaly or a committed write.
     private var lastChanges: [String: Int] = [:]
 
     private static let slowRequest = Duration.seconds(1)
 
-    init(of cluster: Cluster, since start: Instant) {
+    /// - Parameter faultTimes: the times at which faults started or ended, in order.
+    init(of cluster: Cluster, since start: Instant, faultTimes: [Duration]) {
         self.start = start
+        self.faultTimes = faultTimes[...]
         end = cluster.now
 
         // The reads of helpers and invariants have no effect on the code under test.
@@ -40,6 +44,7 @@ struct RequestRows {
         let previous = series[key]
         let time = (record.endedAt ?? record.at) - start
 
+        faultTimes = faultTimes.drop { $0 <= time }
         let outcome = outcome(of: record)
         let remarks = remarks(on: record, after: previous?.index ?? 0)
         let relevance = remarks.map(\.relevance).reduce(outcome.relevance, max)
@@ -49,7 +54,8 @@ struct RequestRows {
         let request = [record.method.name, path + query, record.details?.value ?? ""].filter { !$0.isEmpty }
         let text = request.joined(separator: " ") + " -> " + outcome.text
         let hasWritten = record.details?.commits.isEmpty == false
-        let identity = "\(text) \(kind) \(record.responseIndex)"
+        // Folding across a fault would hide a gap, such as that of a frozen process.
+        let identity = "\(text) \(kind) \(record.responseIndex) \(faultTimes.count)"
         let index = record.responseIndex > 0 ? record.responseIndex : previous?.index ?? 0
 
         // A success after a change shows how the sender reacted to it, so it gets a row of its own.
@@ -92,7 +98,7 @@ struct RequestRows {
             return ("connection reset", .error)
         }
         if record.isError {
-            return ("\(record.status) \(record.message.shortened(to: 90))".trimmingASCIISpaces(), .error)
+            return ("\(record.status) \(record.message.shortened(to: 120))".trimmingASCIISpaces(), .error)
         }
 
         let content = record.details?.content ?? ""
@@ -136,7 +142,7 @@ struct RequestRows {
             remarks.append(record.isOutdated ? ("stale", text, .anomaly) : ("lag", text, .change))
         }
         if !record.rule.isEmpty {
-            remarks.append(("rule", "affected by fault \(record.rule)", .error))
+            remarks.append(("rule", "affected by a fault", .error))
         }
 
         return remarks

@@ -50,9 +50,9 @@ struct RunTimeline: Sendable {
     /// The number of requests after an unusual one that show how its sender reacted.
     private static let reactionLength = 3
 
-    /// The most relevant rows as a table, with `...` where others are left out.
+    /// The most relevant rows as a table, with `...` where others are left out, and `!` before affected requests.
     var lines: [String] {
-        let shown = selection(limit: Self.maxRows)
+        let shown = selection(limit: Self.maxRows, minimum: .change)
         let timeWidth = Self.format(duration).count
         let sources = shown.map { rows[$0].source.shortened(to: 24) }
         let sourceWidth = sources.map(\.count).max() ?? 0
@@ -67,7 +67,8 @@ struct RunTimeline: Sendable {
 
             let time = Self.format(rows[position].time)
             let columns = [Self.padding(time, to: timeWidth) + time, source + Self.padding(source, to: sourceWidth)]
-            lines.append(([""] + columns + [rows[position].summary]).joined(separator: "  "))
+            let mark = rows[position].isRequest && rows[position].relevance > .routine ? "! " : "  "
+            lines.append(mark + (columns + [rows[position].summary]).joined(separator: "  "))
             next = position + 1
         }
 
@@ -76,7 +77,9 @@ struct RunTimeline: Sendable {
 
     /// Returns the positions of the most relevant rows, in order. Among equals, those closest to a fault or to the end
     /// of the run are chosen.
-    func selection(limit: Int) -> [Int] {
+    ///
+    /// - Parameter minimum: the least relevance that a row needs, unless all rows fit.
+    func selection(limit: Int, minimum: Relevance = .routine) -> [Int] {
         guard rows.count > limit else { return Array(rows.indices) }
 
         var distances = rows.indices.map { rows[$0].relevance == .fault ? 0 : rows.count - $0 }
@@ -86,7 +89,7 @@ struct RunTimeline: Sendable {
 
         let ranks = relevanceInContext().map { $0?.rawValue ?? -1 }
         let best = rows.indices.sorted { (ranks[$0], -distances[$0], $0) > (ranks[$1], -distances[$1], $1) }
-        return best.prefix(limit).sorted()
+        return best.prefix(limit).filter { max(0, ranks[$0]) >= minimum.rawValue }.sorted()
     }
 
     /// Lowers the relevance of frequent rows, and raises that of the requests around relevant ones.
@@ -106,10 +109,17 @@ struct RunTimeline: Sendable {
             }
         }
 
+        let faults = rows.indices.filter { rows[$0].relevance == .fault }.suffix(Self.maxRows)
         raise(rows.indices.suffix(Self.reactionLength), to: .fault)
-        for requests in Dictionary(grouping: rows.indices.filter { rows[$0].isRequest }, by: { rows[$0].source }).values
-        {
+
+        let senders = Dictionary(grouping: rows.indices.filter { rows[$0].isRequest }) { rows[$0].source }
+        for requests in senders.values {
             raise(requests.suffix(2), to: .anomaly)
+            for fault in faults {
+                let next = requests.firstIndex { $0 > fault } ?? requests.count
+                raise(requests[..<next].suffix(1) + requests[next...].prefix(1), to: .change)
+            }
+
             for (number, position) in requests.enumerated() {
                 let neighbours = requests[max(0, number - 1)..<min(requests.count, number + 1 + Self.reactionLength)]
                 raise(neighbours, to: own[position]?.lowered(by: 1))

@@ -31,7 +31,10 @@ final class TimelineRecorder {
 
     /// The run up to now.
     var details: FailureReport.Details {
-        let rows = (events + RequestRows(of: cluster, since: start).rows).sorted { $0.time < $1.time }
+        let faultTimes = events.filter { $0.relevance == .fault }.map(\.time)
+        let rows = (events + RequestRows(of: cluster, since: start, faultTimes: faultTimes).rows).sorted {
+            $0.time < $1.time
+        }
         let dropped = droppedCount + Int(clamping: cluster.journal.dropped)
 
         var history = JSONWriter()
@@ -51,7 +54,8 @@ final class TimelineRecorder {
             record(fault, isOver: isOver)
         case .process(let number, let condition):
             // A fault's own row already says what it does at once.
-            if lastFaultChange != cluster.now {
+            let isFirstStart = condition == .running && cluster.applications[number]?.incarnation == 1
+            if lastFaultChange != cluster.now, !isFirstStart {
                 add("\(cluster.name(of: number)) is \(condition)", .error)
             }
             if number < Instance.first {
