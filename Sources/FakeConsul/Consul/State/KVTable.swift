@@ -201,7 +201,8 @@ extension [UInt8] {
 /// Keys that can't be acquired yet, because the session that held them was invalidated
 /// (`consul agent/consul/state/delay.go`).
 ///
-/// Only the leader checks them, before it proposes a write. Snapshots don't contain them.
+/// Each server starts them when it applies the entry. Only the leader checks them, before it proposes a write.
+/// Snapshots don't contain them.
 struct LockDelays {
     struct Period: BinaryRecord {
         var start = Instant(nanoseconds: 0)
@@ -215,6 +216,8 @@ struct LockDelays {
     var periods: [KVKey: Period] = [:]
     /// The number of entries that triggers the next cleanup.
     private var limit = 64
+    /// The last log entry that started any, and their keys.
+    private var latest: (index: UInt64, keys: [KVKey]) = (0, [])
 
     /// Returns the end of the key's lock-delay, or nil if it has expired or there is none.
     func end(for key: KVKey, at now: Instant, clockRate: Double = 1) -> Instant? {
@@ -224,7 +227,22 @@ struct LockDelays {
         return end > now ? end : nil
     }
 
-    mutating func set(_ delay: Duration, for key: KVKey, at now: Instant) {
+    /// Starts the lock-delays that a log entry has just started on another server.
+    mutating func start(thoseOfEntry index: UInt64, in other: LockDelays, at now: Instant) {
+        guard other.latest.index == index else { return }
+
+        for key in other.latest.keys {
+            guard let period = other.periods[key] else { continue }
+            set(period.length, for: key, index: index, at: now)
+        }
+    }
+
+    mutating func set(_ delay: Duration, for key: KVKey, index: UInt64, at now: Instant) {
+        if latest.index != index {
+            latest = (index, [])
+        }
+        latest.keys.append(key)
+
         periods[key] = Period(start: now, length: delay)
         guard periods.count > limit else { return }
         periods = periods.filter { $0.value.start + $0.value.length > now }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// The state of one server: catalog, KV store, sessions and so on. Only `apply` changes it, so two stores that applied
-/// the same entries are equal.
+/// the same entries have the same data. Only the times of their lock-delays differ.
 ///
 /// `store.sessions` is short for `store.tables.sessions`.
 @dynamicMemberLookup final class StateStore {
@@ -29,7 +29,7 @@
     ///
     /// - Parameters:
     ///   - index: the entry's index in the log. It becomes the modify index of everything that changes.
-    ///   - time: the leader's time when it proposed the entry. The store has no other clock.
+    ///   - time: the time at which this server applies it, and starts its lock-delays. The store has no other clock.
     func apply(_ command: Command, index: UInt64, at time: Instant) -> CommandResult {
         precondition(index > tables.appliedIndex, "entry \(index) applied after \(tables.appliedIndex)")
         tables.appliedIndex = index
@@ -99,16 +99,19 @@
             touch(key)
         }
 
+        var lockDelays = kv.lockDelays
         switch entry.tables {
         case .kv(let kv):
             tables.kv = kv
             tables.appliedIndex = index
-            tables.entryTime = time
         case .all(let all):
             tables = all
+            lockDelays.start(thoseOfEntry: index, in: all.kv.lockDelays, at: time)
             authorizers.removeAll()
         }
 
+        tables.entryTime = time
+        kv.lockDelays = lockDelays
         return entry.result
     }
 
@@ -201,7 +204,7 @@ struct StateSnapshot: BinaryRecord, Sendable {
     var connect = ConnectTable()
     var peerings = PeeringTable()
     var imported = ImportedCatalogs()
-    /// The index of the last applied entry, and the leader's time in it.
+    /// The index of the last applied entry, and the time at which it was applied.
     var appliedIndex: UInt64 = 0
     var entryTime = Instant(nanoseconds: 0)
 

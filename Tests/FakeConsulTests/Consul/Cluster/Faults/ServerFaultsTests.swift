@@ -56,6 +56,24 @@ struct ServerFaultsTests {
         expectEqual(world.send("GET", "/v1/kv/a?raw", at: follower.name)?.text, "1")
     }
 
+    @Test func lockDelay_startsLater_onAServerThatAppliesLater() throws {
+        let follower = world.follower
+        let created = try require(world.send("PUT", "/v1/session/create", at: leaderName)?.text)
+        let session = try require(created.split(separator: "\"").last { $0.utf8.count == 36 })
+        expectEqual(world.send("PUT", "/v1/kv/lock?acquire=\(session)", at: leaderName)?.status, 200)
+
+        try world.inject(.lag(.named(follower.name), by: .time(.seconds(5))))
+        expectEqual(world.send("PUT", "/v1/session/destroy/\(session)", at: leaderName)?.status, 200)
+        expect(world.put("later", "1", at: leaderName))
+
+        world.advance(by: .seconds(19))
+        expectNil(world.cluster.lockDelayEnd(for: "lock", on: try require(world.leader)))
+        expect(world.cluster.lockDelayEnd(for: "lock", on: follower) != nil)
+
+        world.advance(by: .seconds(2))
+        expectNil(world.cluster.lockDelayEnd(for: "lock", on: follower))
+    }
+
     // MARK: Clocks
 
     @Test func clockSkew_changesTheDateHeader_untilUndone() throws {
