@@ -89,7 +89,13 @@ struct FailureReporter: Sendable {
             return issue
         }
 
-        guard !consul.isInRerun else { return nil }
+        // An issue from a detached task or a synchronous invariant has no test, and goes to the handlers of all tests.
+        if Test.current == nil {
+            guard consul.isOnSimulationThread, Self.isFailure(issue) else { return issue }
+            notice(issue)
+        }
+
+        guard !consul.isInRerun, !consul.isInKilledProcess else { return nil }
         guard consul.isInRun || !consul.hasTurn else { return addingSeed(to: issue) }
 
         state { state in
@@ -101,9 +107,7 @@ struct FailureReporter: Sendable {
     }
 
     private func notice(_ issue: Issue) {
-        #if compiler(>=6.3)
-        guard issue.severity >= .error else { return }
-        #endif
+        guard Self.isFailure(issue), !consul.isInKilledProcess else { return }
 
         _ = consul.markTestFailed()
         guard consul.isInRun else { return }
@@ -112,6 +116,15 @@ struct FailureReporter: Sendable {
         let location = issue.sourceLocation ?? test.sourceLocation
         state { $0.failureInRun = $0.failureInRun ?? location }
         consul.failSimulation(parts.joined(separator: ": "), inFile: location.fileName, line: location.line)
+    }
+
+    /// Returns false for warnings and known issues, as far as this version of Swift Testing shows them.
+    private static func isFailure(_ issue: Issue) -> Bool {
+        #if compiler(>=6.3)
+        issue.isFailure
+        #else
+        true
+        #endif
     }
 
     /// Returns the place of the failed expectation that an error of `simulate` reports, if any.

@@ -57,6 +57,18 @@ struct FakeConsulTraitTests {
     }
 }
 
+/// `XCTestFailureTests` runs this in a process of its own, because its issue goes to every running test.
+@Test(.enabled(if: ProcessInfo.processInfo.environment["RUN_PLANTED_FAILURES"] != nil), .fakeConsul(seeds: 1...3))
+func plantedExpectationInInvariant() async throws {
+    try await FakeConsul.current.simulate { sim in
+        sim.always("planted") {
+            #expect(sim.consul.seed == 1)
+            return true
+        }
+        try await sim.kv.put("k", "v")
+    }
+}
+
 #if compiler(>=6.3)
 struct FakeConsulTraitFailureTests {
     @Test func issue_showsTheSeed_andEndsTheSeeds() async throws {
@@ -181,6 +193,40 @@ struct FakeConsulTraitFailureTests {
             }
         }
         expectEqual(result.failures.map(\.comments.first), ["cleanup"])
+    }
+
+    @Test(arguments: [true, false])
+    func expectationInProcess_failsTheTest_unlessTheProcessIsDead(isKilled: Bool) async throws {
+        let result = try await run(seeds: 1...1) { consul in
+            try await consul.simulate(allowsInconclusive: true) { sim in
+                sim.process("worker", on: sim.servers[0]) { process in
+                    try? await process.clock.sleep(for: .seconds(2))
+                    Issue.record("planted")
+                }
+
+                try await sim.clock.sleep(for: .seconds(1))
+                if isKilled {
+                    try await consul.inject(.crash("worker"))
+                }
+                try await sim.clock.sleep(for: .seconds(2))
+            }
+        }
+        expectEqual(result.issues.map(\.isFailure), isKilled ? [] : [true])
+    }
+
+    @Test func failure_isReported_whenItsSeedIsCancelledBeforeItsTurn() async throws {
+        let cancelled = Latch()
+        let result = try await run(seeds: 1...2) { consul in
+            if consul.seed == 1 {
+                try await consul.simulate { try await $0.kv.put("k", "v") }
+                try await cancelled.wait()
+            } else {
+                Issue.record("planted")
+                withUnsafeCurrentTask { $0?.cancel() }
+                cancelled.open()
+            }
+        }
+        expectEqual(result.failures.map(\.comments.first), ["planted"])
     }
 
     @Test func higherSeeds_leaveNoIssuesOrRecordings() async throws {

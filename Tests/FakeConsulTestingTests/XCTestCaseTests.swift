@@ -95,6 +95,12 @@ final class XCTestFailureTests: XCTestCase {
         XCTAssertTrue(result.output.contains(#"1 seed, 1 request, 0 faults, never true: "seed 2""#), result.output)
     }
 
+    func testExpectationWithoutATest_endsTheRunOfItsSeed() throws {
+        let result = try runPlanted("plantedExpectationInInvariant")
+        XCTAssertEqual(result.status, 1)
+        XCTAssertTrue(result.output.contains("Seed 2 failed"), result.output)
+    }
+
     private func runPlanted(
         _ name: String,
         seed: String = ""
@@ -105,11 +111,15 @@ final class XCTestFailureTests: XCTestCase {
         let process = Process()
         let pipe = Pipe()
         process.executableURL = Bundle.main.executableURL
-        process.arguments = ["FakeConsulTestingTests.PlantedFailures/" + name]
+        process.arguments =
+            name.hasPrefix("test")
+            ? ["FakeConsulTestingTests.PlantedFailures/" + name]
+            : ["--testing-library", "swift-testing", "--filter", name]
         process.environment = ProcessInfo.processInfo.environment.merging(
             ["FAKE_CONSUL_RECORDINGS": folder, "FAKE_CONSUL_SEED": seed, PlantedFailures.variable: "1"]
         ) { $1 }
         process.standardOutput = pipe
+        process.standardError = pipe
         try process.run()
 
         let output = String(decoding: pipe.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)

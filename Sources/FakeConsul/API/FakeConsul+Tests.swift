@@ -107,7 +107,7 @@ extension FakeConsul {
 
     /// Waits until all lower seeds of the test have passed. Returns false if this seed is discarded instead.
     package nonisolated func awaitTurn() async -> Bool {
-        try? await options.seedRun?.turn.wait()
+        await options.seedRun?.awaitDecision()
         return hasTurn
     }
 
@@ -127,6 +127,11 @@ extension FakeConsul {
 
     /// True if the caller is part of a run of `simulate` that only repeats a failed one.
     package nonisolated var isInRerun: Bool { callersRun?.settings.isRerun == true }
+
+    /// True if the caller belongs to a killed process. It runs only in order to end, which a real one would not.
+    package nonisolated var isInKilledProcess: Bool {
+        loop.isCurrent && SimulatedTask.current.get()?.process?.state == .dead
+    }
 
     /// Ends the caller's run of `simulate`, if any, because the test framework has recorded a failure in it.
     package nonisolated func failSimulation(_ message: String, inFile path: String, line: Int) {

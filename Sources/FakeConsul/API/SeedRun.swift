@@ -22,6 +22,8 @@ final class SeedRun: Sendable {
     /// Opens when all lower seeds have passed.
     let turn = Latch()
 
+    /// Opens when the seed gets its turn, or is discarded.
+    private let decision = Latch()
     private let state = Locked(State())
     private let capacity: SeedCapacity
     private let onChange: @Sendable () -> Void
@@ -38,6 +40,22 @@ final class SeedRun: Sendable {
     var outcome: Outcome? { state { $0.outcome } }
     /// Whether the test has passed, or its error; nil until it has ended.
     var result: Result<Bool, any Error>? { state { $0.result } }
+
+    func giveTurn() {
+        turn.open()
+        decision.open()
+    }
+
+    func discard() {
+        decision.open()
+    }
+
+    /// Waits for `giveTurn` or `discard`. It ignores cancellation, so that a seed can't hide its failures that way.
+    func awaitDecision() async {
+        if !decision.isOpen {
+            await Task { try? await decision.wait() }.value
+        }
+    }
 
     func beginSimulation() {
         state { $0.hasSimulated = true }

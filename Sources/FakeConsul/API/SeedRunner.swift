@@ -68,6 +68,11 @@ package struct SeedRunner: Sendable {
         var active: [SeedRun] = []
         var summary = RunSummary()
         var allowsInconclusive = true
+        defer {
+            for run in active {
+                run.discard()
+            }
+        }
 
         onChange.yield()
         for await _ in changes where !Task.isCancelled {
@@ -97,7 +102,7 @@ package struct SeedRunner: Sendable {
             guard let lowest = active.first else {
                 return try conclude(summary, allowsInconclusive: allowsInconclusive)
             }
-            lowest.turn.open()
+            lowest.giveTurn()
         }
         throw CancellationError()
     }
