@@ -49,7 +49,8 @@ export class Run {
     }
 
     for (const { id, what, names, from, to } of locks) {
-      replace(this.locks, { id, key: what, holder: names[0], from, to });
+      // A session can hold the same lock several times.
+      replace(this.locks, { id: `${id} ${from}`, key: what, holder: names[0], from, to });
     }
 
     this.agents.forEach((agent, number) =>
