@@ -90,12 +90,18 @@ struct SimulationReportTests {
             try await sim.sessions.destroy(sim.sessions.create(ttl: .seconds(11)))
             try await sim.consul.inject(.crash("c1"))
             try await sim.eventually(within: .seconds(60)) { sim.committed.sessions.isEmpty }
+
+            _ = try await sim.sessions.create(ttl: .seconds(11))
+            try await sim.consul.inject(.sessionGone)
+            try await sim.clock.sleep(for: .seconds(1))
         }
 
         expect(report, contains: "acquires the lock on a")
         expect(report, contains: "is invalidated: its TTL of 10s expired")
         expect(report, contains: "loses the lock on a")
         expect(report, contains: "is invalidated: check serfHealth on c1 is critical")
+        expect(report, contains: "is destroyed")
+        expect(report, contains: "/v1/session/create (no TTL)")
         expect(!report.contains("TTL of 11s"))
     }
 

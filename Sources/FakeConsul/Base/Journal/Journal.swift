@@ -24,7 +24,7 @@ final class Journal {
     /// True to keep what new HTTP requests write and read.
     var keepsDetails = false
     /// The requests whose log entries have not been committed.
-    private var proposals: [RequestDetails.LogPosition: RequestDetails] = [:]
+    private var proposals: [RequestDetails.LogPosition: RequestID] = [:]
 
     static let defaultCapacity = 10_000
     static let maxCapacity = 1_000_000
@@ -239,15 +239,20 @@ final class Journal {
         update(id) { $0.outdatedFor = now - outdatedSince }
     }
 
-    /// Records that a leader has appended a request's write to its log. The client may have disconnected by then.
+    /// Records that a leader has appended a request's write to its log.
     func recordProposal(_ id: RequestID, at position: RequestDetails.LogPosition) {
         guard keepsDetails, proposals.count < Self.maxCapacity else { return }
-        proposals[position] = (open(id) ?? records.last { $0.details?.id == id })?.details
+        proposals[position] = id
     }
 
     /// Returns the request that a committed entry belongs to; nil for the cluster's own writes.
-    func takeProposal(at position: RequestDetails.LogPosition) -> RequestDetails? {
+    func takeProposal(at position: RequestDetails.LogPosition) -> RequestID? {
         proposals.removeValue(forKey: position)
+    }
+
+    /// Returns the details of a request, even if its client has disconnected.
+    func details(of id: RequestID) -> RequestDetails? {
+        (open(id) ?? records.last { $0.details?.id == id })?.details
     }
 
     func recordLostSessions(_ count: Int) {

@@ -10,7 +10,7 @@ final class RequestDetails {
     }
 
     let id: RequestID
-    /// The value that the request writes to a key, quoted; empty for none. Other bodies may hold tokens.
+    /// The value that the request writes to a key, or the TTL of its new session. Other bodies may hold tokens.
     let value: String
     /// A summary of the response's body, such as `false` or `2 entries`.
     private(set) var content = ""
@@ -22,7 +22,12 @@ final class RequestDetails {
 
     init(_ request: Request, id: RequestID) {
         self.id = id
-        value = request.rawPath.hasPrefix("/v1/kv/") && !request.body.isEmpty ? Self.quote(request.body) : ""
+        if request.rawPath == "/v1/session/create" {
+            let ttl = JSONValue.reading(request.body)?.members.last { $0.name.lowercased() == "ttl" }?.value.text ?? ""
+            value = ttl.isEmpty ? "(no TTL)" : "(TTL \(ttl.shortened(to: Self.maxValueLength)))"
+        } else {
+            value = request.rawPath.hasPrefix("/v1/kv/") && !request.body.isEmpty ? Self.quote(request.body) : ""
+        }
     }
 
     func record(_ response: Response, to record: JournalRecord) {

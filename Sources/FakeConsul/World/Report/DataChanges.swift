@@ -4,12 +4,18 @@
 struct DataChanges {
     typealias Change = (kind: String, text: String, relevance: RunTimeline.Relevance)
 
+    enum Origin {
+        case client
+        /// A request that the timeline doesn't list, such as that of a fault.
+        case otherRequest
+        case leader
+    }
+
     let old: StateSnapshot
     let new: StateSnapshot
     /// Nil for Raft's own entries, which follow a restore or a loss of data.
     let command: Command?
-    /// True if the entry is a client's write.
-    let isRequested: Bool
+    let origin: Origin
 
     private static let maxLockHolders = 200
 
@@ -29,7 +35,8 @@ struct DataChanges {
         guard old.sessions.index != new.sessions.index else { return [] }
 
         if case .session(let change) = command {
-            guard case .delete(let id) = change, !isRequested, let session = old.sessions[id] else { return [] }
+            guard case .delete(let id) = change, origin != .client, let session = old.sessions[id] else { return [] }
+            guard origin == .leader else { return [("destroyed", "session \(id) is destroyed", .anomaly)] }
             return [("TTL", "session \(id) is invalidated: its TTL of \(session.ttl) expired", .anomaly)]
         }
 
@@ -49,8 +56,8 @@ struct DataChanges {
         }
 
         let released = locks(in: old, notIn: new).map { key, session -> Change in
-            let verb = isRequested ? "releases" : "loses"
-            return (verb, "session \(session) \(verb) the lock on \(key.text)", isRequested ? .change : .anomaly)
+            let verb = origin == .client ? "releases" : "loses"
+            return (verb, "session \(session) \(verb) the lock on \(key.text)", origin == .client ? .change : .anomaly)
         }
         let acquired = locks(in: new, notIn: old).map { key, session -> Change in
             ("acquires", "session \(session) acquires the lock on \(key.text)", .change)

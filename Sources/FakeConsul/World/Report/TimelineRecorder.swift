@@ -101,8 +101,10 @@ final class TimelineRecorder {
         }
 
         let command: Command? = if case .command(let command) = server.raft.log[index]?.kind { command } else { nil }
-        let request = cluster.journal.takeProposal(at: .init(datacenter: datacenter, index: index, term: term))
-        let changes = DataChanges(old: old, new: server.store.tables, command: command, isRequested: request != nil)
+        let id = cluster.journal.takeProposal(at: .init(datacenter: datacenter, index: index, term: term))
+        let request = id.flatMap(cluster.journal.details)
+        let origin: DataChanges.Origin = request != nil ? .client : id != nil ? .otherRequest : .leader
+        let changes = DataChanges(old: old, new: server.store.tables, command: command, origin: origin)
         if changes.hasEffect {
             request?.commits.append((index, cluster.now))
         }
