@@ -72,9 +72,9 @@ extension World {
             result.faults = [try inject(injection)]
         case .injectSchedule(let injection, let indexes):
             let omitted = Set(indexes)
-            let entries = cluster.drawSchedule(of: injection, after: cluster.faults.scheduleCount)?.entries ?? []
-            result.entries = entries.indices.filter { !omitted.contains($0) }.map { entries[$0] }
             result.faults = [try inject(injection)]
+            let entries = cluster.faults[result.faults[0].id]?.entries ?? []
+            result.entries = entries.indices.filter { !omitted.contains($0) }.map { entries[$0] }
             cluster.faults[result.faults[0].id]?.omittedEntries = omitted
         case .undo(let id):
             if let fault = cluster.faults[id], !fault.isPart {

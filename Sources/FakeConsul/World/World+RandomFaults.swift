@@ -20,7 +20,7 @@ extension World {
     }
 
     func startSchedule(_ kinds: [RandomFault], as fault: ActiveFault) throws(FakeConsulError) -> FaultState {
-        guard cluster.faults.active.count(where: { $0.fault.kind == fault.fault.kind }) < Self.maxSchedules else {
+        guard cluster.faults.active.count(where: { $0.kind == fault.kind }) < Self.maxSchedules else {
             throw FakeConsulError("too many schedules of random faults (limit \(Self.maxSchedules)): undo some first")
         }
 
@@ -30,6 +30,7 @@ extension World {
         // The list shows the seed, so that the user can repeat the schedule.
         let seeded = Injection(.randomFaults(kinds, seed: schedule.seed), lifetime: fault.injection.lifetime)
         let state = cluster.register(ActiveFault(id: fault.id, injection: seeded, since: fault.since))
+        cluster.faults[fault.id]?.entries = schedule.entries
         play(schedule, from: 0, as: fault.id)
         return state
     }

@@ -111,7 +111,7 @@ final class FaultTable {
     var hasArmedTrigger: Bool { active.contains { $0.isArmed } }
 
     func children(of id: FaultID) -> [ActiveFault] {
-        active.filter { $0.id.owner == id }
+        active.filter { $0.id.isChild(of: id) }
     }
 
     /// Returns a fault that keeps a process down or frozen for a set time. No restart may cut that time short.
@@ -243,6 +243,10 @@ public struct FaultID: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// The fault that has created this one; nil if a user has injected it.
     package var owner: FaultID? { path.count > 1 ? FaultID(path: Array(path.dropLast())) : nil }
 
+    func isChild(of other: FaultID) -> Bool {
+        path.count == other.path.count + 1 && path.starts(with: other.path)
+    }
+
     func child(_ number: Int) -> FaultID {
         FaultID(path: path + [number])
     }
@@ -259,6 +263,8 @@ public struct FaultID: Hashable, Comparable, Sendable, CustomStringConvertible {
 struct ActiveFault: Sendable {
     let id: FaultID
     let injection: Injection
+    /// A copy of `Fault.kind`, which has to search the codecs.
+    let kind: String
     let since: Instant
     /// True for a part of a named failure or a trigger. Users see and undo only the whole.
     let isPart: Bool
@@ -273,6 +279,8 @@ struct ActiveFault: Sendable {
     var expiry: EventID?
     /// The timer for the next fault that a schedule or a trigger starts.
     var nextChild: EventID?
+    /// The entries of a schedule.
+    var entries: [FaultSchedule.Entry] = []
     /// The indexes of the entries that a schedule leaves out.
     var omittedEntries: Set<Int> = []
     /// The number of requests that a trigger still lets through; nil once it has fired, and for other faults.
@@ -295,6 +303,7 @@ struct ActiveFault: Sendable {
     init(id: FaultID, injection: Injection, since: Instant, isPart: Bool = false) {
         self.id = id
         self.injection = injection
+        kind = injection.fault.kind
         self.since = since
         self.isPart = isPart
     }

@@ -3,13 +3,29 @@
 /// The summary of one run of `simulate`.
 public struct SimulationReport: Hashable, Sendable {
     /// A fault that `randomFaults` or a scenario injected.
-    public struct InjectedFault: Hashable, Sendable {
+    public struct InjectedFault: Hashable, Sendable, CustomStringConvertible {
         /// The fault's position among all faults of the seed, from 1. `FAKE_CONSUL_FAULTS` takes these numbers.
         public let number: Int
         /// The virtual time since the start of the run.
         public let time: Duration
         /// A description of the fault, such as `crash c1 for 12s`.
-        public let summary: String
+        public var summary: String { makeSummary() }
+        /// Descriptions take a while to build, and those of a passing run are rarely read.
+        let makeSummary: @Sendable () -> String
+
+        /// Returns true if the number, the time and the summary are equal.
+        public static func == (a: Self, b: Self) -> Bool {
+            a.number == b.number && a.time == b.time && a.summary == b.summary
+        }
+
+        /// Hashes the number and the time.
+        public func hash(into hasher: inout Hasher) {
+            hasher.combine(number)
+            hasher.combine(time)
+        }
+
+        /// The same as ``summary``.
+        public var description: String { summary }
     }
 
     /// The result, with what the run has observed or the reason why it has not passed.

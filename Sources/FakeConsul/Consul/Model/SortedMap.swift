@@ -89,8 +89,8 @@ extension SortedMap: ExpressibleByDictionaryLiteral {
 
 extension SortedMap: Equatable where Value: Equatable {
     package static func == (a: Self, b: Self) -> Bool {
-        a.count == b.count
-            && zip(a.pairs, b.pairs).allSatisfy { $0.key.hasSameBytes(as: $1.key) && $0.value == $1.value }
+        guard a.count == b.count else { return false }
+        return a.isEmpty || zip(a.pairs, b.pairs).allSatisfy { $0.key.hasSameBytes(as: $1.key) && $0.value == $1.value }
     }
 }
 

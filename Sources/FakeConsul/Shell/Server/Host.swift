@@ -240,7 +240,11 @@ package final class Host {
             completion(nil)
             return nil
         }
+        return deliver(request, to: agent, completion: completion)
+    }
 
+    /// Like `send`, for a caller that has just checked `acceptsConnections`.
+    func deliver(_ request: Request, to agent: Int, completion: @escaping (Response?) -> Void) -> RequestID {
         let id = requests.add(to: agent) { [weak self] _, response in
             self?.flushStorage()
             completion(self?.failure == nil ? response : nil)

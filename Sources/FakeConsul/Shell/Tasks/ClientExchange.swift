@@ -67,7 +67,8 @@ final class ClientExchange {
 
         if let run = host.loop.simulation {
             // Clients often build their headers from a dictionary, whose order differs between processes.
-            let fields = headers.map { "\($0.name): \($0.value)" }.sorted().joined(separator: "\n")
+            let fields =
+                headers.isEmpty ? "" : headers.map { "\($0.name): \($0.value)" }.sorted().joined(separator: "\n")
             run.recordRequest(
                 "\(request.agent ?? -1) \(request.method) \(request.target) \(fields)",
                 body: request.body
@@ -130,7 +131,7 @@ final class ClientExchange {
         }
 
         let name = host.world.cluster.name(of: number)
-        sent = host.send(parsed, to: number) { self.received($0, from: name) }
+        sent = host.deliver(parsed, to: number) { self.received($0, from: name) }
     }
 
     /// Returns the number of the agent or instance that accepts the connection, if any.

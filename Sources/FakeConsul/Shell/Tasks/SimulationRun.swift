@@ -318,12 +318,15 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     }
 
     package func recordFault(_ number: Int, _ fault: FaultState, prefix: String = "") {
-        let lifetime = fault.until.map { " for " + GoDuration.format($0 - fault.since) } ?? ""
-        var summary = prefix + fault.summary + lifetime
-        if case .wire(let rule) = fault.fault, let count = rule.count {
-            summary += ", at most \(counted(count, "request"))"
+        let injected = SimulationReport.InjectedFault(number: number, time: host.now - start) {
+            let lifetime = fault.until.map { " for " + GoDuration.format($0 - fault.since) } ?? ""
+            var summary = prefix + fault.summary + lifetime
+            if case .wire(let rule) = fault.fault, let count = rule.count {
+                summary += ", at most \(counted(count, "request"))"
+            }
+            return summary
         }
-        faults.append(SimulationReport.InjectedFault(number: number, time: host.now - start, summary: summary))
+        faults.append(injected)
     }
 
     /// Adds a request of the user's code to the trace hash.

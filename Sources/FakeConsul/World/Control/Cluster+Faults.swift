@@ -484,13 +484,12 @@ extension Cluster {
 
     /// Throws if a new fault would end another one early.
     private func checkOverlap(of new: ActiveFault, on numbers: [Int]) throws(FakeConsulError) {
-        let kind = new.fault.kind
+        let kind = new.kind
         // A repair revives a process that a fault without a lifetime has stopped. Only the user can ask for one.
         let isRepair: Bool
         switch new.fault {
         case .upgrade, .deploy:
-            if let other = faults.active.first(where: { $0.fault.kind == kind && numbers.contains(where: $0.affects) })
-            {
+            if let other = faults.active.first(where: { $0.kind == kind && numbers.contains(where: $0.affects) }) {
                 let subject = "\(kind) \(other.id) of these \(kind == "deploy" ? "instances" : "agents")"
                 throw FakeConsulError("\(subject) is still in progress: wait for it, or undo it")
             }

@@ -46,7 +46,7 @@ enum Observation: TraceEvent {
         case .fault(let fault, let isOver):
             line.word(isOver ? "healed" : "fault")
             line.text(fault.id.description)
-            line.text(fault.fault.kind)
+            line.text(fault.kind)
             for agent in fault.agents {
                 line.number(agent)
             }
