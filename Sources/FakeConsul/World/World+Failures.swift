@@ -145,6 +145,8 @@ extension World {
             guard servers.count > 1, let term = servers.compactMap({ $0.server?.raft.term }).max() else { continue }
 
             for agent in servers where cluster.links[agent.machine] == .running {
+                // A server that has a term can no longer bootstrap.
+                guard agent.server?.raft.log.isEmpty == false else { continue }
                 cluster.withRaft(agent) { $0.becomeFollower(in: term + 1) }
             }
         }

@@ -247,6 +247,14 @@ struct GracefulRestartTests {
         try expectLessThan(require(response.headers[.consulIndex].flatMap { Int($0) }), old)
     }
 
+    @Test func emptyServers_bootstrap_afterNoLeader() throws {
+        let world = try TestWorld(servers: 3, clients: 1)
+        try world.inject(.fail(.startsEmpty))
+        world.undo(try world.inject(.fail(.noLeader)))
+
+        expect(world.wait(.seconds(60)) { world.leader != nil })
+    }
+
     // MARK: Reloading
 
     @Test(arguments: ["c1", "s1"])
