@@ -289,6 +289,7 @@ struct FakeConsulTraitFailureTests {
 
         var options = FakeConsul.Options(recordingDirectory: folder)
         options.reportDirectory = ""
+        options.reportDirectory = ""
         let trait: FakeConsulTrait = .fakeConsul(options, seeds: seeds)
 
         let test = try require(Test.current)
