@@ -183,7 +183,7 @@ package final class ClockController {
 
     // MARK: Advancing the clock
 
-    /// The number of events after which an advance without a limit gives the event loop a turn, to notice a cancellation.
+    /// The number of events after which an unlimited advance gives the event loop a turn, to notice a cancellation.
     private static let eventsPerSlice = 4_096
 
     var isAdvancing: Bool { !advances.isEmpty }
