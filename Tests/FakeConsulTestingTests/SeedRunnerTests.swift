@@ -168,9 +168,10 @@ struct SeedRunnerTests {
                 try await consul.withFault(.pause("worker")) {}
                 try await consul.withFault(.crash("worker")) {}
 
-                // One session expires, one ends with its node, and one is destroyed.
+                // One session expires, one ends with its node before it would expire, and one is destroyed.
                 try await sim.send("PUT", "/v1/session/create", body: Array(#"{"TTL": "10s"}"#.utf8))
-                try await agent.send("PUT", "/v1/session/create")
+                try await sim.clock.sleep(for: .seconds(25))
+                try await agent.send("PUT", "/v1/session/create", body: Array(#"{"TTL": "30s"}"#.utf8))
                 try await sim.sessions.destroy(sim.sessions.create())
                 try await agent.send("GET", "/v1/kv/a?index=invalid")
 

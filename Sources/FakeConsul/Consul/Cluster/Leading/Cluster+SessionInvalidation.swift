@@ -21,10 +21,12 @@ extension Cluster {
             agent.metrics.measure(.sessionInvalidate, since: start, at: cluster.now)
         }
 
+        // The timer outlives a session that has ended with its node or a check, and was counted then.
+        let exists = agent.server?.store.sessions[id] != nil
         let command = Command.session(.delete(id: id))
         propose(command, on: agent) { cluster, outcome in
             guard case .failure(let error) = outcome else {
-                cluster.journal.recordLostSessions(1)
+                cluster.journal.recordLostSessions(exists ? 1 : 0)
                 return finish(cluster)
             }
 
