@@ -78,6 +78,12 @@ struct FaultGenerator {
 
     // MARK: Faults
 
+    /// Draws a lifetime from the range. Kinds that do little until a session or a query has timed out often last longer.
+    mutating func lifetime(of kind: RandomFault, in range: Range<Duration>) -> Duration {
+        let needsTimeout = kind == .processPause || kind == .isolation || kind == .staleRead
+        return duration(in: needsTimeout && oneIn(2) ? .seconds(50) ..< .seconds(90) : range)
+    }
+
     mutating func fault(of kind: RandomFault, lasting lifetime: Duration) -> Fault {
         switch kind.kind {
         case .fixed(let fault): fault
@@ -143,7 +149,7 @@ struct FaultGenerator {
             return trigger(.delayResponse, on: pickMoment(), lasting: lifetime)
         case .lateWrite:
             return trigger(.lateWrite, on: pickWrite(), lasting: lifetime)
-        case .staleRead where oneIn(3):
+        case .staleRead where !oneIn(3):
             return trigger(.lag, on: .write, lasting: lifetime)
         case .staleRead:
             return .lag(pick(.follower, .followers), by: .time(lifetime))

@@ -104,7 +104,7 @@ package struct FaultSchedule: Sendable {
             let kind = generator.random.pick(from: kinds),
             let lifetimes = generator.random.pick(from: timing.lifetimes)
         {
-            let lifetime = generator.duration(in: lifetimes)
+            let lifetime = generator.lifetime(of: kind, in: lifetimes)
             let fault = generator.fault(of: kind, lasting: lifetime)
             if case .trigger = fault {
                 // Clients send some requests only when they start, so early triggers often wait from the beginning.

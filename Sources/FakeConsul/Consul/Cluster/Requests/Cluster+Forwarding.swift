@@ -346,10 +346,18 @@ extension Cluster {
 
     /// Returns the server that a client agent calls next, or nil if it knows no servers.
     func nextServer(of agent: Agent) -> Agent? {
-        if agent.servers.rebalanceAt ?? now <= now {
+        if agent.servers.rebalanceAt ?? now <= now || isLagTriggered {
             rebalanceServers(of: agent)
         }
         return agent.servers.first.map { agents[$0] }
+    }
+
+    /// A client only reads older data than before if its agent changes servers, which otherwise takes minutes.
+    private var isLagTriggered: Bool {
+        faults.active.contains {
+            guard case .trigger(.lag, _, _, _) = $0.fault else { return false }
+            return !$0.isArmed
+        }
     }
 
     private func rebalanceServers(of agent: Agent) {
