@@ -29,7 +29,10 @@ func poolFollowsTheService() async throws {
         try await sim.randomFaults(RandomFault.defaults + RandomFault.dataLoss, for: .seconds(120))
 
         try await sim.consul.inject(.scale("web", to: 3))
-        let addresses = await Set(sim.consul.instances.map(\.address))
-        try await sim.eventually("the pool has all three instances", within: .seconds(180)) { pool == addresses }
+        try await sim.eventually("the pool has all three instances", within: .seconds(180)) {
+            // An instance that is still being replaced gets a new address, so read the addresses each time.
+            guard pool.count == 3 else { return false }
+            return await Set(sim.consul.instances.map(\.address)) == pool
+        }
     }
 }
