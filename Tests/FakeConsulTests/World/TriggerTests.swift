@@ -49,6 +49,15 @@ struct TriggerTests {
         expect(!world.cluster.state.links.isEmpty)
     }
 
+    @Test func lag_letsStaleReadsGoBack() throws {
+        let world = try TestWorld(servers: 3, clients: 1)
+        try world.inject(.trigger(.lag, on: .write, lasting: .seconds(60)))
+        expect(world.put("a", "1", at: "c1"))
+
+        let statuses = (1...30).map { _ in world.send("GET", "/v1/kv/a?stale", at: "c1")?.status }
+        expect(statuses.drop { $0 != 200 }.contains(404))
+    }
+
     @Test func halfOpen_sparesAQueryThatOutlastsIt() throws {
         try world.inject(.trigger(.halfOpen, on: .read), for: .seconds(10))
         let queries = ["20s", "5s"].map { world.submit("GET", "/v1/kv/a?index=9999&wait=\($0)", at: "c1") }
