@@ -16,11 +16,11 @@ extension FakeConsul {
     /// }
     /// ```
     ///
-    /// The body and its child tasks run one at a time, in an order that the seed picks. Whenever all of them wait, the
-    /// clock moves to the next event. When the body returns, the remaining tasks are cancelled.
+    /// The body and all tasks that it starts run one at a time, in an order that the seed picks. Whenever all of them
+    /// wait, the clock moves to the next event. When the body returns, the remaining tasks are cancelled.
     ///
-    /// A task that leaves the simulation fails the run when it comes back, uses the simulation, doesn't end, or is
-    /// still in a real sleep at the end. Not every such task can be noticed, so check with `eventually` that your code
+    /// A task that leaves the simulation fails the run when it comes back, uses the simulation, or sleeps on a real
+    /// clock. Not every such task can be noticed, so check with `eventually` that your code
     /// has done its work.
     ///
     /// Each run gets a new cluster without ports. If the run fails, the body runs again several times to find the
