@@ -20,8 +20,7 @@ extension FakeConsul {
     /// wait, the clock moves to the next event. When the body returns, the remaining tasks are cancelled.
     ///
     /// A task that leaves the simulation fails the run when it comes back, uses the simulation, or sleeps on a real
-    /// clock. Not every such task can be noticed, so check with `eventually` that your code
-    /// has done its work.
+    /// clock. Not every such task can be noticed, so check with `eventually` that your code has done its work.
     ///
     /// Each run gets a new cluster without ports. If the run fails, the body runs again several times to find the
     /// shortest list of faults that causes the failure. So create all state, and set up all data, inside the body.

@@ -78,6 +78,19 @@ struct UnstructuredTaskTests {
         expectEqual(orders { $0.count }, 3)
     }
 
+    /// The optimizer may remove such a call, which must not change the run.
+    @Test func asyncCall_letsNoOtherJobRun_whenItDoesNotWait() async throws {
+        try await simulate { sim in
+            let hasOtherRun = Locked(false)
+            let read: @Sendable () async -> Bool = { hasOtherRun { $0 } }
+            let task = Task.detached {
+                sim.clock.loop.perform { hasOtherRun { $0 = true } }
+                return await read()
+            }
+            expectEqual(await task.value, false)
+        }
+    }
+
     @Test(arguments: TaskKind.allCases)
     func leftoverTask_endsAndIsFreed(kind: TaskKind) async throws {
         let isFreed = Locked(false)
@@ -143,6 +156,22 @@ struct UnstructuredTaskTests {
             try await sim.send("GET", "/v1/kv/a")
         }
         expect(error.reason, contains: "slept on a real clock")
+    }
+
+    /// A task that has only run on an actor is unknown to the run, which therefore can't tell what it waits for.
+    @Test(arguments: [true, false])
+    func summary_mentionsAnUnknownTask_whenItNeverEnds(sleeps: Bool) async throws {
+        let consul = try await FakeConsul.start(.init(servers: 1, seed: 1))
+        try await consul.simulate { sim in
+            await TaskKind.onActor.start {
+                if sleeps {
+                    try await Task.sleep(nanoseconds: 100_000_000_000_000)
+                }
+            }
+            try await sim.send("GET", "/v1/kv/a")
+        }
+        await consul.stop()
+        expectEqual(consul.summaryIfPassed?.contains("a task never ended in 1 seed"), sleeps)
     }
 
     @Test func readerOfAStream_isNotBlamed_whenAConditionIsNotMet() async throws {

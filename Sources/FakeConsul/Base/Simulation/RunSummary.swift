@@ -18,6 +18,8 @@ struct RunSummary: Equatable, Sendable {
     var elections = 0
     var processFreezes = 0
     var processKills = 0
+    /// The number of runs that have left a task behind. It may have been waiting outside the simulation, unnoticed.
+    var runsWithLeftovers = 0
     /// The declared goals, and whether each has been reached.
     private var goals: [Goal: Bool] = [:]
 
@@ -41,6 +43,7 @@ struct RunSummary: Equatable, Sendable {
         elections += other.elections
         processFreezes += other.processFreezes
         processKills += other.processKills
+        runsWithLeftovers += other.runsWithLeftovers
         goals.merge(other.goals) { $0 || $1 }
     }
 
@@ -89,6 +92,7 @@ struct RunSummary: Equatable, Sendable {
             counted(requests, "request") + (outcomes.isEmpty ? "" : " (\(outcomes))"),
             counted(faults, "fault"),
             events,
+            runsWithLeftovers == 0 ? "" : "a task never ended in \(counted(runsWithLeftovers, "seed"))",
             missedConditions.isEmpty ? "" : "never true: " + abbreviated(missedConditions) { $0 },
         ]
         return parts.filter { !$0.isEmpty }.joined(separator: ", ")

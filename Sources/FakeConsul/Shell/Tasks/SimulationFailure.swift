@@ -3,7 +3,7 @@
 /// The result of one run of the user's tasks.
 struct SimulationOutcome: Sendable {
     var report: SimulationReport
-    let summary: RunSummary
+    var summary: RunSummary
     /// The reasons why the run could have missed a violation.
     let gaps: [String]
     /// Nil unless the run has recorded its timeline.

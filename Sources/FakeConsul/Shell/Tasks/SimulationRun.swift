@@ -538,6 +538,8 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
             outcome.report.verdict = .failed(failure.message)
         }
 
+        outcome.summary.runsWithLeftovers = lifetimes.isEmpty ? 0 : 1
+
         scheduler.close()
         loop.scheduler { $0 = nil }
         host.completesRequestsEarly = true

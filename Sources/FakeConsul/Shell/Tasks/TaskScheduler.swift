@@ -144,9 +144,11 @@ final class TaskScheduler: TaskExecutor, @unchecked Sendable {
             entry.origin = currentOrigin
         }
 
-        // A task without a preference enqueues itself at every async call that the optimizer has left.
-        let isHop = task != nil && task?.id == runningTaskID
-        if isRunningActorJob || isHop || entry.process?.state == .dead {
+        if let task, task.id == runningTaskID {
+            // A task without a preference enqueues itself at every async call that the optimizer has left, so nothing
+            // else may run in between.
+            orderedJobs.insert(.user(entry), at: 0)
+        } else if isRunningActorJob || entry.process?.state == .dead {
             orderedJobs.append(.user(entry))
         } else {
             runnable.append(entry)
