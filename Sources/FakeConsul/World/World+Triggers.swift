@@ -7,6 +7,8 @@ extension World {
     private static let defaultQueryWait = Duration.seconds(300)
     /// Not zero, because a replay would run such an event before the other inputs of the same instant.
     private static let nextInstant = Duration.nanoseconds(1)
+    /// The time for a new holder to check its lock and start its work. After an earlier pause, it would notice the loss.
+    private static let lockCheckTime = Duration.milliseconds(100)
     private static let rpcError = WireAction.respond(status: 500, body: "rpc error making call: EOF")
 
     /// Lets a trigger act on a new request. Returns true if Consul must not get the request.
@@ -110,7 +112,12 @@ extension World {
         }
 
         // The cluster must not change while its effects are being taken.
-        let timer = cluster.schedule(after: Self.nextInstant, owner: self) {
+        var delay = Self.nextInstant
+        if process != nil, case .trigger(.pause, .lock, _, _) = armed.fault, duration > Self.lockCheckTime {
+            delay = Self.lockCheckTime
+        }
+
+        let timer = cluster.schedule(after: delay, owner: self) {
             _ = try? $0.start(Injection(part), as: id.child(1), isPart: true)
         }
         cluster.faults[id]?.nextChild = timer

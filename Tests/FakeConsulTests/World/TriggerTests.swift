@@ -49,6 +49,24 @@ struct TriggerTests {
         expect(!world.cluster.state.links.isEmpty)
     }
 
+    @Test func pauseOnLock_letsTheHolderCheckItsLockFirst() async throws {
+        try await FakeConsul.simulate(.init(servers: 1, clients: 1)) { sim in
+            try await sim.consul.inject(.trigger(.pause, on: .lock, lasting: .seconds(60)))
+            var hasChecked = false
+            let holder = sim.process("holder", on: sim.clients[0]) { process in
+                let created = try await process.send("PUT", "/v1/session/create").text
+                let session = try require(created.split(separator: "\"").last { $0.utf8.count == 36 })
+                _ = try await process.send("PUT", "/v1/kv/a?acquire=\(session)")
+                hasChecked = try await process.send("GET", "/v1/kv/a").text.contains(session)
+                try await process.clock.sleep(for: .seconds(10))
+            }
+
+            try await sim.clock.sleep(for: .seconds(1))
+            expect(hasChecked)
+            expect(!holder.isRunning)
+        }
+    }
+
     @Test func lag_letsStaleReadsGoBack() throws {
         let world = try TestWorld(servers: 3, clients: 1)
         try world.inject(.trigger(.lag, on: .write, lasting: .seconds(60)))
