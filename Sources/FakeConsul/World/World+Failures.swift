@@ -35,6 +35,8 @@ extension World {
             return
         }
 
+        // A request that has to wait for the agent's sync is lost if the agent crashes.
+        let mayBeLost = agent.local.isLocked
         for request in undoRequests {
             sendInternal(request)
         }
@@ -42,7 +44,7 @@ extension World {
         // A write to the catalog also needs a quorum.
         if !undoRequests.isEmpty {
             cluster.schedule(after: .seconds(10), owner: self) {
-                $0.endFailure(failure, sending: undoRequests.filter($0.namesRegisteredNode))
+                $0.endFailure(failure, sending: mayBeLost ? undoRequests : undoRequests.filter($0.namesRegisteredNode))
             }
         }
     }

@@ -255,6 +255,17 @@ struct GracefulRestartTests {
         expect(world.wait(.seconds(60)) { world.leader != nil })
     }
 
+    @Test func maintenance_ends_whenItsAgentCrashesDuringASync() throws {
+        let world = try TestWorld(servers: 3, clients: 1)
+        try world.inject(.partition([["c1"]]), for: .seconds(20))
+        try world.inject(.fail(.maintenance), for: .seconds(2))
+        world.advance(by: .seconds(3))
+        try world.inject(.crash("c1"), for: .seconds(5))
+
+        world.advance(by: .seconds(90))
+        expectEqual(world.send("GET", "/v1/agent/checks", at: "c1")?.text.contains("_node_maintenance"), false)
+    }
+
     // MARK: Reloading
 
     @Test(arguments: ["c1", "s1"])
