@@ -71,6 +71,8 @@ final class ControlCommandRunner {
             complete(.success(()))
         case .export(let target):
             ExporterScrape.run(target, on: host) { [weak host] in host?.respond(id, $0) }
+            // As for a forwarded request, nothing else wakes a host with a paused clock.
+            host.loop.later {}
         case .watch:
             if let error = streams.open(id, on: host) {
                 complete(.failure(error))
