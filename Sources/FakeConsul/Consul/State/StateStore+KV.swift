@@ -110,7 +110,7 @@ extension StateStore {
             }
 
             if delay > .zero {
-                kv.lockDelays.set(delay, for: key, index: index, at: tables.entryTime)
+                kv.lockDelays.set(delay, for: key, index: index, at: tables.entryTime + applyDelay)
             }
         }
     }

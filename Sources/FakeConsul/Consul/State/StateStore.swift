@@ -15,6 +15,8 @@
     private var touched: [WatchKey] = []
     /// True until the state is restored from a snapshot. Stores that have applied every entry themselves are identical.
     private(set) var wasNeverRestored = true
+    /// How long after its proposal this server applies the current entry. Its lock-delays start only then.
+    var applyDelay = Duration.zero
 
     init(_ release: ConsulRelease = .defaultRelease) {
         self.release = release
@@ -29,7 +31,7 @@
     ///
     /// - Parameters:
     ///   - index: the entry's index in the log. It becomes the modify index of everything that changes.
-    ///   - time: the time at which this server applies it, and starts its lock-delays. The store has no other clock.
+    ///   - time: the time at which the leader proposed the entry. The store has no other clock.
     func apply(_ command: Command, index: UInt64, at time: Instant) -> CommandResult {
         precondition(index > tables.appliedIndex, "entry \(index) applied after \(tables.appliedIndex)")
         tables.appliedIndex = index
@@ -106,7 +108,7 @@
             tables.appliedIndex = index
         case .all(let all):
             tables = all
-            lockDelays.start(thoseOfEntry: index, in: all.kv.lockDelays, at: time)
+            lockDelays.start(thoseOfEntry: index, in: all.kv.lockDelays, at: time + applyDelay)
             authorizers.removeAll()
         }
 
@@ -204,7 +206,7 @@ struct StateSnapshot: BinaryRecord, Sendable {
     var connect = ConnectTable()
     var peerings = PeeringTable()
     var imported = ImportedCatalogs()
-    /// The index of the last applied entry, and the time at which it was applied.
+    /// The index of the last applied entry, and the time at which it was proposed.
     var appliedIndex: UInt64 = 0
     var entryTime = Instant(nanoseconds: 0)
 

@@ -271,27 +271,30 @@ extension Cluster {
     ) -> CommandResult {
         let store = server.store
         let index = entry.index
+        let time = entry.proposedAt
+        store.applyDelay = now - time
+
         let group = server.raft.membership.latest
         guard store.wasNeverRestored,
             group.servers.count > 1
         else {
-            return store.apply(command, index: index, at: now)
+            return store.apply(command, index: index, at: time)
         }
 
         if let known = applied.step(at: index, term: entry.term, in: group),
             known.release == store.release
         {
-            return store.adopt(known, index: index, at: now)
+            return store.adopt(known, index: index, at: time)
         }
 
         // Caching a state forces the next write to copy whatever it changes. In a burst, only the last few states would
         // be reused.
         let isInBurst = server.raft.log.lastIndex - index >= AppliedStateCache.capacity
         if isInBurst {
-            return store.apply(command, index: index, at: now)
+            return store.apply(command, index: index, at: time)
         }
 
-        let step = StateStore.AppliedEntry(applying: command, index: index, at: now, to: store)
+        let step = StateStore.AppliedEntry(applying: command, index: index, at: time, to: store)
         applied.add((server.id, index, entry.term, step))
         return step.result
     }
