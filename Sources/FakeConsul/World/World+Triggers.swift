@@ -7,7 +7,7 @@ extension World {
     private static let defaultQueryWait = Duration.seconds(300)
     /// Not zero, because a replay would run such an event before the other inputs of the same instant.
     private static let nextInstant = Duration.nanoseconds(1)
-    /// The time for a new holder to check its lock and start its work. After an earlier pause, it would notice the loss.
+    /// The time for a new holder to check its lock and start work. After an earlier pause, it would notice the loss.
     private static let lockCheckTime = Duration.milliseconds(100)
     private static let rpcError = WireAction.respond(status: 500, body: "rpc error making call: EOF")
 

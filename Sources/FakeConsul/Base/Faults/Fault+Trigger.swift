@@ -48,7 +48,7 @@ extension Fault {
         /// Silently breaks the connection of a blocking query, which is only reset after 15 minutes. It skips queries
         /// whose wait time outlasts the trigger, so a client with a timeout recovers in time.
         case halfOpen = "half_open"
-        /// Makes the followers lag for the duration, so that stale reads miss the write. Meanwhile, client agents pick a
+        /// Makes the followers lag for the duration, so that stale reads miss the write. Client agents then pick a
         /// server for each call, so a read can return older data than the one before.
         case lag
         /// Resets the connection.

@@ -82,7 +82,7 @@ public enum Fault: Hashable, Sendable {
     indirect case fail(FailureMode)
     /// Adds a wire rule after the existing ones. Undoing it resets the connections that it blocks with `.hang`.
     indirect case wire(WireRule)
-    /// Waits for one request, and breaks it or its client at that moment: `.trigger(.pause, on: .lock)` freezes the next
+    /// Waits for a request, and breaks it or its client at that moment: `.trigger(.pause, on: .lock)` freezes the next
     /// process that acquires a lock. The fault ends with its action, or when its lifetime is over.
     ///
     /// - `skip`: the number of such requests to let through first.

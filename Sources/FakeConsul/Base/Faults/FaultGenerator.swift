@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 extension RandomFault {
-    /// Kinds that share a rate. A schedule draws each group on its own, so that a large one doesn't displace the others.
+    /// Kinds that share a rate. A schedule draws each group on its own, so that a large one doesn't displace others.
     enum Group: CaseIterable {
         case agents, clients, requests, instances, specific
     }
@@ -78,7 +78,7 @@ struct FaultGenerator {
 
     // MARK: Faults
 
-    /// Draws a lifetime from the range. Kinds that do little until a session or a query has timed out often last longer.
+    /// Draws a lifetime from the range. Kinds that do little until a session or query has timed out often last longer.
     mutating func lifetime(of kind: RandomFault, in range: Range<Duration>) -> Duration {
         let needsTimeout = kind == .processPause || kind == .isolation || kind == .staleRead
         return duration(in: needsTimeout && oneIn(2) ? .seconds(50) ..< .seconds(90) : range)

@@ -105,7 +105,7 @@ public struct RandomFault: Hashable, Sendable {
     ///   silent until its client gives up.
     public static let defaults = Drawn.allCases.map { RandomFault(kind: .drawn($0)) }
 
-    /// Faults that destroy acknowledged data: the servers start empty, the agents lose their registrations, or a restore
+    /// Faults that destroy acknowledged data: the servers start empty, agents lose their registrations, or a restore
     /// lowers all indexes. No lock is safe under them, but watches and registrations should recover.
     public static let dataLoss: [RandomFault] = [
         .fault(.fail(.startsEmpty)), .fault(.fail(.unknownService)), .fault(.fail(.indexGoesBack)),
