@@ -62,6 +62,16 @@ struct HostLiveTests {
         }
     }
 
+    @Test func exporter_responds_whenTheClockIsPaused() async throws {
+        try await withSimulation { consul, port in
+            try await consul.setClock(.manual)
+            for agent in ["s1", "s2"] {
+                let response = try TestClient.exchange("GET /sim/v1/exporter/metrics?agent=\(agent)", "", at: port)
+                expect(response.contains("consul_up 1"))
+            }
+        }
+    }
+
     @Test func requestsToAgents_areForwarded_andBreakWithTheAgent() async throws {
         try await withSimulation { consul, port in
             try expect(
