@@ -43,7 +43,7 @@ extension World {
         for armed in cluster.faults.active {
             guard let skip = armed.requestsToSkip, case .trigger(let action, let moment, _, let lasting) = armed.fault,
                 action.actsOnArrival == isArriving, moment.matches(request),
-                applies(action, to: request, until: armed.until)
+                applies(action, to: request, of: armed)
             else {
                 continue
             }
@@ -62,13 +62,19 @@ extension World {
         return nil
     }
 
-    private func applies(_ action: Fault.TriggerAction, to request: Request, until end: Instant?) -> Bool {
+    private func applies(_ action: Fault.TriggerAction, to request: Request, of trigger: ActiveFault) -> Bool {
         switch action {
         case .lateWrite:
             return request.method != .get && (request.rawPath.hasPrefix("/v1/kv/") || request.rawPath == "/v1/txn")
         case .halfOpen:
             let wait = request.query["wait"].flatMap { try? GoDuration.parse($0) } ?? Self.defaultQueryWait
-            return request.blockingIndex != nil && end.map { wait <= $0 - cluster.now } ?? true
+            return request.blockingIndex != nil && trigger.until.map { wait <= $0 - cluster.now } ?? true
+        case .pause where trigger.id.owner != nil, .crash where trigger.id.owner != nil:
+            // In a schedule, the other processes get the chance to overtake a frozen one.
+            return !cluster.faults.active.contains {
+                guard case .trigger(.pause, _, _, _) = $0.fault else { return false }
+                return !$0.isArmed
+            }
         default:
             return true
         }

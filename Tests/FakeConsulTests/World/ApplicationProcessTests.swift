@@ -80,6 +80,17 @@ struct ApplicationProcessTests {
         expectEqual(worker.state, .running)
     }
 
+    @Test func schedule_freezesOneProcessAtATime() throws {
+        try world.perform(.addApplication("rival", agent: worker.agent))
+        try world.inject(.randomFaults([.fault(.trigger(.pause, on: .write))]), for: .seconds(300))
+        expect(world.wait { world.cluster.faults.active.count { $0.isArmed } > 1 })
+
+        for process in world.cluster.applications.all {
+            _ = send("PUT", "/v1/kv/a", as: process.sender)
+        }
+        expectEqual(world.cluster.applications.all.map(\.state), [.frozen, .running])
+    }
+
     @Test func ambiguousNames_andOtherFaults_areRejected() throws {
         for name in ["", "worker", "c1", "leader", "a,b", "a@b", "machine:a"] {
             expectNil(try? world.perform(.addApplication(name, agent: 0)))

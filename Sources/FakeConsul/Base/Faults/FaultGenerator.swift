@@ -3,16 +3,17 @@
 extension RandomFault {
     /// Kinds that share a rate. A schedule draws each group on its own, so that a large one doesn't displace others.
     enum Group: CaseIterable {
-        case agents, clients, requests, instances, specific
+        case agents, clients, requests, instances, processes, specific
     }
 
-    var group: Group {
+    func group(in directory: AgentDirectory) -> Group {
         guard case .drawn(let kind) = kind else { return .specific }
         return switch kind {
         case .crash, .restart, .pause, .machine, .election, .partition, .firewall, .packetLoss, .slow, .gray, .fillDisk,
             .slowDisk, .dns:
             .agents
-        case .processPause, .processCrash, .isolation, .sessionLoss, .overload: .clients
+        case .processPause, .processCrash: directory.applications.isEmpty ? .clients : .processes
+        case .isolation, .sessionLoss, .overload: .clients
         case .error, .lostResponse, .slowResponse, .lateWrite, .staleRead, .earlyResponse, .halfOpen: .requests
         case .instance: .instances
         }
@@ -50,6 +51,17 @@ struct FaultGenerator {
 
     // MARK: The settings of a seed
 
+    /// Picks outages of processes, of the cluster, or of both. They hide each other: a stopped process misses an outage
+    /// of the cluster, and no other process can take over its lock during one.
+    mutating func groups(for kinds: [RandomFault]) -> [RandomFault.Group] {
+        guard kinds.contains(where: { $0.group(in: directory) == .processes }) else {
+            return RandomFault.Group.allCases
+        }
+        let omitted: [RandomFault.Group] = pick([], [.processes], [.agents, .clients])
+        let isAnyLeft = kinds.contains { !omitted.contains($0.group(in: directory)) }
+        return RandomFault.Group.allCases.filter { !isAnyLeft || !omitted.contains($0) }
+    }
+
     /// Picks a third, half or all of the kinds, and at least one.
     mutating func subset(of kinds: [RandomFault]) -> [RandomFault] {
         var kinds = kinds
@@ -65,7 +77,7 @@ struct FaultGenerator {
         switch group {
         case .specific: return Timing()
         case .agents: maxInterval = pick(30, 80, 240)
-        case .clients, .instances: maxInterval = pick(20, 40, 60)
+        case .clients, .instances, .processes: maxInterval = pick(20, 40, 60)
         case .requests: maxInterval = pick(5, 10, 20)
         }
 
@@ -128,7 +140,8 @@ struct FaultGenerator {
         case .processPause where directory.applications.isEmpty:
             return trigger(.delayResponse, on: pickMoment(), lasting: lifetime)
         case .processPause:
-            return oneIn(3) ? .pause(pickProcess()) : trigger(.pause, on: pickMoment(), lasting: lifetime)
+            let moment = oneIn(3) ? .lock : pickMoment()
+            return oneIn(6) ? .pause(pickProcess()) : trigger(.pause, on: moment, lasting: lifetime)
         case .processCrash:
             // A supervisor usually restarts a process before its session has expired.
             let down = pick(.seconds(1), lifetime)

@@ -60,8 +60,8 @@ package struct FaultSchedule: Sendable {
         var generator = FaultGenerator(seed: seed, in: directory)
         let kinds = kinds.filter(generator.applies)
 
-        for group in RandomFault.Group.allCases {
-            let candidates = kinds.filter { $0.group == group }
+        for group in generator.groups(for: kinds) {
+            let candidates = kinds.filter { $0.group(in: directory) == group }
             var start = Duration.zero
             while start < duration, !candidates.isEmpty {
                 let period = start..<(group == .specific ? duration : min(duration, start + Self.phase))

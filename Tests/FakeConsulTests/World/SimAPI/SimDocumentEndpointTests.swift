@@ -99,6 +99,8 @@ struct SimDocumentEndpointTests {
         "groups": #"[["s1"]]"#,
         "from": #"["s1"]"#,
         "waits": "false",
+        "skip": "1",
+        "lasting": #""1s""#,
         "create": "true",
         "down": #""1s""#,
     ]) { $1 }
@@ -275,9 +277,9 @@ struct SimDocumentEndpointTests {
         expect(checker.problems.isEmpty, "\(checker.problems)")
 
         for (name, schema) in SimDocument.schemas.members where !Self.asked.contains(name) {
-            // Only DNS queries have a DNS status.
+            // Only DNS queries have a DNS status, and only simulation tests have processes.
             let missing = Set(schema.memberNames.map { name + "." + $0 }).subtracting(checker.seen).subtracting([
-                "JournalEntry.dns_status"
+                "JournalEntry.dns_status", "JournalEntry.process",
             ])
             expectEqual(missing, [])
         }
