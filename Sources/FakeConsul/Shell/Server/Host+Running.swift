@@ -27,7 +27,11 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
     }
 
     func run() {
-        _ = run(upTo: loop.clock.now)
+        if let replication, replication.usesReplicatedLog {
+            _ = run(upTo: loop.clock.now, with: replication)
+        } else {
+            runStandalone(upTo: loop.clock.now)
+        }
     }
 
     func run(upTo now: Instant) -> Instant? {
@@ -35,17 +39,21 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
             return run(upTo: now, with: replication)
         }
 
-        catchUp(to: clock.virtual.time(at: now))
-        if completesRequestsEarly {
-            settleRequests(at: now)
-        }
-        performPendingWork()
+        runStandalone(upTo: now)
 
         var next = nextEvent
         if let due = world.cluster.nextLogTime {
             next = min(due, next ?? due)
         }
         return next.flatMap { clock.virtual.realDeadline(of: $0) }
+    }
+
+    private func runStandalone(upTo now: Instant) {
+        catchUp(to: clock.virtual.time(at: now))
+        if completesRequestsEarly {
+            settleRequests(at: now)
+        }
+        performPendingWork()
     }
 
     /// Moves a paused clock to a time, and then from event to event for as long as the events are internal: they have
@@ -93,7 +101,7 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
     /// cluster to them.
     private func catchUp(to time: Instant) {
         for _ in 0..<Self.maxEventsToCatchUp {
-            guard clock.sleeperCount > 0, let next = nextEvent, next < time else { break }
+            guard clock.nextWakeUp != nil, let next = nextEvent, next < time else { break }
             step(to: next)
         }
         step(to: time)
@@ -101,7 +109,7 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
 
     private func step(to time: Instant) {
         world.cluster.advance(to: time)
-        while clock.sleeperCount > 0 {
+        while clock.nextWakeUp != nil {
             performEffects()
             guard clock.wakeNext(upTo: time) else { return }
         }

@@ -30,7 +30,9 @@ struct Sleepers {
         var isFollowedByRequest = false
     }
 
-    private var queue = EventQueue<Sleeper>()
+    private var queue = EventQueue<Sleeper>() { didSet { next = queue.next } }
+    /// The earliest deadline. It is read several times for each event.
+    private(set) var next: Instant?
     /// The numbers of the sleeps in the queue, and the reverse. Timers have none.
     private var numbers: [EventID: Int] = [:]
     private var ids: [Int: EventID] = [:]
@@ -64,7 +66,6 @@ struct Sleepers {
     /// The number of sleeps and timers.
     var count: Int { queue.count }
     var sleepCount: Int { numbers.count }
-    var next: Instant? { queue.next }
 
     /// True if no client is expected to act before the clock moves.
     var areSettled: Bool { awake.isEmpty && possibleTimeouts.isEmpty && !isClientActive }
@@ -111,7 +112,7 @@ struct Sleepers {
 
     /// Removes the client with the earliest deadline and returns its closure, if that deadline has been reached.
     mutating func takeNext(upTo time: Instant) -> Wake? {
-        guard let (_, sleeper) = queue.popNext(upTo: time) else { return nil }
+        guard let next, next <= time, let (_, sleeper) = queue.popNext(upTo: time) else { return nil }
 
         if let sleep = sleeper.sleep, let id = ids.removeValue(forKey: sleeper.number) {
             numbers[id] = nil
