@@ -128,6 +128,8 @@ extension Cluster {
 }
 
 extension Testbed {
+    package var hasStartedRandomFault: Bool { cluster.faults.scheduledFaultCount > 0 }
+
     /// Draws the schedule of an injection that has been validated. Returns nil unless its kind is `random_faults`.
     ///
     /// - Parameter count: the number of schedules before this one, which determines its default seed.

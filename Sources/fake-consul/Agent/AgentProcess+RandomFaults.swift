@@ -16,15 +16,22 @@ extension AgentProcess {
             return stop(with: 1)
         }
 
-        if let first = Testbed(host).drawSchedule(of: injection, after: 0)?.entries.first {
+        let entries = Testbed(host).drawSchedule(of: injection, after: 0)?.entries ?? []
+        if let first = entries.first(where: { $0.injection.fault.kind != "trigger" }) {
             firstRandomFaultTime = host.now + first.at
         }
     }
 
+    /// True if random faults were requested, but none has started. A trigger only counts once it has fired.
+    var awaitsFirstRandomFault: Bool {
+        guard let firstRandomFaultTime else { return false }
+        return host.now < firstRandomFaultTime && !Testbed(host).hasStartedRandomFault
+    }
+
     /// Returns what the user should know about the random faults after the command of `run` has exited.
     func randomFaultsAdvice(status: Int32) -> String? {
-        guard let duration = randomFaultsDuration, let firstRandomFaultTime else { return nil }
-        guard host.now >= firstRandomFaultTime else {
+        guard let duration = randomFaultsDuration, firstRandomFaultTime != nil else { return nil }
+        guard !awaitsFirstRandomFault else {
             return "warning: the command exited before the first random fault"
         }
         guard status != 0 else { return nil }

@@ -275,7 +275,7 @@ enum RunCommand {
         if try Machine.settings(of: flags)["simulation"]?["agent_versions"] != nil {
             gaps.append("the agents in agent_versions keep their releases: remove that setting")
         }
-        if let time = process.firstRandomFaultTime, process.host.now < time {
+        if process.awaitsFirstRandomFault {
             gaps.append("the command exited before the first random fault: let it run longer")
         }
 
