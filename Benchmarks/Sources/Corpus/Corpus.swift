@@ -11,7 +11,7 @@ import Foundation
     ]
 
     /// The clients that were written after the generator was finished.
-    static let heldOut: [any Subject.Type] = []
+    static let heldOut: [any Subject.Type] = [Membership.self, PeriodicJob.self, ResultStore.self, Router.self]
 
     static let usage = """
         usage: Corpus bugs [OPTION...] [NAME...]       search for each bug, in 200 seeds
