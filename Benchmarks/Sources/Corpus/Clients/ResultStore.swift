@@ -2,7 +2,7 @@
 
 import FakeConsul
 
-/// Stores the results of tasks. A session holds each key, so that Consul deletes it after a day.
+/// Caches the results of tasks. A session holds each key, so Consul deletes it after a day, or when the agent leaves.
 struct ResultStore {
     enum Bug: CaseIterable {
         /// Each attempt has a new session, which is refused if an earlier one holds the key. From Celery 5.7.0.
