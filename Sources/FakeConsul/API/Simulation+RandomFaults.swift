@@ -52,9 +52,15 @@ extension FakeConsul {
     ) throws -> SchedulePlayback {
         let host = try runningHost()
         defer { host.run() }
+
+        // A body that doesn't await its faults ends at once, and must not pass because one of them came first.
+        let earliest = host.now + min(.seconds(1), (injection.lifetime ?? .zero) / 2)
         return try host.world.play(injection, admit: run.admitFault) { [weak run] number, fault in
-            run?.recordFault(number, fault)
-            run?.evidence.reach(goal)
+            guard let run else { return }
+
+            run.recordFault(number, fault)
+            guard run.host.now < earliest else { return run.evidence.reach(goal) }
+            _ = run.host.clock.schedule(at: earliest) { [weak run] in run?.evidence.reach(goal) }
         }
     }
 
