@@ -80,7 +80,7 @@ struct SimulationEvidenceTests {
             try await sim.send("PUT", "/v1/kv/a")
         }
         try await expectInconclusive("injected no fault") { sim in
-            sim.spawn { try await sim.randomFaults([.crash], for: .seconds(60)) }
+            sim.spawn { try await sim.randomFaults(for: .seconds(60)) }
             try await sim.send("PUT", "/v1/kv/a")
         }
     }
