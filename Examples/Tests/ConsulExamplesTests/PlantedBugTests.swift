@@ -20,7 +20,7 @@ struct PlantedBugTests {
         (PlantedBug.retriesOnlyOn500, "threw ConsulError: status("),
         (.trustsEmptyList, #""the pool is never empty" was violated"#),
         (.missesIndexGoingBack, #""the pool has all three instances" was still false"#),
-        (.notifiesWhileStoring, "was still false"),
+        (.notifiesWhileStoring, #""the pool is never empty" was violated"#),
     ])
     func serviceDiscovery_fails(with bug: PlantedBug, reason: String) async throws {
         try await expectFailure(with: bug, reason: reason) {
