@@ -106,8 +106,11 @@ import Foundation
             Self.show("\(client.name): \(seeds.count - failures.count) of \(seeds.count) seeds passed")
             for failure in failures {
                 Self.show(printsReports ? failure.report : "  \(failure.headline)")
-                hasPassed = false
             }
+
+            // A seed may draw only triggers that never fire. As with the trait, the other seeds make up for it.
+            let isFalseAlarm = failures.contains { !$0.report.contains("randomFaults injected no fault") }
+            hasPassed = hasPassed && !isFalseAlarm && failures.count < seeds.count
         }
         return hasPassed
     }
