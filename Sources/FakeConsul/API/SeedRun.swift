@@ -38,7 +38,7 @@ final class SeedRun: Sendable {
 
     var hasSimulated: Bool { state { $0.hasSimulated } }
     var outcome: Outcome? { state { $0.outcome } }
-    /// Whether the test has passed, or its error; nil until it has ended.
+    /// The test's result: true if it passed. Nil while it runs.
     var result: Result<Bool, any Error>? { state { $0.result } }
 
     func giveTurn() {

@@ -2,7 +2,7 @@
 
 extension FakeConsul.Simulation {
     /// Fails the test unless the condition is true at some moment, in at least one seed. Use it to check that the test
-    /// reaches the situation that it was written for.
+    /// covers the case that it was written for.
     ///
     /// ```swift
     /// sim.sometimes("the lock changes hands") { handovers > 0 }

@@ -36,7 +36,7 @@ extension Fault {
             ["/v1/session/destroy/"] + ["agent/service", "agent/check", "catalog"].map { "/v1/\($0)/deregister" }
     }
 
-    /// What a trigger does to a request, or to the client that has sent it.
+    /// The effect of a trigger on a request or its client.
     ///
     /// `reject`, `lateWrite`, `halfOpen` and `lag` act when the request arrives. The others wait for a request that
     /// succeeds, and act before its response is sent.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// What a request wrote and read. The journal keeps this only for the report of a failed run.
+/// The data that a request wrote and read. The journal keeps this only for the report of a failed run.
 final class RequestDetails {
     /// The position of a write in a datacenter's Raft log.
     struct LogPosition: Hashable {

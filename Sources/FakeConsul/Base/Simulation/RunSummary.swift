@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// What the code under test has gone through, in one run or in all runs of a test.
+/// The requests, faults and goals of one run, or of all runs of a test.
 struct RunSummary: Equatable, Sendable {
     /// Something that must happen in at least one run of a test.
     enum Goal: Hashable, Comparable, Sendable {

@@ -71,7 +71,7 @@ final class ControlCommandRunner {
             complete(.success(()))
         case .export(let target):
             ExporterScrape.run(target, on: host) { [weak host] in host?.respond(id, $0) }
-            // As for a forwarded request, nothing else wakes a host with a paused clock.
+            // Wakes the host to complete the scrape's requests. With a paused clock, nothing else does.
             host.loop.later {}
         case .watch:
             if let error = streams.open(id, on: host) {

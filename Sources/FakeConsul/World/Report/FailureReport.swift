@@ -2,7 +2,7 @@
 
 /// The report of a failed run of the user's code, as text and as HTML.
 struct FailureReport {
-    /// What a `TimelineRecorder` has collected.
+    /// The data from a `TimelineRecorder`.
     struct Details: Sendable {
         let timeline: RunTimeline
         /// The data of the diagram, from `HistoryReader`.
@@ -35,7 +35,7 @@ struct FailureReport {
         return lines.joined(separator: "\n")
     }
 
-    /// Returns the page that scenarios have; nil if there is nothing to show.
+    /// Returns the HTML report; nil if there is nothing to show.
     ///
     /// - Parameter command: the command that repeats the run.
     func html(title: String, command: String) -> String? {

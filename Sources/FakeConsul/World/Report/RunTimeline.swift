@@ -47,7 +47,7 @@ struct RunTimeline: Sendable {
 
     /// The number of rows in a test's output.
     static let maxRows = 32
-    /// The number of requests after an unusual one that show how its sender reacted.
+    /// The number of requests to keep after an unusual request, to show how its sender reacted.
     private static let reactionLength = 3
 
     /// The most relevant rows as a table, with `...` where others are left out, and `!` before affected requests.
