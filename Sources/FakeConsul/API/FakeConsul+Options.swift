@@ -192,13 +192,6 @@ extension FakeConsul.Options {
             """
     }
 
-    /// The value of `FAKE_CONSUL_SEED`, which repeats a failed run.
-    static func seedFromEnvironment() throws(FakeConsulError) -> UInt64? {
-        guard let text = Environment["FAKE_CONSUL_SEED"] else { return nil }
-        guard let seed = UInt64(text) else { throw FakeConsulError("must be a number", field: "FAKE_CONSUL_SEED") }
-        return seed
-    }
-
     /// Returns the options for a test, with a new file in the recording directory if there is one.
     ///
     /// - Parameter test: the test's name, as in `#function`.

@@ -47,7 +47,7 @@ extension FakeConsul {
         _ body: @escaping @Sendable (Simulation) async throws -> Void
     ) async throws -> SimulationReport {
         try checkIsUnused()
-        let settings = SimulationRun.Settings(timeLimit: timeLimit, faults: try faultsFromEnvironment())
+        let settings = RunSettings(faults: try RepeatVariables().faults(of: seed))
 
         isSimulating = true
         defer {
@@ -57,14 +57,25 @@ extension FakeConsul {
             }
         }
 
-        let test = SimulationTest(consul: self, body: body, callSite: CallSite(fileID, line))
+        let callSite = CallSite(fileID, line)
         options.seedRun?.beginSimulation()
-        let outcome = try await test.run(settings)
+        let outcome = try await runOnce(body, at: callSite, settings, timeLimit: timeLimit)
         try await checkEvidence(of: outcome, allowsInconclusive: allowsInconclusive)
         guard outcome.failure != nil else { return outcome.report }
 
-        let name = (options.testName ?? function).prefix { $0 != "(" }
-        throw try await test.diagnose(outcome, settings, name: String(name))
+        var diagnosis = Diagnosis(of: outcome, settings)
+        while let settings = diagnosis.nextRun {
+            diagnosis.record(try await runOnce(body, at: callSite, settings, timeLimit: timeLimit))
+        }
+
+        let name = String((options.testName ?? function).prefix { $0 != "(" })
+        let test = Diagnosis.Test(
+            name: name,
+            command: "swift test --filter \(name)",
+            advice: Self.repeatabilityAdvice,
+            reportDirectory: options.reportDirectory
+        )
+        throw diagnosis.report(for: test)
     }
 
     /// Starts a cluster, runs your own code inside it, and stops it.
@@ -131,37 +142,21 @@ extension FakeConsul {
         }
     }
 
-    /// The value of `FAKE_CONSUL_FAULTS`: the numbers of the only faults to inject, or `none`.
-    private func faultsFromEnvironment() throws(FakeConsulError) -> Set<Int>? {
-        guard let text = Environment["FAKE_CONSUL_FAULTS"] else { return nil }
-
-        // The numbers belong to one seed. A test that sets its own seeds also runs others, which get all their faults.
-        guard let owner = try Options.seedFromEnvironment() else {
-            throw FakeConsulError("requires FAKE_CONSUL_SEED, or must be unset", field: "FAKE_CONSUL_FAULTS")
-        }
-        guard owner == seed else { return nil }
-
-        let parts = text == "none" ? [] : text.split(separator: ",")
-        let numbers = parts.compactMap { Int($0) }
-        guard numbers.count == parts.count else {
-            throw FakeConsulError("must be numbers such as 2,5, or none", field: "FAKE_CONSUL_FAULTS")
-        }
-        return Set(numbers)
-    }
-
     /// Runs the body once, on a new cluster.
-    fileprivate func runOnce(
-        _ test: SimulationTest,
-        _ settings: SimulationRun.Settings
+    private func runOnce(
+        _ body: @escaping @Sendable (Simulation) async throws -> Void,
+        at callSite: CallSite,
+        _ settings: RunSettings,
+        timeLimit: Duration
     ) async throws -> SimulationOutcome {
         try Task.checkCancellation()
         guard !isStopPending else { throw FakeConsulError.stopped }
 
         restartInIsolation()
-        let run = SimulationRun(on: host, settings)
+        let run = SimulationRun(on: host, settings, timeLimit: timeLimit)
         let outcome = await withTaskCancellationHandler {
             await withUnsafeContinuation { continuation in
-                run.begin({ try await test.body(Simulation(consul: self, run: run)) }, at: test.callSite) {
+                run.begin({ try await body(Simulation(consul: self, run: run)) }, at: callSite) {
                     continuation.resume(returning: $0)
                 }
             }
@@ -174,115 +169,9 @@ extension FakeConsul {
         guard outcome.failure?.isCancellation != true else { throw CancellationError() }
         return outcome
     }
-}
 
-/// The body of a call to `simulate`, which can run many times.
-private struct SimulationTest: Sendable {
-    let consul: FakeConsul
-    let body: @Sendable (FakeConsul.Simulation) async throws -> Void
-    let callSite: CallSite
-
-    func run(_ settings: SimulationRun.Settings) async throws -> SimulationOutcome {
-        try await consul.runOnce(self, settings)
-    }
-
-    /// Checks that a failure repeats, shrinks its faults, and returns the error that reports it.
-    func diagnose(
-        _ first: SimulationOutcome,
-        _ settings: SimulationRun.Settings,
-        name: String
-    ) async throws -> FakeConsulError {
-        if let failure = first.failure, failure.kind == .escape {
-            return FakeConsulError(.outsideSimulation, "The run cannot be repeated, because \(failure.message)")
-        }
-
-        var settings = settings
-        settings.isRerun = true
-        let notRepeatable = FakeConsulError(
-            .simulationFailed,
-            FailureReport(run: first.report).text + "\n" + Self.notRepeatable,
-            report: first.report
-        )
-
-        var shortest = first
-        if !first.report.faults.isEmpty {
-            guard try await rerun(first, settings) != nil else { return notRepeatable }
-            shortest = try await shrink(first, settings)
-        }
-        if shortest.report.faults != first.report.faults {
-            settings.faults = Set(shortest.report.faults.map(\.number))
-        }
-
-        // This is exactly the run that the command repeats. It also leaves its cluster and its recording behind.
-        settings.recordsTimeline = true
-        guard let last = try await rerun(shortest, settings) else { return notRepeatable }
-
-        var variables = "FAKE_CONSUL_SEED=\(first.report.seed)"
-        if let numbers = settings.faults?.sorted().map(String.init) {
-            variables += " FAKE_CONSUL_FAULTS=" + (numbers.isEmpty ? "none" : numbers.joined(separator: ","))
-        }
-
-        let command = "\(variables) swift test --filter \(name)"
-        let report = FailureReport(run: last.report, faultCount: first.report.faults.count, details: last.details)
-        let lines = [report.text, save(report, name: name, command: command), "Repeat it with: " + command]
-
-        // The final line break keeps XCTest's closing quote out of the command.
-        return FakeConsulError(
-            .simulationFailed,
-            lines.compactMap { $0 }.map { $0 + "\n" }.joined(),
-            report: last.report
-        )
-    }
-
-    /// Writes the HTML report, if any, and returns the line that says where it is.
-    private func save(_ report: FailureReport, name: String, command: String) -> String? {
-        let directory = consul.options.reportDirectory ?? ReportFile.defaultDirectory
-        guard !directory.isEmpty, let html = report.html(title: name, command: command) else { return nil }
-
-        do {
-            return try "HTML timeline: " + ReportFile.write(html, of: report.run, test: name, to: directory)
-        } catch {
-            return "Cannot write the HTML timeline: " + error.message
-        }
-    }
-
-    /// Repeats a run. Returns nil if it takes a different course.
-    private func rerun(
-        _ outcome: SimulationOutcome,
-        _ settings: SimulationRun.Settings
-    ) async throws -> SimulationOutcome? {
-        let again = try await run(settings)
-
-        // The messages of the same failure may differ in details.
-        var expected = outcome.report
-        expected.verdict = again.report.verdict
-        return again.report == expected && again.failure?.kind == outcome.failure?.kind ? again : nil
-    }
-
-    /// Removes faults for as long as the run fails in the same way.
-    private func shrink(
-        _ first: SimulationOutcome,
-        _ settings: SimulationRun.Settings
-    ) async throws -> SimulationOutcome {
-        var best = first
-        var shrinker = Shrinker(first.report.faults.map(\.number))
-        while let candidate = shrinker.nextCandidate() {
-            var settings = settings
-            settings.faults = Set(candidate)
-            let outcome = try await run(settings)
-
-            if outcome.failure?.kind == first.failure?.kind {
-                best = outcome
-                shrinker.accept(outcome.report.faults.map(\.number))
-            }
-        }
-
-        return best
-    }
-
-    private static let notRepeatable = """
-        Another run with the same seed took a different course, so the seed may not reproduce this failure. Look for \
-        state that outlives the body, the real clock, UUIDs or random numbers that don't come from \
+    private static let repeatabilityAdvice = """
+        Look for state that outlives the body, the real clock, UUIDs or random numbers that don't come from \
         sim.makeRandomNumberGenerator(), and code that depends on the order of a Dictionary or a Set, \
         such as JSONEncoder without .sortedKeys. If seeds share state, run them with parallel: false.
         """

@@ -148,7 +148,7 @@ public actor FakeConsul {
     ) async throws(FakeConsulError) -> FakeConsul {
         var seed = options.seed ?? configuration.simulation.seed
         if seed == nil {
-            seed = try Options.seedFromEnvironment()
+            seed = try RepeatVariables().seed()
         }
 
         let plan = WorldPlan(

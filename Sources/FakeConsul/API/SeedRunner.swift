@@ -31,7 +31,7 @@ package struct SeedRunner: Sendable {
         guard seeds.lowerBound >= 0 else { throw FakeConsulError("must not be negative", field: "seeds") }
 
         let all = UInt64(seeds.lowerBound)...UInt64(seeds.upperBound)
-        self.seeds = try FakeConsul.Options.seedFromEnvironment().map { $0...$0 } ?? all
+        self.seeds = try RepeatVariables().seed().map { $0...$0 } ?? all
         self.options = options
         self.name = name
         hasAllSeeds = self.seeds == all
@@ -140,7 +140,7 @@ package struct SeedRunner: Sendable {
 
         switch summary.verdictOfTest(hasAllSeeds: hasAllSeeds) {
         case .failed(let reason):
-            throw FakeConsulError(.simulationFailed, "\(reason). Try more seeds, longer runs or other faults.")
+            throw FakeConsulError(.simulationFailed, "\(reason). \(RunSummary.missedGoalAdvice)")
         case .inconclusive(let reason) where !allowsInconclusive:
             throw .inconclusive("The test", reason)
         default:

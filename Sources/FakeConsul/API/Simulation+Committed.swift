@@ -10,7 +10,7 @@ extension FakeConsul.Simulation {
     /// Reading it from a task outside the simulation fails the run.
     public var committed: FakeConsul.CommittedData {
         guard run.admitsCurrentTask("read the committed data", at: nil) else { return .init(StateStore()) }
-        return .init(run.commits.store(of: run.host.world.cluster.agents[0].identity.datacenter) ?? StateStore())
+        return .init(run.log.commits.store(of: run.host.world.cluster.agents[0].identity.datacenter) ?? StateStore())
     }
 
     /// Returns the data that a datacenter has committed up to now.
@@ -18,7 +18,7 @@ extension FakeConsul.Simulation {
     /// - Throws: ``FakeConsulError`` if there is no such datacenter.
     public func committed(in datacenter: String) throws(FakeConsulError) -> FakeConsul.CommittedData {
         guard run.admitsCurrentTask("read the committed data", at: nil) else { return .init(StateStore()) }
-        guard let store = run.commits.store(of: datacenter) else {
+        guard let store = run.log.commits.store(of: datacenter) else {
             throw FakeConsulError("unknown datacenter \(GoQuote.quote(datacenter))", field: "datacenter")
         }
         return .init(store)

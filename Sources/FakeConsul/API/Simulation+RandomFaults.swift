@@ -22,10 +22,6 @@ extension FakeConsul.Simulation {
         try FaultSchedule.checkDuration(duration, field: "duration")
 
         let goal = run.evidence.declareSchedule()
-        if run.settings.faults != nil {
-            run.evidence.reach(goal)
-        }
-
         let end = clock.now + duration
         let playback = try await consul.play(Injection(.randomFaults(kinds), lifetime: duration), in: run, goal: goal)
         try await withCleanup({ await undo(playback.id) }) { try await clock.sleep(until: end) }
@@ -53,15 +49,7 @@ extension FakeConsul {
         let host = try runningHost()
         defer { host.run() }
 
-        // A body that doesn't await its faults ends at once, and must not pass because one of them came first.
-        let earliest = host.now + min(.seconds(1), (injection.lifetime ?? .zero) / 2)
-        return try host.world.play(injection, admit: run.admitFault) { [weak run] number, fault in
-            guard let run else { return }
-
-            run.recordFault(number, fault)
-            guard run.host.now < earliest else { return run.evidence.reach(goal) }
-            _ = run.host.clock.schedule(at: earliest) { [weak run] in run?.evidence.reach(goal) }
-        }
+        return try run.log.play(injection, goal: goal)
     }
 
     fileprivate func undoSchedule(_ id: FaultID) throws(FakeConsulError) {

@@ -194,7 +194,7 @@ final class FaultFilter {
         let schedules = scenario.drawSchedules(on: testbed)
         for (position, action, times) in scenario.actions where action.isFault {
             let count = position.step.flatMap { schedules[$0] }?.flatMap(\.entries).count ?? max(1, times)
-            numbers[position] = (0..<count).map { _ in run.admitFault() }[...]
+            numbers[position] = (0..<count).map { _ in run.log.admitFault() }[...]
         }
     }
 
@@ -207,7 +207,7 @@ final class FaultFilter {
     }
 
     func record(_ number: Int, _ fault: FaultState, at position: Position) {
-        run.recordFault(number, fault, prefix: "\(position): ")
+        run.log.recordFault(number, fault, prefix: "\(position): ")
     }
 }
 

@@ -112,8 +112,10 @@ struct RunSummary: Equatable, Sendable {
         return isMissed ? ["randomFaults injected no fault: await it in the body, with kinds that apply"] : []
     }
 
+    static let missedGoalAdvice = "Try more seeds, longer runs or other faults."
+
     private static let noRequest =
-        "the code under test sent no request: start it with sim.spawn, and give it a transport"
+        "the code under test sent no request: start it with sim.spawn, and connect it to an agent"
 
     /// Lists the counts that aren't zero.
     private static func list(_ items: (count: Int, noun: String, plural: String?)...) -> String {

@@ -69,7 +69,7 @@ final class ClientExchange {
             // Clients often build their headers from a dictionary, whose order differs between processes.
             let fields =
                 headers.isEmpty ? "" : headers.map { "\($0.name): \($0.value)" }.sorted().joined(separator: "\n")
-            run.recordRequest(
+            run.log.recordRequest(
                 "\(request.agent ?? -1) \(request.method) \(request.target) \(fields)",
                 body: request.body
             )
@@ -83,16 +83,12 @@ final class ClientExchange {
     /// Rejects a request for logs or metrics that the agents have not collected. It also fails the run, because the
     /// code under test may ignore the error.
     private func checkTelemetry(for parsed: Request) throws(FakeConsulError) {
-        guard Self.telemetryPaths.contains(parsed.path), !host.world.cluster.agents[0].configuration.isObserved else {
-            return
-        }
+        guard host.world.lacksTelemetry(for: parsed) else { return }
 
         let message = "to read \(parsed.rawPath) from the cluster of simulate, set the option simulatesTelemetry"
         host.loop.simulation?.fail(.check(message, at: "FakeConsul.Options"))
         throw FakeConsulError(message)
     }
-
-    private static let telemetryPaths = ["metrics", "metrics/stream", "monitor"].map { Array("/v1/agent/\($0)".utf8) }
 
     /// Returns the `host:port` of the target unless it is the client's agent, and the path with the query.
     private func splitTarget() -> (address: String?, path: String) {

@@ -16,27 +16,17 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         let cancel: @Sendable () -> Void
     }
 
-    struct Settings {
-        /// The longest permitted run, in virtual time.
-        var timeLimit: Duration
-        /// The numbers of the faults to inject; nil for all.
-        var faults: Set<Int>?
-        /// True for a rerun after a failure.
-        var isRerun = false
-        /// True for the last rerun, which the report describes.
-        var recordsTimeline = false
-    }
-
     private enum Phase {
         case running, ending, ended
     }
 
     let host: Host
     let scheduler: TaskScheduler
-    let settings: Settings
-    package let evidence: SimulationEvidence
-    let commits: CommitTracker
-    private let timeline: TimelineRecorder?
+    package let log: RunLog
+    package var evidence: SimulationEvidence { log.evidence }
+    let settings: RunSettings
+    /// The longest permitted run, in virtual time.
+    private let timeLimit: Duration
     private let start: Instant
     private var loop: EventLoop { host.loop }
 
@@ -73,9 +63,6 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     private var orderRandom: SeededRandom
     private var latencyRandom: SeededRandom
     private var streamCount = 0
-    private var faultCount = 0
-    private var faults: [SimulationReport.InjectedFault] = []
-    private var requestHash = FNV1a()
 
     /// The number of jobs that may run while the clock stands still, before the run fails as a busy loop.
     private static let maxJobsPerInstant = 500_000
@@ -87,19 +74,16 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     private static let instantsPerSlice = 256
     /// The cluster's internal events within this time count as one, so conditions are not checked between them.
     private static let maxBatchTime = Duration.milliseconds(10)
-    /// The time that a request or a response takes between a client and its agent.
-    private static let latency = Duration.microseconds(50)..<Duration.milliseconds(1)
     /// Tests replace this, to run as if the self-test had failed.
     static let loadRuntime = TaskLocal<@Sendable () -> ConcurrencyRuntime?>(wrappedValue: ConcurrencyRuntime.load)
 
-    init(on host: Host, _ settings: Settings) {
+    init(on host: Host, _ settings: RunSettings, timeLimit: Duration) {
         self.host = host
         self.settings = settings
+        self.timeLimit = timeLimit
         scheduler = TaskScheduler(on: host.loop, runtime: Self.loadRuntime.get()(), seed: host.plan.seed)
         start = host.now
-        evidence = SimulationEvidence(host.world.cluster)
-        commits = CommitTracker(host.world.cluster)
-        timeline = settings.recordsTimeline ? TimelineRecorder(host.world, commits: commits) : nil
+        log = RunLog(on: host, settings)
         orderRandom = SeededRandom(seed: host.plan.seed, name: "task order")
         latencyRandom = SeededRandom(seed: host.plan.seed, name: "client latency")
     }
@@ -299,7 +283,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         host.clock.cancel(timer)
     }
 
-    // MARK: Randomness and the trace
+    // MARK: Randomness
 
     /// Returns a random stream that is independent of all others.
     func makeRandom() -> SeededRandom {
@@ -308,31 +292,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     }
 
     func nextLatency() -> Duration {
-        latencyRandom.duration(in: Self.latency)
-    }
-
-    /// Numbers the next fault. Returns nil if this run leaves it out.
-    package func admitFault() -> Int? {
-        faultCount += 1
-        return settings.faults?.contains(faultCount) == false ? nil : faultCount
-    }
-
-    package func recordFault(_ number: Int, _ fault: FaultState, prefix: String = "") {
-        let injected = SimulationReport.InjectedFault(number: number, time: host.now - start) {
-            let lifetime = fault.until.map { " for " + GoDuration.format($0 - fault.since) } ?? ""
-            var summary = prefix + fault.summary + lifetime
-            if case .wire(let rule) = fault.fault, let count = rule.count {
-                summary += ", at most \(counted(count, "request"))"
-            }
-            return summary
-        }
-        faults.append(injected)
-    }
-
-    /// Adds a request of the user's code to the trace hash.
-    func recordRequest(_ head: String, body: [UInt8]) {
-        requestHash.add("\((host.now - start).nanoseconds) \(head) \(body.count)\n".utf8)
-        requestHash.add(body)
+        latencyRandom.duration(in: RunLog.clientLatency)
     }
 
     // MARK: Running
@@ -423,11 +383,11 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
             // A process that is frozen or dead may run again.
             let canWake = activeWaitCount > 0 || processes.contains { $0.incarnation?.state != .running }
             guard canWake, next < .latest else { return fail(.deadlock(waitSummary)) }
-            guard next <= start + settings.timeLimit else { return fail(.timeLimit(settings.timeLimit, waitSummary)) }
+            guard next <= start + timeLimit else { return fail(.timeLimit(timeLimit, waitSummary)) }
         }
 
         if next > host.now {
-            let end = finalDeadline ?? start + settings.timeLimit
+            let end = finalDeadline ?? start + timeLimit
             let now = host.skip(to: next, andOverInternalEventsBefore: min(wakeUp, min(end, next + Self.maxBatchTime)))
 
             let key = host.plan.seed &+ UInt64(truncatingIfNeeded: now.nanoseconds)
@@ -462,24 +422,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         jobsLeft = Self.maxJobsToStop * (1 + tasks.count + waits.count) + (failure == nil ? Self.maxJobsPerInstant : 0)
         tasksOutside = tasksWithoutWait
 
-        var hash = requestHash
-        hash.add(host.world.cluster.trace.hash.utf8)
-        let (summary, gaps) = evidence.finish(in: host.world, at: host.now)
-        outcome = SimulationOutcome(
-            report: SimulationReport(
-                verdict: summary.verdictOfRun(
-                    gaps: gaps,
-                    invariantCount: invariants.count + evidence.asyncInvariantCount
-                ),
-                seed: host.plan.seed,
-                duration: host.now - start,
-                faults: faults,
-                traceHash: hexadecimal(hash.value)
-            ),
-            summary: summary,
-            gaps: gaps,
-            details: timeline?.details
-        )
+        outcome = log.finish(invariantCount: invariants.count + evidence.asyncInvariantCount)
 
         host.onApplicationChange = nil
         for process in processes.takeAll() {
@@ -533,9 +476,6 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
             cancellation ?? escape { $0 } ?? resumedOutside ?? failure?.followed(by: lateFailure) ?? lateFailure
         if !scheduler.capturesUnstructuredTasks {
             outcome.failure = outcome.failure?.explainingUncapturedTasks
-        }
-        if let failure = outcome.failure {
-            outcome.report.verdict = .failed(failure.message)
         }
 
         outcome.summary.runsWithLeftovers = lifetimes.isEmpty ? 0 : 1

@@ -1,32 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// The result of one run of the user's tasks.
-struct SimulationOutcome: Sendable {
-    var report: SimulationReport
-    var summary: RunSummary
-    /// The reasons why the run could have missed a violation.
-    let gaps: [String]
-    /// Nil unless the run has recorded its timeline.
-    let details: FailureReport.Details?
-    /// Nil if the run has passed or is inconclusive.
-    var failure: SimulationFailure?
-}
-
-/// The reason why a run failed.
-struct SimulationFailure: Sendable {
-    enum Kind: Equatable {
-        /// A failure that the seed repeats. Two runs with the same identity failed in the same way, even if the
-        /// details differ.
-        case repeatable(identity: String)
-        /// Part of the run took place outside the simulation.
-        case escape
-        /// The test was cancelled, or the simulation was stopped.
-        case cancellation
-    }
-
-    let kind: Kind
-    let message: String
-
+/// The ways in which Swift tasks can fail a run.
+extension SimulationFailure {
     var isCancellation: Bool { kind == .cancellation }
 
     static let cancelled = SimulationFailure(kind: .cancellation, message: "the simulation was cancelled")

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// What a run of `simulate` has observed. It decides the verdict of a run that has not failed.
+/// What a run of the user's code has observed. It decides the verdict of a run that has not failed.
 package final class SimulationEvidence {
     /// The progress of an asynchronous invariant, which sees nothing while its condition waits.
     final class AsyncInvariant {
@@ -126,7 +126,7 @@ package final class SimulationEvidence {
         summary.faults = world.cluster.faults.injectedCount
 
         var gaps = asyncInvariants.compactMap { $0.gap(at: now) }
-        gaps += openGaps.keys.sorted().compactMap { openGaps[$0] }
+        gaps += openGaps.keys.sorted().compactMap { openGaps[$0] }.unique
         return (summary, gaps + world.takeFaultGaps())
     }
 }

@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: MIT
+
+/// The faults, requests and evidence of one run of the user's code, from which its outcome follows.
+package final class RunLog {
+    package let evidence: SimulationEvidence
+    let commits: CommitTracker
+
+    private let driver: any WorldDriver
+    private let admittedFaults: Set<Int>?
+    private let timeline: TimelineRecorder?
+    private let start: Instant
+    private var faultCount = 0
+    private var faults: [SimulationReport.InjectedFault] = []
+    private var requestHash = FNV1a()
+
+    private var cluster: Cluster { driver.world.cluster }
+    private var elapsed: Duration { cluster.now - start }
+
+    /// The time that a request or a response takes between a client and its agent.
+    static let clientLatency = Duration.microseconds(50)..<Duration.milliseconds(1)
+
+    init(on driver: any WorldDriver, _ settings: RunSettings) {
+        self.driver = driver
+        admittedFaults = settings.faults
+        start = driver.world.cluster.now
+        evidence = SimulationEvidence(driver.world.cluster)
+        commits = CommitTracker(driver.world.cluster)
+        timeline = settings.recordsTimeline ? TimelineRecorder(driver.world, commits: commits) : nil
+    }
+
+    /// Numbers the next fault. Returns nil if this run leaves it out.
+    package func admitFault() -> Int? {
+        faultCount += 1
+        return admittedFaults?.contains(faultCount) == false ? nil : faultCount
+    }
+
+    package func recordFault(_ number: Int, _ fault: FaultState, prefix: String = "") {
+        let injected = SimulationReport.InjectedFault(number: number, time: elapsed) {
+            let lifetime = fault.until.map { " for " + GoDuration.format($0 - fault.since) } ?? ""
+            var summary = prefix + fault.summary + lifetime
+            if case .wire(let rule) = fault.fault, let count = rule.count {
+                summary += ", at most \(counted(count, "request"))"
+            }
+            return summary
+        }
+        faults.append(injected)
+    }
+
+    /// Adds a request of the user's code to the trace hash.
+    func recordRequest(_ head: String, body: [UInt8]) {
+        requestHash.add("\(elapsed.nanoseconds) \(head) \(body.count)\n".utf8)
+        requestHash.add(body)
+    }
+
+    /// Starts a schedule of random faults, which are numbered and listed.
+    ///
+    /// - Parameter goal: the result of `SimulationEvidence.declareSchedule`.
+    func play(_ injection: Injection, goal: RunSummary.Goal) throws(FakeConsulError) -> SchedulePlayback {
+        if admittedFaults != nil {
+            evidence.reach(goal)
+        }
+
+        // A body that doesn't await its faults ends at once, and must not pass because one of them came first.
+        let earliest = elapsed + min(.seconds(1), (injection.lifetime ?? .zero) / 2)
+        return try driver.world.play(injection, admit: admitFault) { [weak self] number, fault in
+            guard let self else { return }
+
+            recordFault(number, fault)
+            guard elapsed < earliest else { return evidence.reach(goal) }
+            driver.after(earliest - elapsed) { [weak self] in self?.evidence.reach(goal) }
+        }
+    }
+
+    /// Returns the outcome of the run up to now, unless it has failed.
+    func finish(invariantCount: Int) -> SimulationOutcome {
+        var hash = requestHash
+        hash.add(cluster.trace.hash.utf8)
+        let (summary, gaps) = evidence.finish(in: driver.world, at: cluster.now)
+        let report = SimulationReport(
+            verdict: summary.verdictOfRun(gaps: gaps, invariantCount: invariantCount),
+            seed: cluster.random.seed,
+            duration: elapsed,
+            faults: faults,
+            traceHash: hexadecimal(hash.value)
+        )
+        return SimulationOutcome(report: report, summary: summary, gaps: gaps, details: timeline?.details)
+    }
+}
+
+extension World {
+    /// Returns true if the request reads logs or metrics that the agents have not collected.
+    func lacksTelemetry(for request: Request) -> Bool {
+        Self.telemetryPaths.contains(request.path) && !cluster.agents[0].configuration.isObserved
+    }
+
+    private static let telemetryPaths = ["metrics", "metrics/stream", "monitor"].map { Array("/v1/agent/\($0)".utf8) }
+}
