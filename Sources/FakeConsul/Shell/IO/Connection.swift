@@ -383,23 +383,12 @@ final class Connection: ReadinessHandler {
 
     /// Ends a request with a hang-up instead of a normal response. Some modes still send all or part of the response.
     func hangUp(_ mode: HangUp, _ response: Response = Response()) {
-        switch mode {
-        case .reset:
-            reset()
-        case .respondAndClose:
-            _ = writer.write(response, into: &output)
-            finish(keepAlive: false)
-        case .garbage(let bytes):
-            output += bytes
-            finish(keepAlive: false)
-        case .emptyReply:
-            finish(keepAlive: false)
-        case .truncated(let count), .resetWithin(let count):
-            _ = writer.write(response, cutAfter: max(0, count), into: &output)
-            finish(keepAlive: false)
-            if case .resetWithin = mode {
-                closeMode = .reset
-            }
+        guard mode != .reset else { return reset() }
+
+        writer.write(response, before: mode, into: &output)
+        finish(keepAlive: false)
+        if case .resetWithin = mode {
+            closeMode = .reset
         }
     }
 
@@ -536,5 +525,17 @@ final class Connection: ReadinessHandler {
 
         limiter?.release(client)
         server.remove(self)
+    }
+}
+
+extension ResponseWriter {
+    /// Writes the bytes that a client gets before its connection ends.
+    func write(_ response: Response, before hangUp: HangUp, into output: inout [UInt8]) {
+        switch hangUp {
+        case .reset, .emptyReply: break
+        case .respondAndClose: _ = write(response, into: &output)
+        case .garbage(let bytes): output += bytes
+        case .truncated(let count), .resetWithin(let count): _ = write(response, cutAfter: max(0, count), into: &output)
+        }
     }
 }

@@ -2,8 +2,8 @@
 
 /// Work outside the simulation, such as a health probe.
 protocol ExternalTask: AnyObject {
-    associatedtype Result
-    var run: TaskRun<Result> { get }
+    associatedtype Run: TaskContext
+    var run: Run { get }
 
     func start()
 
@@ -130,7 +130,7 @@ package final class ExternalTasks {
 }
 
 extension ProbeRequest {
-    fileprivate var effectiveTimeout: Duration {
+    var effectiveTimeout: Duration {
         if timeout > .zero {
             return timeout
         }
@@ -143,7 +143,7 @@ extension ProbeRequest {
 }
 
 /// The parts that all tasks share: event loop, connection, timeout and reporting of the result.
-final class TaskRun<Result> {
+final class TaskRun<Result>: TaskContext {
     let loop: EventLoop
     let timeout: Duration
     let dialer: Dialer
@@ -170,13 +170,18 @@ final class TaskRun<Result> {
     }
 
     var hasEnded: Bool { completion == nil }
+    var hasConnection: Bool { stream != nil }
+    var gotPlainHTTP: Bool { stream?.gotPlainHTTP == true }
 
-    /// Go's error message if the timeout expires while connecting, or later.
     var timeoutMessage: String { stream == nil ? dialer.timeoutMessage : "context deadline exceeded" }
 
-    /// Starts the timeout. Calls `action` if the task has not ended by then.
     func startTimeout(_ action: @escaping () -> Void) {
         timer = loop.schedule(after: timeout, action)
+    }
+
+    func connect(_ dial: Dial, failed: @escaping (String) -> Void, _ onEvent: @escaping (SocketStream.Event) -> Void) {
+        dialer.timeBudget = dial.timeout
+        connect(to: dial.address, dial.tls, through: dial.proxy, sending: dial.firstBytes, failed: failed, onEvent)
     }
 
     /// Opens a connection to `host:port` and sends the first bytes. Errors of TLS are events, too.
@@ -244,7 +249,6 @@ final class TaskRun<Result> {
         completion?(part, false)
     }
 
-    /// Ends the task and reports the result. Later calls do nothing.
     func finish(_ result: Result) {
         let completion = completion
         end()
@@ -263,11 +267,5 @@ final class TaskRun<Result> {
     func closeConnection() {
         dialer.cancel()
         stream.take()?.close()
-    }
-}
-
-extension TaskRun where Result == ProbeResult {
-    func finish(_ status: HealthStatus, _ output: String) {
-        finish(ProbeResult(status: status, output: output))
     }
 }

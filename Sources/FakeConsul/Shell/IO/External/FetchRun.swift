@@ -4,7 +4,7 @@
 final class FetchRun: ExternalTask {
     let run: TaskRun<FetchResult>
     private let fetch: FetchRequest
-    private lazy var exchange: HTTPExchange<FetchResult> = HTTPExchange(
+    private lazy var exchange: HTTPExchange = HTTPExchange(
         run,
         tls: ProbeTLS(caCertificates: fetch.caCertificates),
         followsRedirects: true
@@ -36,7 +36,7 @@ final class FetchRun: ExternalTask {
         exchange.send(HTTPProbeRequest(url: url, method: "GET", headers: headers, body: []))
     }
 
-    private func handle(_ event: HTTPExchange<FetchResult>.Event) {
+    private func handle(_ event: HTTPExchange.Event) {
         switch event {
         case .body(let bytes):
             body += bytes

@@ -3,7 +3,7 @@
 /// Sends an HTTP request on a task's connection and reads the response, with the errors of Go's client.
 ///
 /// Probes, relays and fetches use it. The task owns the exchange, and must finish its run when the exchange has ended.
-final class HTTPExchange<Result> {
+final class HTTPExchange {
     enum Event {
         /// A part of the final response's body.
         case body([UInt8])
@@ -17,7 +17,7 @@ final class HTTPExchange<Result> {
     /// The head of the final response, once it has arrived.
     private(set) var head: ResponseHead?
 
-    private let run: TaskRun<Result>
+    private let run: any TaskContext
     private let tls: ProbeTLS?
     private let followsRedirects: Bool
     private let onEvent: (Event) -> Void
@@ -32,7 +32,7 @@ final class HTTPExchange<Result> {
     private static var dialTimeout: Duration { .seconds(30) }
 
     /// - Parameter tls: the settings for `https` URLs.
-    init(_ run: TaskRun<Result>, tls: ProbeTLS?, followsRedirects: Bool, onEvent: @escaping (Event) -> Void) {
+    init(_ run: any TaskContext, tls: ProbeTLS?, followsRedirects: Bool, onEvent: @escaping (Event) -> Void) {
         self.run = run
         self.tls = tls
         self.followsRedirects = followsRedirects
@@ -66,7 +66,6 @@ final class HTTPExchange<Result> {
     /// - Parameter bytes: returns the request with a prefix for its target, and with further header lines.
     private func send(_ bytes: (String, String) -> [UInt8], to url: ClientURL, host: String, isHead: Bool) {
         parser = ResponseParser(isHead: isHead)
-        run.dialer.timeBudget = Self.dialTimeout
         let usesTLS = url.scheme == "https"
         let handshake: ProxyHandshake?
         do throws(IOError) {
@@ -78,20 +77,21 @@ final class HTTPExchange<Result> {
 
         // Plain HTTP needs no tunnel: the proxy gets the request itself, with the whole URL.
         if let handshake, !usesTLS {
+            let request = bytes("http://" + host, handshake.proxy.authorizationLine)
             return run.connect(
-                to: handshake.proxy.address,
-                sending: bytes("http://" + host, handshake.proxy.authorizationLine),
+                Dial(address: handshake.proxy.address, timeout: Self.dialTimeout, firstBytes: request),
                 failed: { [self] in fail(handshake.dialError($0)) }
             ) { [weak self] in self?.handle($0) }
         }
 
-        run.connect(
-            to: url.dialAddress,
-            usesTLS ? tls : nil,
-            through: handshake,
-            sending: bytes("", ""),
-            failed: fail
-        ) { [weak self] in self?.handle($0) }
+        let dial = Dial(
+            address: url.dialAddress,
+            timeout: Self.dialTimeout,
+            tls: usesTLS ? tls : nil,
+            proxy: handshake,
+            firstBytes: bytes("", "")
+        )
+        run.connect(dial, failed: fail) { [weak self] in self?.handle($0) }
     }
 
     private func handle(_ event: SocketStream.Event) {
@@ -103,10 +103,10 @@ final class HTTPExchange<Result> {
         case .ended:
             parser.end()
         case .failed(let message):
-            return fail(run.stream?.gotPlainHTTP == true ? "http: server gave HTTP response to HTTPS client" : message)
+            return fail(run.gotPlainHTTP ? "http: server gave HTTP response to HTTPS client" : message)
         }
 
-        while run.stream != nil {
+        while run.hasConnection {
             switch parser.next() {
             case .needsMore:
                 return

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MIT
 
 /// Sends an HTTP request: 2xx is passing, 429 is a warning, anything else is critical (Consul's `CheckHTTP`).
-final class HTTPProbeRun: ExternalTask {
-    let run: TaskRun<ProbeResult>
+final class HTTPProbeRun<Run: TaskContext<ProbeResult>>: ExternalTask {
+    let run: Run
     private let probe: HTTPProbe
     private let method: String
-    private lazy var exchange: HTTPExchange<ProbeResult> = HTTPExchange(
+    private lazy var exchange: HTTPExchange = HTTPExchange(
         run,
         tls: probe.tls,
         followsRedirects: !probe.disablesRedirects
@@ -15,9 +15,9 @@ final class HTTPProbeRun: ExternalTask {
     private var compressed: [UInt8] = []
 
     /// The number of bytes to read of a compressed body, and to decompress from it.
-    private static let maxCompressedSize = 1 << 20
+    private static var maxCompressedSize: Int { 1 << 20 }
 
-    init(_ probe: HTTPProbe, _ outputMaxSize: Int, _ run: TaskRun<ProbeResult>) {
+    init(_ probe: HTTPProbe, _ outputMaxSize: Int, _ run: Run) {
         self.probe = probe
         self.run = run
         method = probe.method.isEmpty ? "GET" : probe.method
@@ -48,7 +48,7 @@ final class HTTPProbeRun: ExternalTask {
         }
     }
 
-    private func handle(_ event: HTTPExchange<ProbeResult>.Event) {
+    private func handle(_ event: HTTPExchange.Event) {
         switch event {
         case .body(let bytes) where exchange.isCompressed:
             let room = Self.maxCompressedSize - compressed.count

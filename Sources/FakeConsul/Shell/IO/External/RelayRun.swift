@@ -4,7 +4,7 @@
 final class RelayRun: ExternalTask {
     let run: TaskRun<Response?>
     private let request: RelayRequest
-    private lazy var exchange: HTTPExchange<Response?> = HTTPExchange(
+    private lazy var exchange: HTTPExchange = HTTPExchange(
         run,
         tls: ProbeTLS(),
         followsRedirects: false
@@ -23,7 +23,7 @@ final class RelayRun: ExternalTask {
         exchange.send(request)
     }
 
-    private func handle(_ event: HTTPExchange<Response?>.Event) {
+    private func handle(_ event: HTTPExchange.Event) {
         switch event {
         case .body(let bytes):
             body += bytes

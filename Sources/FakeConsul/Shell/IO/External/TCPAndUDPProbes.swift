@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MIT
 
 /// Opens a connection and closes it immediately (Consul's `CheckTCP`).
-final class TCPProbe: ExternalTask {
-    let run: TaskRun<ProbeResult>
+final class TCPProbe<Run: TaskContext<ProbeResult>>: ExternalTask {
+    let run: Run
     private let address: String
     private let tls: ProbeTLS?
 
-    init(_ address: String, _ tls: ProbeTLS?, _ run: TaskRun<ProbeResult>) {
+    init(_ address: String, _ tls: ProbeTLS?, _ run: Run) {
         self.address = address
         self.tls = tls
         self.run = run
@@ -14,8 +14,8 @@ final class TCPProbe: ExternalTask {
 
     func start() {
         run.startTimeout { [self] in fail(run.timeoutMessage) }
-        run.dialer.timeBudget = run.timeout
-        run.connect(to: address, tls, failed: fail) { [weak self] in self?.handleEvent($0) }
+        let dial = Dial(address: address, timeout: run.timeout, tls: tls)
+        run.connect(dial, failed: fail) { [weak self] in self?.handleEvent($0) }
     }
 
     private func handleEvent(_ event: SocketStream.Event) {

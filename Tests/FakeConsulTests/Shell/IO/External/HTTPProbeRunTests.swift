@@ -115,7 +115,7 @@ struct HTTPProbeRunTests {
 
     @Test func unfinishedBody_isReportedAsReceived() throws {
         let bench = try ProbeBench()
-        bench.timesOutWhen = { ($0 as? HTTPProbeRun)?.body.text == "begun" }
+        bench.timesOutWhen = { ($0 as? HTTPProbeRun<TaskRun<ProbeResult>>)?.body.text == "begun" }
         let result = try require(bench.result(of: bench.http("/stream")))
         expectEqual(result.status, .passing)
         expect(result.output, hasSuffix: ": 200 OK Output: begun")
