@@ -19,8 +19,8 @@ final class EmbeddedWorld: WorldDriver {
     private var rate: Double? = 1
 
     /// Starts a world. Its first effects stay pending until `perform` is called.
-    init(_ plan: WorldPlan, now: Instant) {
-        world = World(plan, now: now)
+    init(_ plan: WorldPlan, now: Instant, keepsHistory: Bool = true) {
+        world = World(plan, now: now, keepsHistory: keepsHistory)
         self.plan = plan
         self.plan.discardData()
     }

@@ -36,6 +36,12 @@ extension World {
         }
     }
 
+    /// Returns false if an instance refuses connections. A machine without power is silent instead.
+    func isPortOpen(of instance: Instance) -> Bool {
+        let hasExited = cluster.links[instance.machine] == .dead && cluster.links.hasPower(instance.machine)
+        return !hasExited && !refusingAgents.contains(instance.number)
+    }
+
     /// Delivers a request to an instance.
     func call(_ instance: Instance, _ request: Request, id: RequestID) {
         cluster.requests.accept(id)

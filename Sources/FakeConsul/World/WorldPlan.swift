@@ -348,7 +348,7 @@ extension AgentConfiguration {
 }
 
 extension AgentConfiguration.Addresses {
-    fileprivate mutating func move(to address: IPAddress) {
+    mutating func move(to address: IPAddress) {
         bind = address
         serfLAN = address
         serfWAN = address

@@ -17,17 +17,7 @@ extension Subcommand {
         try cluster.announceCopy(for: call)
 
         let seed = cluster.seed ?? 1
-        let release = cluster.release ?? ClusterOptions.releaseOfEnvironment
-        let configuration: AgentConfiguration
-        do throws(FakeConsulError) {
-            configuration = try EmbeddedTestbed.configuration(
-                cluster.settings.compact,
-                simulation: .object(release.map { [("consul_version", .string($0.description))] } ?? []),
-                readDatacenter: DatacenterSource.read
-            )
-        } catch {
-            throw CommandError(error.reason)
-        }
+        let configuration = try cluster.configuration()
 
         let names = { (flag: String) in call.list(flag).flatMap { $0.split(separator: ",").map(String.init) } }
         var analysis = try ImpactAnalysis(by: call.values["by"] == nil ? nil : names("by"), allowing: names("allow")) {

@@ -83,6 +83,20 @@ struct ClusterOptions {
         }
     }
 
+    /// Loads the configuration of a cluster without sockets.
+    func configuration() throws(CommandError) -> AgentConfiguration {
+        let release = release ?? Self.releaseOfEnvironment
+        do {
+            return try EmbeddedTestbed.configuration(
+                settings.compact,
+                simulation: .object(release.map { [("consul_version", .string($0.description))] } ?? []),
+                readDatacenter: DatacenterSource.read
+            )
+        } catch {
+            throw CommandError(error.reason)
+        }
+    }
+
     /// Returns a scenario on this cluster. If it lists its own datacenters, only `datacenters` changes their size.
     func applied(to scenario: Scenario) throws -> Scenario {
         try checkSize(source: scenario.copyOf, datacenters: "")

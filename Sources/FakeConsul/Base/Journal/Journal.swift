@@ -18,6 +18,8 @@ final class Journal {
     /// The time at which each index was reached, by datacenter.
     private(set) var indexes: [String: IndexHistory] = [:]
     private(set) var coverage = JournalCoverage()
+    /// True if the driver reports every refused connection, which it can't do with real sockets.
+    var hasAllRefusals = false
     /// Unaffected by clearing the journal. It lacks the outcome of a request whose record was dropped before its end.
     private(set) var clients = ClientCounts()
     var clientRequestCount: Int { clients.requests }

@@ -154,6 +154,11 @@ extension JournalReader {
         // A refused connection has no status.
         guard match.statuses == nil, match.dnsStatus == nil else { return ([], []) }
 
+        // It has no method or path either, so only a check without such filters counts it.
+        if journal.hasAllRefusals, match.request == RequestMatch(agent: match.request.agent) {
+            return ([], [])
+        }
+
         let coverage = journal.coverage
         let closed = coverage.closedPorts(since: match.since, until: match.until).filter {
             match.request.appliesTo(name(of: $0))

@@ -261,10 +261,6 @@ package final class Host {
         guard failure == nil else { return false }
 
         run()
-        guard let instance = world.cluster.instances[number] else { return !listeners.refusesConnections(to: number) }
-
-        let links = world.cluster.links
-        let isClosed = links[instance.machine] == .dead && links.hasPower(instance.machine)
-        return !isClosed && !world.refusingAgents.contains(number)
+        return world.cluster.instances[number].map(world.isPortOpen) ?? !listeners.refusesConnections(to: number)
     }
 }

@@ -1,0 +1,338 @@
+// SPDX-License-Identifier: MIT
+
+/// One run of code in another process, on a new cluster. Its time moves only in `step`.
+///
+/// An operation that throws has changed nothing.
+final class LockstepRun {
+    private let driver: EmbeddedWorld
+    private let settings: RunSettings
+    private let log: RunLog
+    private let network: VirtualNetwork
+    private let probes: VirtualProbes
+
+    /// The sockets that the user's code has not closed; nil for a listener. Accepted connections have negative numbers.
+    private var sockets: [Int: VirtualSocket?] = [:]
+    private var acceptedCount = 0
+    private var events: [JSONValue] = []
+    /// True from a read of the cluster's state until its next change.
+    private var isWatched = false
+
+    private var cluster: Cluster { driver.world.cluster }
+
+    private static let maxSockets = 100_000
+    /// A step returns early after this many instants, so that a distant deadline doesn't block the process.
+    private static let maxInstantsPerStep = 20_000
+    /// The latest deadline of a step, in nanoseconds: ten years.
+    private static let maxTime = 315_360_000_000_000_000
+
+    init(_ configuration: AgentConfiguration, seed: UInt64, _ settings: RunSettings) {
+        self.settings = settings
+        driver = EmbeddedWorld(WorldPlan(configuration, seed: seed), now: .simulationStart, keepsHistory: false)
+        log = RunLog(on: driver, settings)
+        network = VirtualNetwork(on: driver, evidence: log.evidence)
+        probes = VirtualProbes(on: driver, network: network, evidence: log.evidence)
+
+        cluster.journal.hasAllRefusals = true
+        cluster.addObserver { [weak self] in self?.observe($1) }
+        driver.onEffect = { [weak self] in self?.perform($0) }
+        driver.perform()
+    }
+
+    /// Everything that the other process needs to start its code.
+    var description: JSONValue {
+        let agents = zip(cluster.agents, cluster.directory.members).map { agent, member -> JSONValue in
+            .object(merging: [
+                "name": agent.name,
+                "node": agent.identity.nodeName,
+                "datacenter": member.datacenter,
+                "server": member.isServer,
+                "host": agent.identity.address,
+                "port": network.agentPort,
+            ])
+        }
+
+        let acl = cluster.agents[0].configuration.acl
+        return .object(merging: [
+            "seed": String(cluster.random.seed),
+            "start": Instant.simulationStart,
+            "final": settings.recordsTimeline,
+            "token": acl.isEnabled ? acl.tokens.initialManagement : "",
+            "default_agent": cluster.agents[network.defaultAgent].name,
+            "agents": agents,
+        ])
+    }
+
+    // MARK: Steps
+
+    /// Performs the actions, and advances to the first event or the deadline.
+    func step(_ fields: inout StrictObject) throws(FakeConsulError) -> JSONMembers {
+        let until = try fields.integer("until", in: Self.elapsed(at: driver.now)...Self.maxTime)
+        let deadline = Instant.simulationStart + .nanoseconds(try fields.required("until", until))
+        var actions: [LockstepAction] = []
+        for (path, value) in try fields.list("actions", upTo: .max) ?? [] {
+            actions.append(try LockstepAction(value, at: path))
+        }
+        try fields.finish()
+        try check(actions)
+
+        actions.forEach(perform)
+
+        var instantsLeft = Self.maxInstantsPerStep
+        let isEarly = driver.advance(within: deadline - driver.now) {
+            instantsLeft -= 1
+            return !events.isEmpty || instantsLeft < 0
+        }
+        driver.advance(to: isEarly ? driver.now : deadline)
+
+        let next = driver.nextEvent.map(Self.elapsed)
+        return ["now": Self.elapsed(at: driver.now), "events": events.takeAll(), "next_event": next]
+    }
+
+    private static func elapsed(at time: Instant) -> Int {
+        Int((time - .simulationStart).nanoseconds)
+    }
+
+    private func check(_ actions: [LockstepAction]) throws(FakeConsulError) {
+        guard sockets.count + actions.count(where: { $0.opensSocket }) <= Self.maxSockets else {
+            throw FakeConsulError("too many open sockets (limit \(Self.maxSockets))", field: "actions")
+        }
+
+        var changed: [Int: LockstepAction.Kind] = [:]
+        for action in actions {
+            let number = action.socket
+            let isOpen = changed[number].map { $0 != .close } ?? (sockets[number] != nil)
+            let isConnected = changed[number] == nil && sockets[number]??.hasConnected == true
+
+            var problem: String?
+            if action.opensSocket {
+                problem = number <= 0 ? "must be positive" : isOpen ? "is already open" : nil
+            } else if !isOpen {
+                problem = "is not open"
+            } else if action.kind != .close, !isConnected {
+                problem = "is not connected"
+            }
+            if let problem {
+                throw FakeConsulError("\(number) \(problem)", field: action.path + ".socket")
+            }
+
+            if let name = action.process, cluster.applications.named(name) == nil {
+                throw FakeConsulError("unknown process \(GoQuote.quote(name))", field: action.path + ".process")
+            }
+            if action.opensSocket || action.kind == .close {
+                changed[number] = action.kind
+            }
+        }
+    }
+
+    private func perform(_ action: LockstepAction) {
+        let number = action.socket
+        let process = action.process.flatMap(cluster.applications.named)
+        let owner = VirtualSocket.Owner(agent: process?.agent, sender: process?.sender)
+        log.recordRequest("\(action.kind.rawValue) \(number) \(action.address.text)", body: action.bytes)
+
+        switch action.kind {
+        case .connect where process?.state == .dead, .listen where process?.state == .dead:
+            sockets[number] = .some(nil)
+        case .connect:
+            sockets[number] = network.connect(to: action.address, as: owner) { [self] in emit($0, of: number) }
+        case .listen:
+            sockets[number] = .some(nil)
+            network.add(.init(id: number, address: action.address, owner: owner) { [self] in accept($0, $1, number) })
+        case .send:
+            sockets[number]??.send(.data(action.bytes))
+        case .shutdown:
+            sockets[number]??.send(.eof)
+        case .close:
+            sockets.removeValue(forKey: number)??.close()
+            network.removeListeners { $0.id == number }
+        }
+    }
+
+    private func accept(_ socket: VirtualSocket, _ client: VirtualAddress, _ listener: Int) {
+        guard sockets.count < Self.maxSockets else { return socket.close(with: .reset) }
+
+        acceptedCount += 1
+        let number = -acceptedCount
+        sockets[number] = socket
+        socket.onEvent = { [self] in emit($0, of: number) }
+        emit("accepted", ["socket": listener, "connection": number, "host": client.host, "port": client.port])
+    }
+
+    private func emit(_ event: VirtualSocket.Event, of socket: Int) {
+        switch event {
+        case .connected(let local): emit("connected", ["socket": socket, "host": local.host, "port": local.port])
+        case .refused(let isOutside): emit("refused", ["socket": socket, "outside": isOutside])
+        case .data(let bytes): emit("data", ["socket": socket, "data": Base64.standard.encode(bytes)])
+        case .eof: emit("eof", ["socket": socket])
+        case .reset: emit("reset", ["socket": socket])
+        }
+    }
+
+    private func emit(_ name: String, _ members: JSONMembers) {
+        events.append(.object(merging: ["event": name], members))
+    }
+
+    private func perform(_ effect: Effect) {
+        switch effect {
+        case .probe(let id, let request):
+            probes.start(request, as: id)
+        case .cancelProbe(let id):
+            probes.cancel(id)
+        case .adjustApplication(let process):
+            emit("process", ["name": process.name, "state": "\(process.state)"])
+            if process.state == .dead {
+                closeSockets { $0.sender == process.sender }
+            }
+        default:
+            if !driver.world.performIsolated(effect) {
+                network.http.perform(effect)
+            }
+        }
+    }
+
+    /// Closes sockets as the kernel does for a process that has died. Their numbers stay in use.
+    private func closeSockets(where predicate: (VirtualSocket.Owner) -> Bool) {
+        network.removeListeners { predicate($0.owner) }
+        for case (_, let socket?) in sockets.sorted(by: { $0.key < $1.key }) where predicate(socket.owner) {
+            socket.close()
+        }
+    }
+
+    private func observe(_ observation: Observation) {
+        guard isWatched else { return }
+
+        switch observation {
+        case .receivedRequest, .responded:
+            break
+        default:
+            isWatched = false
+            emit("changed", [:])
+        }
+    }
+
+    // MARK: Other operations
+
+    func addProcess(_ fields: inout StrictObject) throws(FakeConsulError) -> JSONMembers {
+        let name = try fields.requiredText("name")
+        let agent = try cluster.agents(named: [fields.requiredText("agent")], in: "agent")[0]
+        try fields.finish()
+
+        try driver.world.perform(.addApplication(name, agent: agent.number))
+        driver.perform()
+        return [:]
+    }
+
+    func playRandomFaults(_ fields: inout StrictObject) throws(FakeConsulError) -> JSONMembers {
+        let object = try fields.object("fault")
+        var fault = try fields.required("fault", object)
+        let injection = try Injection(reading: &fault)
+        try fields.finish()
+        // An invalid schedule must not leave a goal behind.
+        _ = try driver.world.drawSchedule(of: injection, after: cluster.faults.scheduleCount)
+
+        let playback = try log.play(injection, goal: log.evidence.declareSchedule())
+        driver.perform()
+        return ["id": playback.id.description]
+    }
+
+    /// Handles a request to the control API, unless it would move the clock or wait.
+    func control(_ fields: inout StrictObject) throws(FakeConsulError) -> JSONMembers {
+        let method = try fields.requiredText("method")
+        let target = try fields.requiredText("target")
+        let body = fields.take("body").map { Array($0.orderedJSON.utf8) } ?? []
+        try fields.finish()
+
+        guard let request = Request(method: method, target: target, headers: [], body: body),
+            Self.controlPaths.contains(where: request.rawPath.hasPrefix)
+        else {
+            throw fields.error("target", "must be a valid request to " + Self.controlPaths.joined(separator: ", "))
+        }
+
+        var response = Response.badGateway
+        driver.send(request, to: nil) { response = $1 ?? response }
+        isWatched = isWatched || request.method == .get
+        return ["status": response.status.code, "body": String(decoding: response.body, as: UTF8.self)]
+    }
+
+    private static let controlPaths = [
+        "cluster", "elections", "failures", "faults", "instances", "journal", "schedules", "trace",
+    ].map { "/sim/v1/" + $0 }
+
+    /// Returns the data that a datacenter has committed.
+    func committed(_ fields: inout StrictObject) throws(FakeConsulError) -> JSONMembers {
+        let datacenter = try fields.text("datacenter") ?? cluster.agents[0].identity.datacenter
+        let service = try fields.text("service")
+        let prefix = try fields.text("prefix")
+        try fields.finish()
+        guard let store = log.commits.store(of: datacenter) else {
+            throw fields.error("datacenter", "unknown datacenter \(GoQuote.quote(datacenter))")
+        }
+
+        isWatched = true
+        let pairs = prefix.map { store.kv.pairs.entries(withPrefix: KVKey($0)).map { $0.value } } ?? []
+        let keys = pairs.map { pair -> JSONValue in
+            .object(merging: [
+                "key": pair.key.text,
+                "value": Base64.standard.encode(pair.value),
+                "session": pair.session.isEmpty ? nil : pair.session as String?,
+                "modify_index": pair.modifyIndex,
+            ])
+        }
+
+        let instances = service.map { store.catalog.health(of: store.catalog.instances(of: $0)) } ?? []
+        let entries = instances.map { instance -> JSONValue in
+            .object(merging: [
+                "id": instance.service.id,
+                "node": instance.node.value.name,
+                "host": instance.service.address.isEmpty ? instance.node.value.address : instance.service.address,
+                "port": instance.service.port,
+                "passing": instance.isPassing,
+            ])
+        }
+        return ["keys": keys, "instances": entries, "sessions": store.tables.sessions.all.map { $0.id }]
+    }
+
+    // MARK: Ending
+
+    /// Ends the run with the other process's observations.
+    func end(_ fields: inout StrictObject) throws(FakeConsulError) -> SimulationOutcome {
+        var failure: SimulationFailure?
+        if var object = try fields.object("failure") {
+            let identity = try object.text("identity")
+            let message = try object.requiredText("message", upTo: .max)
+            try object.finish()
+            failure = SimulationFailure(kind: identity.map { .repeatable(identity: $0) } ?? .escape, message: message)
+        }
+
+        let gaps = try fields.texts("gaps", upTo: 10_000) ?? []
+        let declared = try fields.texts("sometimes", upTo: 10_000) ?? []
+        let reached = try fields.texts("reached", upTo: 10_000) ?? []
+        try fields.finish()
+
+        for gap in gaps {
+            log.evidence.openGap(gap)
+        }
+        declared.map(RunSummary.Goal.sometimes).forEach(log.evidence.declare)
+        reached.map(RunSummary.Goal.sometimes).forEach(log.evidence.reach)
+
+        close()
+        var outcome = log.finish(invariantCount: 0)
+        outcome.failure = failure
+        return outcome
+    }
+
+    /// Releases the sockets and timers, whose closures keep the run alive.
+    func close() {
+        probes.close()
+        closeSockets { _ in true }
+        network.http.resetConnections()
+        driver.cancelAll()
+    }
+}
+
+extension StrictObject {
+    mutating func requiredText(_ name: String, upTo limit: Int = maxStringLength) throws(FakeConsulError) -> String {
+        let value = try text(name, upTo: limit)
+        return try required(name, value)
+    }
+}

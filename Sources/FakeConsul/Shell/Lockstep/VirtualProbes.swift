@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: MIT
+
+/// Runs the agents' HTTP and TCP checks on the virtual network.
+final class VirtualProbes {
+    fileprivate let driver: EmbeddedWorld
+    fileprivate let network: VirtualNetwork
+    private let evidence: SimulationEvidence
+    private var running: [ProbeID: any ExternalTask] = [:]
+    /// The targets that nothing in the simulation had when they were checked.
+    fileprivate var unknownTargets: Set<VirtualAddress> = []
+
+    init(on driver: EmbeddedWorld, network: VirtualNetwork, evidence: SimulationEvidence) {
+        self.driver = driver
+        self.network = network
+        self.evidence = evidence
+    }
+
+    func start(_ request: ProbeRequest, as id: ProbeID) {
+        guard let agent = driver.world.cluster.probes.agent(of: id) else { return }
+
+        let context = Context(id, by: agent, timeout: request.effectiveTimeout, in: self)
+        switch request.kind {
+        case .http(let probe): running[id] = HTTPProbeRun(probe, request.outputMaxSize, context)
+        case .tcp(let address, let tls): running[id] = TCPProbe(address, tls, context)
+        case .udp, .script, .h2Ping, .grpc: skip(id)
+        }
+
+        let task = running[id]
+        task?.start()
+    }
+
+    func cancel(_ id: ProbeID) {
+        let task = running.removeValue(forKey: id)
+        task?.cancel()
+    }
+
+    /// Cancels all probes. A check whose target never was in the simulation makes the run inconclusive.
+    func close() {
+        for target in unknownTargets.filter({ !network.isInside($0) }).map(\.text).sorted() {
+            evidence.openGap(
+                "a health check failed because nothing in the simulation ever listened at \(target): "
+                    + "start that server in the test, at localhost or at its agent's address"
+            )
+        }
+
+        running.keys.sorted { $0.number < $1.number }.forEach(cancel)
+    }
+
+    /// Ends a probe without a result, so that its check keeps its status.
+    fileprivate func skip(_ id: ProbeID) {
+        evidence.openGap("a health check did not run, because only HTTP and TCP checks without TLS are simulated")
+        cancel(id)
+    }
+
+    fileprivate func report(_ result: ProbeResult, of id: ProbeID) {
+        // A probe may end during `start`, while the world's effects are being performed.
+        driver.after(.zero) { [self] in
+            running[id] = nil
+            driver.world.report(.probe(id, result))
+        }
+    }
+}
+
+private final class Context: TaskContext {
+    let timeout: Duration
+    let environment: (String) -> String? = { _ in nil }
+    let gotPlainHTTP = false
+
+    private let id: ProbeID
+    private let agent: Int
+    /// Nil once the probe has ended.
+    private var probes: VirtualProbes?
+    private var timer: EventID?
+    private var socket: VirtualSocket?
+    private var source: VirtualAddress?
+    private var target = ""
+
+    init(_ id: ProbeID, by agent: Int, timeout: Duration, in probes: VirtualProbes) {
+        self.id = id
+        self.agent = agent
+        self.timeout = timeout
+        self.probes = probes
+    }
+
+    var hasConnection: Bool { source != nil }
+    var timeoutMessage: String { hasConnection ? "context deadline exceeded" : "dial tcp \(target): i/o timeout" }
+
+    func startTimeout(_ action: @escaping () -> Void) {
+        timer = probes?.driver.after(timeout, action)
+    }
+
+    func connect(_ dial: Dial, failed: @escaping (String) -> Void, _ onEvent: @escaping (SocketStream.Event) -> Void) {
+        guard let probes else { return }
+        guard dial.tls == nil else { return probes.skip(id) }
+
+        let address: VirtualAddress
+        do {
+            let parsed = try HostPort(dial.address, network: "tcp")
+            address = VirtualAddress(host: parsed.host, port: Int(parsed.port)).asDestination
+        } catch {
+            return failed("dial tcp: " + error.message)
+        }
+
+        target = address.text
+        socket = probes.network.connect(to: address, as: .init(agent: agent)) { [self] event in
+            switch event {
+            case .connected(let from):
+                source = from
+                dial.firstBytes.map { socket?.send(.data($0)) }
+                onEvent(.ready)
+            case .refused(let isOutside):
+                if isOutside {
+                    probes.unknownTargets.insert(address)
+                }
+                failed("dial tcp \(target): connect: connection refused")
+            case .data(let bytes):
+                onEvent(.received(bytes))
+            case .eof:
+                onEvent(.ended)
+            case .reset:
+                onEvent(.failed("read tcp \(source?.text ?? "")->\(target): read: connection reset by peer"))
+            }
+        }
+    }
+
+    func closeConnection() {
+        socket.take()?.close()
+        source = nil
+    }
+
+    func finish(_ result: ProbeResult) {
+        probes?.report(result, of: id)
+        end()
+    }
+
+    func end() {
+        if let timer = timer.take() {
+            probes?.driver.cancel(timer)
+        }
+        probes = nil
+        closeConnection()
+    }
+}
