@@ -2,10 +2,13 @@
 """Adds a built `fake-consul` binary to the wheel, and sets the wheel's platform tag.
 
 Usage: FAKE_CONSUL_BINARY=path/to/fake-consul pip wheel --no-deps -w dist Integrations/python
+
+Without that variable, it builds the binary from the repository.
 """
 
 import os
 import re
+import shutil
 import struct
 import subprocess
 from pathlib import Path
@@ -22,14 +25,26 @@ MANYLINUX_LIBRARIES = re.compile(r"(ld-linux.*|lib(c|dl|gcc_s|m|pthread|rt|stdc\
 
 class BinaryHook(BuildHookInterface):
     def initialize(self, version, build_data):
-        binary = Path(os.environ.get("FAKE_CONSUL_BINARY", ""))
+        binary = Path(os.environ.get("FAKE_CONSUL_BINARY") or build(Path(self.root).parents[1]))
         if not binary.is_file():
-            raise SystemExit(
-                "Set FAKE_CONSUL_BINARY to a built fake-consul: the wheel contains it."
-            )
+            raise SystemExit(f"FAKE_CONSUL_BINARY is {binary}, which does not exist.")
         build_data["shared_scripts"] = {str(binary.absolute()): "fake-consul"}
         build_data["pure_python"] = False
         build_data["tag"] = "py3-none-" + platform_tag(binary)
+
+
+def build(repository: Path) -> Path:
+    """Builds the repository's debug binary unless it is current, and returns its path."""
+    launcher = repository / "bin" / "fake-consul"
+    if not launcher.exists() or not shutil.which("swift"):
+        raise SystemExit(
+            "The wheel contains the fake-consul binary. To build it, install from a clone of the "
+            "repository, with Swift on the PATH. Or set FAKE_CONSUL_BINARY to a built one."
+        )
+
+    environment = {**os.environ, "FAKE_CONSUL_BUILD": "debug"}
+    subprocess.run([launcher, "version"], env=environment, check=True)
+    return repository / ".build" / "debug" / "fake-consul"
 
 
 def platform_tag(binary: Path) -> str:

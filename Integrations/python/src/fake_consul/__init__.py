@@ -9,22 +9,27 @@
             sim.wait_for_leader()
             assert sim.kv["config/color"] == b"blue"
 
-With pytest, use the fixtures `consul_agent` and `consul_cluster`.
+With pytest, use the fixtures `consul_agent` and `consul_cluster`. To run asyncio code in virtual
+time under random faults, use the marker `consul_simulation`.
 """
 
 from . import actions
 from ._binary import find_binary
 from .clock import Clock
-from .errors import FakeConsulError, InconclusiveError
+from .committed import CommittedData, Pair, ServiceEntry
+from .errors import FakeConsulError, InconclusiveError, SimulationFailed
 from .exams import ExamReport, exam
 from .faults import Fault, Faults
 from .journal import Journal, Request
 from .kv import KV
+from .lockstep import Process, Simulation
+from .runner import SimulationReport, simulate
 from .simulation import Agent, FakeConsul, Instance, start
 
 __all__ = [
     "Agent",
     "Clock",
+    "CommittedData",
     "ExamReport",
     "FakeConsul",
     "FakeConsulError",
@@ -34,9 +39,16 @@ __all__ = [
     "Journal",
     "Instance",
     "KV",
+    "Pair",
+    "Process",
     "Request",
+    "ServiceEntry",
+    "Simulation",
+    "SimulationFailed",
+    "SimulationReport",
     "actions",
     "exam",
     "find_binary",
+    "simulate",
     "start",
 ]

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import json
+from abc import ABC, abstractmethod
 from typing import Any
 from urllib.parse import urlencode
 
@@ -23,35 +24,40 @@ class Rejected(FakeConsulError):
     """The control API responded with an error."""
 
 
-class Control:
-    def __init__(self, address: str, process: Process) -> None:
-        self._address = address
-        self._process = process
-
+class Control(ABC):
     def call(
         self, method: str, path: str, body: Json | None = None, *, query: Json | None = None
     ) -> Any:
-        status, text = self._send(
-            method, path + ("?" + urlencode(without_none(query)) if query else ""), body
-        )
+        target = "/sim/v1" + path + ("?" + urlencode(without_none(query)) if query else "")
+        status, text = self._send(method, target, None if body is None else without_none(body))
         if status != 200:
             raise Rejected(text.strip())
         return json.loads(text)
 
     def undo(self, fault_id: str) -> None:
         """Undoes a fault. Succeeds if it has already ended."""
-        status, text = self._send("DELETE", f"/faults/{fault_id}", None)
+        status, text = self._send("DELETE", f"/sim/v1/faults/{fault_id}", None)
         if status not in (200, 404):
             raise Rejected(text.strip())
+
+    @abstractmethod
+    def _send(self, method: str, target: str, body: Json | None) -> tuple[int, str]:
+        """Returns the status and the body of the response."""
+
+
+class HTTPControl(Control):
+    def __init__(self, address: str, process: Process) -> None:
+        self._address = address
+        self._process = process
 
     def _send(self, method: str, target: str, body: Json | None) -> tuple[int, str]:
         self._process.require_running()
         try:
-            text = None if body is None else json.dumps(without_none(body))
+            text = None if body is None else json.dumps(body)
             response = request(
                 self._address,
                 method,
-                "/sim/v1" + target,
+                target,
                 text,
                 timeout=_TIMEOUT,
                 token=self._process.environment.get("CONSUL_SIM_TOKEN", ""),

@@ -34,15 +34,14 @@ def require_no_loop(method: str) -> None:
         )
 
 
-def checked(result: T) -> T:
+def checked(result: T, cure: str = "Use `await wait_until_async(...)`.") -> T:
     """Returns the result of a condition. Raises if it is true only because it has not run."""
+    if isinstance(result, bool):
+        return result
     if inspect.isawaitable(result):
         if inspect.iscoroutine(result):
             result.close()
-        raise TypeError(
-            "The condition returned an awaitable, which is always true. "
-            "Use `await wait_until_async(...)`."
-        )
+        raise TypeError(f"The condition returned an awaitable, which is always true. {cure}")
     is_lazy = isinstance(result, (Iterator, Future, partial)) and not hasattr(result, "read")
     if is_lazy or inspect.isroutine(result) or inspect.isasyncgen(result):
         raise TypeError(f"The condition returned {result!r}, which is always true. Evaluate it.")

@@ -8,3 +8,7 @@ class FakeConsulError(Exception):
 
 class InconclusiveError(AssertionError):
     """Nothing failed, but a check lacks the evidence to pass."""
+
+
+class SimulationFailed(AssertionError):
+    """A simulation test has failed. The message is its report."""

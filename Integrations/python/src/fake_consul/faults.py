@@ -66,7 +66,7 @@ class Fault:
 
         if self._counts_requests:
             if gap := self._gap():
-                raise InconclusiveError(gap)
+                raise InconclusiveError(inconclusive(gap))
         elif self._is_loop_blocked and running_loop() and len(asyncio.all_tasks()) > 1:
             raise InconclusiveError(
                 f"INCONCLUSIVE: no other asyncio task ran during {self!r}. "
@@ -75,9 +75,7 @@ class Fault:
 
     def _gap(self) -> str | None:
         state = self._control.call("GET", f"/faults/{self.id}")
-        if state["verdict"] == "passed":
-            return None
-        return f"INCONCLUSIVE: {state['reason']}. To accept that, pass allow_inconclusive=True."
+        return None if state["verdict"] == "passed" else str(state["reason"])
 
     def _loop_did_run(self) -> None:
         self._is_loop_blocked = False
@@ -489,6 +487,10 @@ class Faults:
                 if fault._needs_check and (gap := fault._gap()):
                     return gap
         return None
+
+
+def inconclusive(reason: str) -> str:
+    return f"INCONCLUSIVE: {reason}. To accept that, pass allow_inconclusive=True."
 
 
 def _group(group: Group) -> list[str]:

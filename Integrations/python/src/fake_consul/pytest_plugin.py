@@ -10,9 +10,12 @@ from typing import Any
 import pytest
 
 from .errors import FakeConsulError
+from .faults import inconclusive
 from .simulation import FakeConsul, start
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
+
+pytest_plugins = ["fake_consul._pytest_simulation"]
 
 _used = pytest.StashKey[list[FakeConsul]]()
 
@@ -137,8 +140,10 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
     report = outcome.get_result()
     if report.when == "call" and report.passed:
         for simulation in item.stash.get(_used, []):
-            if problem := simulation._unexpected_exit() or simulation.faults._first_gap():
+            if problem := simulation._unexpected_exit():
                 report.outcome, report.longrepr = "failed", problem
+            elif gap := simulation.faults._first_gap():
+                report.outcome, report.longrepr = "failed", inconclusive(gap)
     if report.failed:
         for simulation in item.stash.get(_used, []):
             report.sections.append(("fake-consul", _describe(simulation, item.nodeid)))

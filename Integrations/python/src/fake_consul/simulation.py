@@ -9,19 +9,20 @@ import json
 import os
 import secrets
 import time
+from abc import ABC, abstractmethod
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Callable, TypeVar
 
-from ._control import Control, Rejected
+from ._control import Control, HTTPControl, Rejected
 from ._http import Response, request
 from ._process import Process
 from ._values import parse_time
 from ._waiting import checked, require_no_loop
 from .clock import Clock
 from .errors import FakeConsulError, InconclusiveError
-from .faults import Faults
+from .faults import Faults, inconclusive
 from .journal import Journal
 from .kv import KV
 
@@ -47,6 +48,16 @@ class Agent:
     """Host and port of its HTTP API."""
     dns: str | None
     """Host and port of its DNS interface."""
+
+    @property
+    def host(self) -> str:
+        """The IP address of its HTTP API."""
+        return self.address.rpartition(":")[0].strip("[]")
+
+    @property
+    def port(self) -> int:
+        """The port of its HTTP API."""
+        return int(self.address.rpartition(":")[2])
 
     @property
     def url(self) -> str:
@@ -120,38 +131,23 @@ class Instance:
         return "http://" + self.address
 
 
-class FakeConsul:
-    """A running simulation of one agent or a cluster, from `fake_consul.start()` or a fixture."""
+class Cluster(ABC):
+    """The agents, data and faults of a simulation, in real or in virtual time."""
 
-    agents: Agents
+    agents: dict[str, Agent]
     """The agents by name."""
-    address: str
-    """The address for your application: the first client agent's, or else the first server's."""
-    environment: dict[str, str]
-    """The variables, such as `CONSUL_HTTP_ADDR`, that point clients and `fake-consul sim` here."""
-    seed: int
-    """The random seed. The same seed and the same calls produce the same run."""
-    clock: Clock
     faults: Faults
     journal: Journal
     kv: KV
 
-    def __init__(self, options: Sequence[str], seed: int) -> None:
-        self._process = Process(["-sim-seed", str(seed), *options])
-        self.seed = seed
-        self.environment = self._process.environment
-        self.address = self.environment["CONSUL_HTTP_ADDR"]
-        self._control = Control(self.environment["CONSUL_SIM_ADDR"], self._process)
-        self.agents = Agents(self._control, self._process.ready["agents"])
-        self.clock = Clock(self._control)
-        self.faults = Faults(self._control)
-        self.journal = Journal(self._control)
-        self.kv = KV(self._request_leader, self._token)
+    _LEADER_WAIT = "wait_for_leader()"
 
-    @property
-    def url(self) -> str:
-        """`address` as a URL."""
-        return "http://" + self.address
+    def __init__(self, control: Control, agents: dict[str, Agent]) -> None:
+        self._control = control
+        self.agents = agents
+        self.faults = Faults(control)
+        self.journal = Journal(control)
+        self.kv = KV(self._request_leader, self._token)
 
     @property
     def leader(self) -> str | None:
@@ -171,30 +167,6 @@ class FakeConsul:
         """Returns `/sim/v1/cluster`. With more than 60 agents, some are summarized in `groups`."""
         state: dict[str, Any] = self._control.call("GET", "/cluster")
         return state
-
-    def wait_until(self, condition: Callable[[], object], timeout: float = 30) -> None:
-        """Waits until the condition is true. Raises `TimeoutError` after `timeout` real seconds.
-
-        On a running asyncio loop, it raises `FakeConsulError`: use `wait_until_async`.
-        """
-        require_no_loop("wait_until")
-        self._wait_for(condition, timeout)
-
-    async def wait_until_async(self, condition: Callable[[], object], timeout: float = 30) -> None:
-        """Like `wait_until`, but lets other asyncio tasks run. The condition may be `async`."""
-        await self._wait_for_async(condition, timeout)
-
-    def wait_for_leader(self, timeout: float = 30) -> str:
-        """Waits until there is a leader, and returns its name.
-
-        On a running asyncio loop, it raises `FakeConsulError`: use `wait_for_leader_async`.
-        """
-        require_no_loop("wait_for_leader")
-        return self._wait_for(lambda: self.leader, timeout)
-
-    async def wait_for_leader_async(self, timeout: float = 30) -> str:
-        """Like `wait_for_leader`, but lets other asyncio tasks run."""
-        return str(await self._wait_for_async(lambda: self.leader, timeout))
 
     def register(
         self,
@@ -226,6 +198,102 @@ class FakeConsul:
                 f"{name} was not registered: {code} {body.decode(errors='replace')}"
             )
 
+    @abstractmethod
+    def _token(self) -> str:
+        """Returns the ACL token for the requests of `kv` and `register`."""
+
+    def _clock_hint(self) -> str:
+        return ""
+
+    def _running_agent(self) -> Agent:
+        datacenter = next(iter(self.agents.values())).datacenter
+        local = (agent for agent in self.agents.values() if agent.datacenter == datacenter)
+        for agent in sorted(local, key=lambda agent: agent.is_server):
+            # Request each agent by name, because `cluster()` summarizes large clusters.
+            (state,) = self._control.call("GET", "/cluster", query={"agents": agent.name})["agents"]
+            if state["process"] == "running":
+                return agent
+        raise FakeConsulError(f"No agent is running in {datacenter}.")
+
+    def _leader(self) -> dict[str, Any] | None:
+        agents: list[dict[str, Any]] = self.cluster()["agents"]
+        datacenter = agents[0]["datacenter"]
+        leaders = (
+            a
+            for a in agents
+            if a["leader"] and a["process"] == "running" and a["datacenter"] == datacenter
+        )
+        # A deposed leader considers itself the leader until it learns of the new term.
+        return max(leaders, key=lambda agent: agent["raft"]["term"], default=None)
+
+    def _request_leader(self, method: str, target: str, body: str | bytes | None) -> Response:
+        leader = self._leader()
+        if leader is None:
+            raise FakeConsulError(f"There is no leader. Wait for one with {self._LEADER_WAIT}.")
+        return self._request(self.agents[leader["name"]], method, target, body)
+
+    def _request(
+        self, agent: Agent, method: str, target: str, body: str | bytes | None
+    ) -> Response:
+        try:
+            return request(
+                agent.address, method, target, body, timeout=AGENT_TIMEOUT, token=self._token()
+            )
+        except OSError as error:
+            raise FakeConsulError(
+                f"{method} {target}: {agent.name} did not respond ({error}).{self._clock_hint()}"
+            ) from None
+
+
+class FakeConsul(Cluster):
+    """A running simulation of one agent or a cluster, from `fake_consul.start()` or a fixture."""
+
+    address: str
+    """The address for your application: the first client agent's, or else the first server's."""
+    environment: dict[str, str]
+    """The variables, such as `CONSUL_HTTP_ADDR`, that point clients and `fake-consul sim` here."""
+    seed: int
+    """The random seed. The same seed and the same calls produce the same run."""
+    clock: Clock
+
+    def __init__(self, options: Sequence[str], seed: int) -> None:
+        self._process = Process(["-sim-seed", str(seed), *options])
+        self.seed = seed
+        self.environment = self._process.environment
+        self.address = self.environment["CONSUL_HTTP_ADDR"]
+        control = HTTPControl(self.environment["CONSUL_SIM_ADDR"], self._process)
+        super().__init__(control, Agents(control, self._process.ready["agents"]))
+        self.clock = Clock(control)
+
+    @property
+    def url(self) -> str:
+        """`address` as a URL."""
+        return "http://" + self.address
+
+    def wait_until(self, condition: Callable[[], object], timeout: float = 30) -> None:
+        """Waits until the condition is true. Raises `TimeoutError` after `timeout` real seconds.
+
+        On a running asyncio loop, it raises `FakeConsulError`: use `wait_until_async`.
+        """
+        require_no_loop("wait_until")
+        self._wait_for(condition, timeout)
+
+    async def wait_until_async(self, condition: Callable[[], object], timeout: float = 30) -> None:
+        """Like `wait_until`, but lets other asyncio tasks run. The condition may be `async`."""
+        await self._wait_for_async(condition, timeout)
+
+    def wait_for_leader(self, timeout: float = 30) -> str:
+        """Waits until there is a leader, and returns its name.
+
+        On a running asyncio loop, it raises `FakeConsulError`: use `wait_for_leader_async`.
+        """
+        require_no_loop("wait_for_leader")
+        return self._wait_for(lambda: self.leader, timeout)
+
+    async def wait_for_leader_async(self, timeout: float = 30) -> str:
+        """Like `wait_for_leader`, but lets other asyncio tasks run."""
+        return str(await self._wait_for_async(lambda: self.leader, timeout))
+
     def reset(self) -> None:
         """Restarts with the same seed: no data, no faults, and a running clock."""
         self._control.call("POST", "/reset", {})
@@ -246,7 +314,7 @@ class FakeConsul:
         if death and error_type is None:
             raise FakeConsulError(death)
         if gap:
-            raise InconclusiveError(gap)
+            raise InconclusiveError(inconclusive(gap))
 
     def _unexpected_exit(self) -> str | None:
         """Returns an error message if the process has exited without a call to `stop()`."""
@@ -288,47 +356,8 @@ class FakeConsul:
         is_paused = self._control.call("GET", "/clock")["mode"] == "paused"
         return " The clock is paused." if is_paused else ""
 
-    def _running_agent(self) -> Agent:
-        datacenter = next(iter(self.agents.values())).datacenter
-        local = (agent for agent in self.agents.values() if agent.datacenter == datacenter)
-        for agent in sorted(local, key=lambda agent: agent.is_server):
-            # Request each agent by name, because `cluster()` summarizes large clusters.
-            (state,) = self._control.call("GET", "/cluster", query={"agents": agent.name})["agents"]
-            if state["process"] == "running":
-                return agent
-        raise FakeConsulError(f"No agent is running in {datacenter}.")
-
-    def _leader(self) -> dict[str, Any] | None:
-        agents: list[dict[str, Any]] = self.cluster()["agents"]
-        datacenter = agents[0]["datacenter"]
-        leaders = (
-            a
-            for a in agents
-            if a["leader"] and a["process"] == "running" and a["datacenter"] == datacenter
-        )
-        # A deposed leader considers itself the leader until it learns of the new term.
-        return max(leaders, key=lambda agent: agent["raft"]["term"], default=None)
-
     def _token(self) -> str:
         return self.environment.get("CONSUL_HTTP_TOKEN", "")
-
-    def _request_leader(self, method: str, target: str, body: str | bytes | None) -> Response:
-        leader = self._leader()
-        if leader is None:
-            raise FakeConsulError("There is no leader. Wait for one with wait_for_leader().")
-        return self._request(self.agents[leader["name"]], method, target, body)
-
-    def _request(
-        self, agent: Agent, method: str, target: str, body: str | bytes | None
-    ) -> Response:
-        try:
-            return request(
-                agent.address, method, target, body, timeout=AGENT_TIMEOUT, token=self._token()
-            )
-        except OSError as error:
-            raise FakeConsulError(
-                f"{method} {target}: {agent.name} did not respond ({error}).{self._clock_hint()}"
-            ) from None
 
 
 def start(
@@ -364,30 +393,35 @@ def start(
     - `paused`: starts with the clock paused.
     - `options`: other flags of `fake-consul agent`, such as `["-config-file", "consul.hcl"]`.
     """
+    flags = cluster_flags(
+        "-sim-", servers, clients, datacenters, from_, instances, consul_version, hcl
+    )
+    if paused:
+        flags.append("-sim-paused")
+    return FakeConsul([*flags, *options], secrets.randbelow(2**32) if seed is None else seed)
+
+
+def cluster_flags(
+    prefix: str,
+    servers: int,
+    clients: int | None,
+    datacenters: Mapping[str, int | str] | None,
+    from_: str | os.PathLike[str] | None,
+    instances: Mapping[str, int] | None,
+    consul_version: str | None,
+    hcl: str | None,
+) -> list[str]:
+    """Returns the flags for these arguments of `start`. `prefix` depends on the command."""
+    values: dict[str, object] = {"consul-version": consul_version}
     if datacenters is not None:
-        topology = [
-            "-sim-datacenters",
-            ",".join(f"{name}={size}" for name, size in datacenters.items()),
-        ]
+        values["datacenters"] = ",".join(f"{name}={size}" for name, size in datacenters.items())
     elif from_ is None:
-        clients = int(servers > 1) if clients is None else clients
-        topology = ["-sim-servers", str(servers), "-sim-clients", str(clients)]
-    else:
-        topology = []
+        values.update(servers=servers, clients=int(servers > 1) if clients is None else clients)
 
     if from_ is not None:
-        topology += ["-sim-from", os.fspath(from_)]
+        values["from"] = os.fspath(from_)
     if instances:
-        topology += [
-            "-sim-instances",
-            ",".join(f"{service}={count}" for service, count in instances.items()),
-        ]
+        values["instances"] = ",".join(f"{name}={count}" for name, count in instances.items())
 
-    if consul_version is not None:
-        topology += ["-sim-consul-version", consul_version]
-    if hcl is not None:
-        topology += ["-hcl", hcl]
-    if paused:
-        topology.append("-sim-paused")
-
-    return FakeConsul([*topology, *options], secrets.randbelow(2**32) if seed is None else seed)
+    flags = [f"{prefix}{name}={value}" for name, value in values.items() if value is not None]
+    return flags if hcl is None else [*flags, "-hcl", hcl]

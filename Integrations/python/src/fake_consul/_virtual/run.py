@@ -1,0 +1,191 @@
+# SPDX-License-Identifier: MIT
+"""One execution of a test's body, on a new cluster."""
+
+from __future__ import annotations
+
+import contextvars
+import random
+from collections.abc import Awaitable
+from dataclasses import replace
+from typing import Any, Callable
+
+from .._control import Control, Json, Rejected
+from ..errors import FakeConsulError, InconclusiveError
+from .failures import Failure
+from .loop import Loop
+from .network import Network
+from .scheduler import SECOND, Ended, Incarnation, Scheduler, escape, local
+from .simulator import Simulator
+
+__tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
+
+_MAX_LISTED_WAITS = 20
+
+_active: dict[Scheduler, Run] = {}
+
+
+def current_run() -> Run:
+    assert local.thread
+    if run := _active.get(local.thread.scheduler):
+        return run
+    local.thread.scheduler.abandon_thread()
+
+
+def current_process() -> Incarnation:
+    assert local.thread
+    return local.thread.process
+
+
+class Run(Control):
+    def __init__(
+        self, simulator: Simulator, description: Json, on_time: Callable[[float], None]
+    ) -> None:
+        self.description = description
+        self.seed = int(description["seed"])
+        self.entropy = random.Random(f"entropy {self.seed}")
+        self.scheduler = Scheduler(self.seed, self._step, self._did_end)
+        self.agents: dict[str, Json] = {agent["name"]: agent for agent in description["agents"]}
+        hosts = {a[key]: a["host"] for a in self.agents.values() for key in ("name", "node")}
+        self.network = Network(self.scheduler, hosts, description["agents"][0]["port"])
+        self.test = self.incarnation(None, description["default_agent"])
+        self.on_process: dict[str, Callable[[str], None]] = {}
+        self.gaps: list[str] = []
+        self.goals: dict[str, bool] = {}
+        self._simulator = simulator
+        self._on_time = on_time
+        self._loops: list[Loop] = []
+        self._context = contextvars.copy_context()
+        self._committed: dict[object, Json] = {}
+        self._reads: dict[str, Json] = {}
+
+    def incarnation(self, name: str | None, agent: str) -> Incarnation:
+        return Incarnation(name, self.agents[agent]["node"], self.agents[agent]["host"])
+
+    def execute(self, body: Callable[[], Awaitable[object]], time_limit: float) -> Json:
+        """Runs the body, and returns the simulator's response to the end of the run."""
+
+        def time_out() -> None:
+            waits = [wait for loop in self._living_loops() for wait in loop.waits()]
+            message = (
+                f"the test did not return within {time_limit:g}s of virtual time:"
+                + "".join(f"\n  {wait}" for wait in waits[:_MAX_LISTED_WAITS])
+                + "\nIf the test needs more time, pass a longer time_limit."
+            )
+            self.scheduler.end(Failure(message, "time limit"))
+
+        async def main() -> None:
+            try:
+                await body()
+            except InconclusiveError as error:
+                self.scheduler.abort(InconclusiveError(f"Seed {self.seed}: {error}"))
+            except BaseException as error:
+                self.scheduler.end(Failure.raised(error, "the test"))
+            self.scheduler.check()
+            self.scheduler.end(None)
+
+        self.scheduler.alarms[time_out] = round(time_limit * SECOND)
+        self.start_loop(main, self.test, "the test")
+        _active[self.scheduler] = self
+        try:
+            self.scheduler.run()
+        finally:
+            del _active[self.scheduler]
+            if self.scheduler.has_abandoned_thread:
+                self.network.close_all()
+
+        failure = self.scheduler.failure
+        return self._simulator.call(
+            "end",
+            failure=failure and {"message": failure.message, "identity": failure.identity},
+            gaps=self.gaps,
+            sometimes=list(self.goals),
+            reached=[goal for goal, is_reached in self.goals.items() if is_reached],
+        )
+
+    def start_loop(
+        self, main: Callable[[], Awaitable[object]], process: Incarnation, subject: str
+    ) -> None:
+        def target() -> None:
+            self._loops.append(loop := Loop(self.network, process))
+            self._context.copy().run(loop.run, main, subject)
+
+        self.scheduler.start(target, process)
+
+    def _living_loops(self) -> list[Loop]:
+        return [loop for loop in self._loops if loop.process.state != "dead"]
+
+    def _did_end(self) -> None:
+        """Adds the problems that are only certain at the end. They may have caused a failure."""
+        failure = self.scheduler.failure
+        if failure and failure.identity is None:
+            return
+
+        errors = [item for loop in self._living_loops() for item in loop.unhandled_errors.values()]
+        if errors:
+            earlier = Failure.raised(*errors[0])
+            text = f"{earlier.message}\nNothing has awaited that task."
+            if failure:
+                text = f"{failure.message}\nBefore that, {text}"
+            failure = replace(failure or earlier, message=text)
+        self.scheduler.failure = self.network.first_escape() or failure
+
+    # Operations of the protocol
+
+    def require_inside(self) -> None:
+        if local.thread is None or local.thread.scheduler is not self.scheduler:
+            cure = "Use `sim` only in the run that has received it, and not from real threads."
+            self.scheduler.end(escape("used the simulation from outside", cure))
+            raise FakeConsulError(cure)
+        if self.scheduler.has_ended:
+            self.scheduler.count_turn()
+            raise Ended
+
+    def committed(self, **query: str | None) -> Json:
+        self.require_inside()
+        key = tuple(query.items())
+        if key not in self._committed:
+            self._committed[key] = self._call("committed", **query)
+        return self._committed[key]
+
+    def change(self, op: str, /, **fields: Any) -> Json:
+        """Performs an operation after the earlier actions, and handles its immediate events."""
+        self.require_inside()
+        self._step(self.scheduler.now)
+        response = self._call(op, **fields)
+        self._step(self.scheduler.now)
+        if current_process().state != "running":
+            self.scheduler.wait(lambda: True)
+        return response
+
+    def _send(self, method: str, target: str, body: Json | None) -> tuple[int, str]:
+        self.require_inside()
+        if method != "GET":
+            response = self.change("control", method=method, target=target, body=body)
+        elif target in self._reads:
+            response = self._reads[target]
+        else:
+            response = self._reads[target] = self._call("control", method=method, target=target)
+        return response["status"], response["body"]
+
+    def _call(self, op: str, /, **fields: Any) -> Json:
+        try:
+            return self._simulator.call(op, **fields)
+        except Rejected:
+            raise
+        except FakeConsulError as error:
+            self.scheduler.abort(error)
+            raise
+
+    def _step(self, deadline: int) -> None:
+        response = self._call("step", until=deadline, actions=self.network.take_actions())
+        self._reads.clear()
+        self.scheduler.set_time(response["now"])
+        self._on_time(response["now"] / SECOND)
+
+        for event in response["events"]:
+            if event["event"] == "process":
+                self.on_process[event["name"]](event["state"])
+            elif event["event"] == "changed":
+                self._committed.clear()
+            else:
+                self.network.handle(event)

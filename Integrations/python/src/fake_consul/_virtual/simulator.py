@@ -1,0 +1,61 @@
+# SPDX-License-Identifier: MIT
+"""The client of the lockstep protocol."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import tempfile
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from typing import Any
+
+from .._binary import find_binary
+from .._control import Json, Rejected
+from ..errors import FakeConsulError
+
+__tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
+
+VERSION = 1
+
+
+class Simulator:
+    """A `fake-consul lockstep` process. It exits with this process, because its input ends."""
+
+    def __init__(self, flags: Sequence[str], environment: Mapping[str, str]) -> None:
+        self._log = tempfile.TemporaryFile()
+        self._process = subprocess.Popen(
+            [find_binary(), "lockstep", *flags],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=self._log,
+            env={**os.environ, **environment},
+            start_new_session=True,
+        )
+        assert self._process.stdin and self._process.stdout
+        self._input, self._output = self._process.stdin, self._process.stdout
+
+    def call(self, op: str, /, **fields: Any) -> Json:
+        """Performs an operation. Raises `Rejected` if it is invalid."""
+        with suppress(BrokenPipeError):
+            self._input.write(json.dumps({"op": op, **fields}).encode() + b"\n")
+            self._input.flush()
+
+        line = self._output.readline()
+        if not line.endswith(b"\n"):
+            status = self._process.wait()
+            log = os.pread(self._log.fileno(), 4000, 0).decode(errors="replace").strip()
+            raise FakeConsulError(f"The simulator exited with status {status}. {log}")
+
+        response: Json = json.loads(line)
+        if "error" in response:
+            raise Rejected(response["error"])
+        return response
+
+    def close(self) -> None:
+        self._process.kill()
+        self._process.wait()
+        for file in (self._input, self._output, self._log):
+            with suppress(BrokenPipeError):
+                file.close()

@@ -1,0 +1,64 @@
+# SPDX-License-Identifier: MIT
+"""The data that Consul has committed, for invariants."""
+
+from __future__ import annotations
+
+from base64 import b64decode
+from dataclasses import dataclass
+from typing import Callable
+
+from ._control import Json
+
+__tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
+
+
+@dataclass(frozen=True)
+class Pair:
+    """An entry of the KV store."""
+
+    key: str
+    value: bytes
+    session: str | None
+    """The ID of the session that holds the lock on the key."""
+    modify_index: int
+
+
+@dataclass(frozen=True)
+class ServiceEntry:
+    """An instance of a service in the catalog."""
+
+    id: str
+    node: str
+    host: str
+    """The service's address, or else its node's."""
+    port: int
+    passing: bool
+    """True if all of its checks and those of its node are passing."""
+
+
+class CommittedData:
+    """Every write that a server has applied, whether or not its client got a response.
+
+    Reading it sends no request, takes no virtual time and ignores ACLs. It works without a leader.
+    """
+
+    def __init__(self, read: Callable[..., Json]) -> None:
+        self._read = read
+
+    def pair(self, key: str) -> Pair | None:
+        """Returns a key's value and lock, or `None` if the key doesn't exist."""
+        return next((pair for pair in self.pairs(key) if pair.key == key), None)
+
+    def pairs(self, prefix: str = "") -> list[Pair]:
+        """Returns the pairs whose keys begin with the prefix, sorted by key."""
+        found = self._read(prefix=prefix)["keys"]
+        return [Pair(**{**pair, "value": b64decode(pair["value"])}) for pair in found]
+
+    def sessions(self) -> list[str]:
+        """Returns the IDs of all sessions, sorted."""
+        return list(self._read()["sessions"])
+
+    def instances(self, service: str, *, passing_only: bool = False) -> list[ServiceEntry]:
+        """Returns the instances of a service, sorted by node and ID."""
+        entries = [ServiceEntry(**entry) for entry in self._read(service=service)["instances"]]
+        return [entry for entry in entries if entry.passing or not passing_only]

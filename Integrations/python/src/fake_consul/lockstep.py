@@ -1,0 +1,268 @@
+# SPDX-License-Identifier: MIT
+"""The inside of a simulation test, in which asyncio code runs in virtual time."""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+from collections.abc import Awaitable, Coroutine
+from functools import partial
+from typing import Any, Callable, TypeVar
+
+from ._control import Json
+from ._values import duration_text
+from ._virtual.failures import CallSite, Failure
+from ._virtual.loop import Loop
+from ._virtual.run import Run, current_process
+from ._virtual.scheduler import SECOND, Incarnation
+from ._waiting import checked
+from .committed import CommittedData
+from .errors import FakeConsulError
+from .simulation import Agent, Cluster
+
+__tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
+
+T = TypeVar("T")
+
+_POLL_INTERVAL = 0.1
+_NOT_ASYNC = "Let it read your code's state or sim.committed, without awaiting."
+
+
+class Process:
+    """A process of your application, which faults can freeze, kill and restart.
+
+    The value that the process's function receives stands for one incarnation, from a start until
+    its death. The value that `Simulation.process` returns stands for whichever is the latest.
+    """
+
+    name: str
+    """The name by which faults select the process, and reports mention it."""
+    agent: Agent
+    """The agent on the same machine. The process also reaches it at `localhost:8500`."""
+
+    def __init__(self, name: str, agent: Agent, incarnation: Incarnation | None = None) -> None:
+        self.name = name
+        self.agent = agent
+        self._incarnation = incarnation
+
+    @property
+    def is_running(self) -> bool:
+        """False while the process is frozen or dead. Invariants use it to skip leftover state."""
+        return self._incarnation is not None and self._incarnation.state == "running"
+
+    def __repr__(self) -> str:
+        return f"<process {self.name} on {self.agent.name}>"
+
+
+class Simulation(Cluster):
+    """One run of a simulation test, with a new cluster. It is the test's argument `sim`."""
+
+    seed: int
+    """The seed, which picks the faults, the timing and the random numbers."""
+    servers: list[Agent]
+    """The servers of all datacenters."""
+    clients: list[Agent]
+    """The client agents of all datacenters."""
+    committed: CommittedData
+    """The data that the first datacenter has committed up to now."""
+
+    _LEADER_WAIT = 'eventually("a leader", lambda: sim.leader, within=60)'
+
+    def __init__(self, run: Run) -> None:
+        agents = [
+            Agent(a["name"], a["datacenter"], a["server"], f"{a['host']}:{a['port']}", None)
+            for a in run.agents.values()
+        ]
+        super().__init__(run, {agent.name: agent for agent in agents})
+        self._run = run
+        self._scheduler = run.scheduler
+        self.seed = run.seed
+        self.servers = [agent for agent in agents if agent.is_server]
+        self.clients = [agent for agent in agents if not agent.is_server]
+        self.committed = CommittedData(run.committed)
+
+    def __repr__(self) -> str:
+        return f"<simulation with seed {self.seed}>"
+
+    def committed_in(self, datacenter: str) -> CommittedData:
+        """Like `committed`, for another datacenter."""
+        return CommittedData(partial(self._run.committed, datacenter=datacenter))
+
+    def spawn(self, work: Awaitable[T]) -> asyncio.Future[T]:
+        """Starts a task, such as your service's main loop. The run fails as soon as it raises.
+
+        The task runs on the caller's event loop, and is cancelled when the test returns.
+        """
+        self._run.require_inside()
+        loop = asyncio.get_running_loop()
+        assert isinstance(loop, Loop)
+        return loop.supervise(work, f"the task spawned at {CallSite().place}")
+
+    def process(
+        self, name: str, main: Callable[[Process], Awaitable[object]], *, on: Agent
+    ) -> Process:
+        """Starts a process of your application on the machine of an agent:
+
+            sim.process("worker-1", lambda process: Worker().run(), on=sim.clients[0])
+            sim.faults.pause("worker-1", lifetime=30)
+
+        Each process has its own event loop, which keeps running after `main` has returned. A killed
+        process runs no cleanup, and `main` runs again after each restart, so create the process's
+        state inside it. Raises `FakeConsulError` if the name is invalid or taken.
+        """
+        if not callable(main):
+            raise TypeError("main must be an async function, because it runs after each restart.")
+        if name in self._run.on_process:
+            raise FakeConsulError(f"{name!r} is already the name of a process.")
+
+        handle = Process(name, on)
+
+        def follow(state: str) -> None:
+            if handle._incarnation is None or handle._incarnation.state == "dead":
+                started = handle._incarnation = self._run.incarnation(name, on.name)
+                start = partial(main, Process(name, on, started))
+                self._run.start_loop(start, started, f'the process "{name}"')
+            handle._incarnation.state = state
+
+        self._run.on_process[name] = follow
+        self._run.change("process", name=name, agent=on.name)
+        return handle
+
+    def always(self, name: str, condition: Callable[[], object]) -> None:
+        """Fails the run as soon as the condition is false or raises.
+
+        From now on, it is checked whenever a task suspends, and after every event. It must not
+        sleep or send requests.
+        """
+        site = CallSite()
+
+        def check() -> None:
+            if not checked(condition(), _NOT_ASYNC):
+                self._scheduler.end(site.failure(f'"{name}" was violated'))
+
+        self._add_check(check)
+
+    def sometimes(self, name: str, condition: Callable[[], object]) -> None:
+        """Fails the test unless the condition is true at some moment, in at least one seed.
+
+        Use it to check that the test covers the case that it was written for. The condition is
+        checked like that of `always`.
+        """
+        goals, goal = self._run.goals, CallSite().describe(f'"{name}"')
+
+        def check() -> None:
+            goals[goal] = goals[goal] or bool(checked(condition(), _NOT_ASYNC))
+
+        goals.setdefault(goal, False)
+        self._add_check(check)
+
+    def _add_check(self, check: Callable[[], None]) -> None:
+        self._run.require_inside()
+        self._scheduler.checks.append(check)
+        self._scheduler.check()
+
+    def eventually(
+        self, name: str, condition: Callable[[], object], *, within: float
+    ) -> Coroutine[Any, Any, None]:
+        """Waits until the condition is true, and fails the run after `within` virtual seconds.
+
+        The condition is checked after every event. It may be `async`, or send requests; then it is
+        checked every 100 ms. The run is inconclusive if the result is not awaited.
+        """
+        self._run.require_inside()
+        if not callable(condition):
+            raise TypeError("The condition must be a function, such as `lambda: worker.is_leader`.")
+
+        site = CallSite()
+        failure = site.failure(f'"{name}" was still false after {within:g}s')
+        gap = site.describe(f'"{name}"') + " was never true: await it in the test"
+        return self._required(gap, partial(self._wait_until, condition, within, failure))
+
+    async def _wait_until(
+        self, condition: Callable[[], object], limit: float, failure: Failure
+    ) -> None:
+        alarm = partial(self._scheduler.end, failure)
+        self._scheduler.alarms[alarm] = self._scheduler.now + round(limit * SECOND)
+        try:
+            result = await self._observe(condition, alarm)
+            while True:
+                while inspect.isawaitable(result):
+                    result = await result
+                if checked(result):
+                    return
+                await asyncio.sleep(_POLL_INTERVAL)
+                result = condition()
+        finally:
+            self._scheduler.alarms.pop(alarm, None)
+
+    async def _observe(self, condition: Callable[[], object], alarm: Callable[[], None]) -> object:
+        """Returns the condition's first result that is true or awaitable.
+
+        Another thread evaluates it, because a synchronous call may block this loop for a long time.
+        """
+        scheduler = self._scheduler
+        found = asyncio.get_running_loop().create_future()
+
+        def observe() -> None:
+            while not found.done():
+                start, result = scheduler.now, condition()
+                if inspect.isawaitable(result) or checked(result):
+                    if not inspect.isawaitable(result):
+                        scheduler.alarms.pop(alarm, None)
+                    if not found.done():
+                        found.set_result(result)
+                elif scheduler.now > start:
+                    scheduler.sleep(_POLL_INTERVAL)
+                else:
+                    scheduler.wait_for_change()
+
+        def target() -> None:
+            try:
+                observe()
+            except BaseException as error:
+                scheduler.end(Failure.raised(error, "a condition"))
+
+        result = condition()
+        if inspect.isawaitable(result) or checked(result):
+            return result
+        scheduler.start(target, current_process(), is_observer=True)
+        return await found
+
+    def random_faults(self, *kinds: str | Json, seconds: float) -> Coroutine[Any, Any, None]:
+        """Injects faults that the seed picks for some virtual seconds, and then undoes them.
+
+        The kinds are those of `Faults.random_faults`. The default is everything that a correct
+        client must survive. Start your processes first, so that they get faults too. The run is
+        inconclusive if the result is not awaited.
+        """
+        self._run.require_inside()
+        fault = {
+            "kind": "random_faults",
+            "kinds": kinds or ["defaults"],
+            "for": duration_text(seconds),
+        }
+
+        async def play() -> None:
+            schedule = self._run.change("random_faults", fault=fault)["id"]
+            try:
+                await asyncio.sleep(seconds)
+            finally:
+                if not self._scheduler.has_ended:
+                    self._run.undo(schedule)
+
+        gap = CallSite().describe("random_faults") + " did not finish: await it in the test"
+        return self._required(gap, play)
+
+    def _required(self, gap: str, work: Callable[[], Awaitable[Any]]) -> Coroutine[Any, Any, None]:
+        """Makes the run inconclusive unless the work completes, even if it never starts."""
+
+        async def complete() -> None:
+            await work()
+            if not self._scheduler.has_ended:
+                self._run.gaps.remove(gap)
+
+        self._run.gaps.append(gap)
+        return complete()
+
+    def _token(self) -> str:
+        return str(self._run.description["token"])

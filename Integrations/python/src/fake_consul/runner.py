@@ -1,0 +1,175 @@
+# SPDX-License-Identifier: MIT
+"""Runs a simulation test once for each seed."""
+
+from __future__ import annotations
+
+import gc
+import os
+import random
+import shlex
+import sys
+from collections.abc import Awaitable, Iterable, Mapping, Sequence
+from contextlib import closing
+from dataclasses import dataclass, field
+from typing import Any, Callable
+
+from ._control import Json
+from ._values import parse_time
+from ._virtual.failures import Failure
+from ._virtual.run import Run
+from ._virtual.scheduler import local
+from ._virtual.simulator import VERSION, Simulator
+from .errors import FakeConsulError, InconclusiveError, SimulationFailed
+from .lockstep import Simulation
+from .simulation import cluster_flags
+
+__tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
+
+Body = Callable[[Simulation], Awaitable[object]]
+
+_ADVICE = (
+    "Look for state that outlives a run, such as fixtures, singletons, caches and files, and for "
+    "code that depends on id() or on the order of a set of objects."
+)
+_HASH_ADVICE = (
+    "That requires that no set of strings decides the order of requests. Otherwise, set "
+    "PYTHONHASHSEED=0 and search again."
+)
+
+
+@dataclass(frozen=True)
+class SimulationReport:
+    """The result of a simulation test that has not failed."""
+
+    summary: str
+    """What the clients went through, such as `2 seeds, 90 requests (4 errors), 7 faults`."""
+    traces: dict[int, str]
+    """For each seed, a hash of the cluster's events and of every byte that your code has sent."""
+
+
+@dataclass(frozen=True)
+class Framework:
+    """What a test framework contributes to a simulation test."""
+
+    name: str
+    command: str
+    environment: Mapping[str, str] = field(default_factory=dict)
+    outcomes: tuple[type[BaseException], ...] = ()
+    """The exceptions that end a test without failing it, such as a skip."""
+    before_reported_run: Callable[[], None] = lambda: None
+
+
+def simulate(
+    body: Body,
+    *,
+    seeds: Iterable[int] = (1,),
+    servers: int = 3,
+    clients: int | None = None,
+    datacenters: Mapping[str, int | str] | None = None,
+    from_: str | os.PathLike[str] | None = None,
+    instances: Mapping[str, int] | None = None,
+    consul_version: str | None = None,
+    hcl: str | None = None,
+    options: Sequence[str] = (),
+    time_limit: float = 3600,
+    allow_inconclusive: bool = False,
+    simulates_telemetry: bool = False,
+    _framework: Framework | None = None,
+) -> SimulationReport:
+    """Runs an async function in virtual time, once for each seed, until it fails.
+
+    With pytest, pass the same arguments to the marker `consul_simulation` instead. Each run gets a
+    new cluster, and a failing seed runs again to shrink its faults, so create all state in `body`.
+
+    - `seeds`: such as `range(200)`. The variable `FAKE_CONSUL_SEED` replaces them.
+    - `servers` to `hcl`: the cluster, as for `start`.
+    - `options`: other flags of `fake-consul lockstep`, such as `["-config-file", "consul.hcl"]`.
+    - `time_limit`: the virtual seconds after which a body that hasn't returned fails.
+    - `allow_inconclusive`: accepts a test that lacks evidence, such as one without requests.
+    - `simulates_telemetry`: makes the agents collect logs and metrics, which takes longer.
+
+    Raises `SimulationFailed` with the shrunk faults and a timeline, `InconclusiveError`, or
+    `FakeConsulError` if the cluster can't start.
+    """
+    from ._virtual import overrides  # Only simulation tests pay for its imports.
+
+    if local.thread:
+        raise FakeConsulError("simulate() can't be called inside a simulation.")
+    if isinstance(seeds, int):
+        raise TypeError(f"seeds must be a collection, such as range({seeds}) or [{seeds}].")
+
+    framework = _framework or _default_framework(body)
+    hash_seed = os.environ.get("PYTHONHASHSEED", "")
+    command = (f"PYTHONHASHSEED={hash_seed} " if hash_seed.isdigit() else "") + framework.command
+    flags = cluster_flags("-", servers, clients, datacenters, from_, instances, consul_version, hcl)
+    travel = _time_machine().travel
+    traces: dict[int, str] = {}
+    first = last = None
+
+    with closing(Simulator([*flags, *options], framework.environment)) as simulator:
+        response = simulator.call(
+            "begin",
+            version=VERSION,
+            seeds=list(seeds),
+            name=framework.name,
+            command=command,
+            advice=_ADVICE,
+            allow_inconclusive=allow_inconclusive,
+            simulates_telemetry=simulates_telemetry,
+        )
+        with overrides.installed():
+            while description := response.get("run"):
+                if description["final"]:
+                    framework.before_reported_run()
+                response, last = _run_once(body, simulator, description, time_limit, travel)
+                gc.collect()
+
+                first = first or last
+                traces[int(description["seed"])] = response["trace"]
+                if last and isinstance(last.error, framework.outcomes):
+                    raise last.error
+
+    result = response["result"]
+    message = result["message"].rstrip()
+    if result["verdict"] == "failed":
+        if result["repeats"] and not hash_seed.isdigit():
+            message += "\n" + _HASH_ADVICE
+        failure = last if result["repeats"] else first
+        raise SimulationFailed(message).with_traceback(failure.traceback if failure else None)
+    if result["verdict"] == "inconclusive" and not allow_inconclusive:
+        raise InconclusiveError(f"{message} To accept that, pass allow_inconclusive=True.")
+    return SimulationReport(message, traces)
+
+
+def _run_once(
+    body: Body, simulator: Simulator, description: Json, time_limit: float, travel: Any
+) -> tuple[Json, Failure | None]:
+    start = parse_time(description["start"]).timestamp()
+    with travel(start, tick=False) as clock:
+        run = Run(simulator, description, lambda elapsed: clock.move_to(start + elapsed))
+        sim = Simulation(run)
+
+        async def main() -> None:
+            await body(sim)
+            if gap := sim.faults._first_gap():
+                run.gaps.append(gap)
+
+        random.seed(run.seed)
+        return run.execute(main, time_limit), run.scheduler.failure
+
+
+def _default_framework(body: Body) -> Framework:
+    test = os.environ.get("PYTEST_CURRENT_TEST", "").rpartition(" ")[0]
+    command = ["pytest", test] if test else ["python", *sys.argv]
+    return Framework(getattr(body, "__name__", "test"), shlex.join(command))
+
+
+def _time_machine() -> Any:
+    try:
+        import time_machine
+    except ImportError:
+        raise FakeConsulError(
+            "Simulation tests need the extra `simulation` of this package, or: "
+            "pip install time-machine"
+        ) from None
+    return time_machine

@@ -1,0 +1,260 @@
+# SPDX-License-Identifier: MIT
+"""Every way in which a simulation test doesn't pass."""
+
+import asyncio
+import itertools
+import os
+import socket
+import subprocess
+import sys
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import aiohttp
+import consul
+import pytest
+import requests
+
+from fake_consul import FakeConsulError, InconclusiveError, SimulationFailed, actions, simulate
+from fake_consul._virtual import scheduler
+
+EARLIER_LOCK = threading.Lock()
+EARLIER_POOL = ThreadPoolExecutor()
+
+
+def report(body, **settings):
+    with pytest.raises(SimulationFailed) as failure:
+        simulate(body, **settings)
+    return str(failure.value)
+
+
+async def fail_soon():
+    await asyncio.sleep(1)
+    raise ValueError("planted")
+
+
+def test_an_invariant_sees_a_state_that_lasts_no_time():
+    async def body(sim):
+        state = [True]
+        sim.always("true", lambda: state[0])
+        state[0] = False
+        await asyncio.sleep(0)
+        state[0] = True
+
+    assert '"true" was violated (test_failures.py:' in report(body)
+
+
+def test_an_invariant_sees_commits_while_all_tasks_sleep():
+    async def body(sim):
+        consul.Consul().session.create(ttl=10)
+        sim.always("a session", lambda: sim.committed.sessions())
+        await asyncio.sleep(100)
+
+    assert "failed after 20." in report(body)
+
+
+@pytest.mark.parametrize(
+    "condition, text",
+    [
+        (fail_soon, "always true"),
+        (lambda: time.sleep(1), "must not sleep"),
+        (lambda: 1 / 0, "Zero"),
+    ],
+)
+def test_an_invariant_that_cannot_be_evaluated_fails(condition, text):
+    async def body(sim):
+        sim.always("broken", condition)
+
+    assert text in report(body)
+
+
+@pytest.mark.parametrize(
+    "condition", [lambda: False, lambda: asyncio.sleep(1), lambda: asyncio.sleep(9, True)]
+)
+def test_eventually_fails_at_its_deadline(condition):
+    async def body(sim):
+        await sim.eventually("done", condition, within=5)
+
+    assert 'after 5.000s: "done" was still false after 5s' in report(body)
+
+
+def test_sometimes_needs_one_seed():
+    async def body(sim):
+        consul.Consul().kv.get("k")
+        sim.sometimes("seed 2", lambda: sim.seed == 2)
+
+    assert simulate(body, seeds=[1, 2, 3]).summary == "3 seeds, 3 requests, 0 faults"
+    assert "was true in no seed" in report(body, seeds=[1, 3])
+
+
+@pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
+@pytest.mark.parametrize(
+    "step, text",
+    [
+        (lambda sim: sim.eventually("x", lambda: False, within=1), "await it"),
+        (lambda sim: sim.random_faults(seconds=60), "await it"),
+        (lambda sim: sim.faults.wire(actions.reset(), path="/v1/kv/other"), "no request"),
+        (lambda sim: consul.Consul().agent.agent.http.get(str, "/v1/agent/metrics"), "telemetry"),
+    ],
+)
+def test_a_check_that_was_not_made_is_inconclusive(step, text):
+    async def body(sim):
+        step(sim)
+        consul.Consul().kv.get("k")
+
+    with pytest.raises(InconclusiveError, match=text):
+        simulate(body)
+
+
+def test_faults_without_requests_are_inconclusive():
+    async def body(sim):
+        sim.kv["k"] = "v"
+        await sim.random_faults(seconds=60)
+
+    with pytest.raises(InconclusiveError, match="sent no request"):
+        simulate(body, seeds=range(3))
+
+
+@pytest.mark.parametrize(
+    "start",
+    [
+        lambda sim: sim.spawn(fail_soon()),
+        lambda sim: asyncio.create_task(fail_soon()),
+        lambda sim: bool(asyncio.create_task(fail_soon())),
+        lambda sim: sim.process("worker", lambda _: fail_soon(), on=sim.clients[0]),
+        lambda sim: asyncio.get_running_loop().call_later(1, int, "planted"),
+    ],
+)
+def test_an_exception_in_the_background_fails_the_run(start):
+    async def body(sim):
+        sim.kept = start(sim)
+        await asyncio.sleep(5)
+
+    assert "raised ValueError" in report(body)
+
+
+@pytest.mark.consul_simulation(allow_inconclusive=True)
+async def test_an_exception_that_is_handled_later_does_not_fail_the_run(sim):
+    task = asyncio.create_task(fail_soon())
+    await asyncio.sleep(5)
+    with pytest.raises(ValueError):
+        await task
+
+
+async def get(url):
+    async with aiohttp.ClientSession() as session:
+        await session.get(url)
+
+
+@pytest.mark.parametrize(
+    "leave, text",
+    [
+        (lambda: socket.create_connection(("localhost", 6379)), "connected to 127.0.0.1:6379"),
+        (lambda: get("http://127.9.9.9"), "connected to 127.9.9.9:80"),
+        (lambda: get("http://db.invalid"), "looked up the host 'db.invalid'"),
+        (lambda: socket.socket(socket.AF_UNIX).connect("db.sock"), "used the real socket"),
+        (lambda: socket.socketpair()[0].recv(1), "used a real socket"),
+        (lambda: socket.socket(type=socket.SOCK_DGRAM).sendto(b"", ("127.0.0.1", 9)), "used UDP"),
+        (lambda: requests.get("https://localhost:8500"), "used TLS"),
+        (lambda: threading.Timer(1, print).start(), "started a thread"),
+        (lambda: EARLIER_POOL.submit(print), "used a thread pool"),
+        (lambda: subprocess.run(["true"]), "started a subprocess"),
+        (lambda: os.system("true"), "started a subprocess"),
+        (lambda: asyncio.create_subprocess_exec("true"), "started a subprocess"),
+        (lambda: asyncio.new_event_loop(), "created another event loop"),
+    ],
+)
+def test_leaving_the_simulation_is_reported_even_if_the_error_is_caught(leave, text):
+    async def body(sim):
+        try:
+            await leave()
+        except BaseException:
+            pass
+
+    message = report(body)
+    assert message.startswith("The run cannot be repeated, because the code at test_failures.py:")
+    assert text in message
+
+
+def spin():
+    while True:
+        time.monotonic()
+
+
+@pytest.mark.parametrize("stall", [spin, EARLIER_LOCK.acquire])
+def test_code_that_never_waits_is_reported(monkeypatch, stall):
+    async def body(sim):
+        monkeypatch.setattr(scheduler, "STALL_TIMEOUT", 0.2)
+        stall()
+
+    with EARLIER_LOCK:
+        assert "ran or blocked for 0.2 real seconds in seed 1" in report(body)
+
+
+def test_a_busy_loop_fails(monkeypatch):
+    async def body(sim):
+        while True:
+            await asyncio.sleep(0)
+
+    monkeypatch.setattr(scheduler, "MAX_TURNS_PER_INSTANT", 1000)
+    assert "no time can pass" in report(body)
+
+
+def test_a_deadlock_lists_the_waiting_tasks():
+    async def body(sim):
+        await asyncio.Event().wait()
+
+    assert "a task of the test waits at test_failures.py:" in report(body, time_limit=60)
+
+
+@pytest.mark.consul_simulation(seeds=range(3))
+@pytest.mark.parametrize("sleep", [asyncio.sleep, lambda seconds: time.sleep(seconds)])
+async def test_a_task_that_ignores_the_end_does_not_hang(sim, sleep):
+    async def main(process):
+        while True:
+            try:
+                await sleep(1)
+            except BaseException:
+                pass
+
+    sim.process("worker", main, on=sim.clients[0])
+    assert consul.Consul().kv.put("k", "v")
+
+
+def test_a_failure_that_depends_on_outside_state_gets_no_command():
+    counter = itertools.count()
+
+    async def body(sim):
+        consul.Consul().kv.put("k", str(next(counter)))
+        raise ValueError
+
+    message = report(body)
+    assert "took a different course" in message
+    assert "Repeat it with" not in message
+
+
+def test_the_test_ends_when_the_simulator_dies():
+    async def body(sim):
+        sim._run._simulator._process.kill()
+        while True:
+            await asyncio.sleep(1)
+
+    with pytest.raises(FakeConsulError, match="exited with status -9"):
+        simulate(body, time_limit=1e8)
+
+
+def test_the_simulator_ends_when_the_test_dies():
+    # The simulator inherits a pipe, which ends when it exits.
+    program = """if True:
+        import os, fake_consul, sys, tempfile
+        tempfile.TemporaryFile = lambda: sys.stdout
+        async def body(sim): os.kill(os.getpid(), 9)
+        fake_consul.simulate(body)
+    """
+    assert subprocess.run([sys.executable, "-c", program], capture_output=True).returncode == -9
+
+
+def test_an_invalid_cluster_is_an_error():
+    with pytest.raises(FakeConsulError, match="consul.version"):
+        simulate(lambda sim: asyncio.sleep(0), consul_version="0.1")
