@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulTestSupport
+import Testing
+
+@testable import FakeConsul
+
+struct LockstepTestTests {
+    private let failure = JSONValue.object(merging: ["message": "it broke", "identity": "a"])
+
+    /// Performs all runs, and returns the result.
+    private func result(of driver: LockstepDriver, _ run: () throws -> JSONMembers) throws -> JSONValue {
+        while true {
+            if let result = try driver.call("end", run())["result"] {
+                return result
+            }
+        }
+    }
+
+    /// Runs a client that fails if its connection breaks.
+    private func fragileResult(_ environment: [String: String] = [:]) throws -> JSONValue {
+        let driver = try LockstepDriver(seeds: Array(1...50), environment: environment)
+        return try result(of: driver) {
+            _ = try driver.connect()
+            try driver.call(
+                "random_faults",
+                ["fault": JSONValue.object(merging: ["kind": "random_faults", "for": "1m"])]
+            )
+            return try driver.read() == "reset" ? ["failure": failure] : [:]
+        }
+    }
+
+    @Test func failure_isShrunk_andItsCommandRepeatsIt() throws {
+        let first = try fragileResult()
+        expectEqual(first["repeats"], .bool(true))
+        expect(first.text("message"), contains: "Faults that cause it (1 of ")
+
+        let command = try require(first.text("message").firstMatch(of: /SEED=(\d+) FAKE_CONSUL_FAULTS=(\d+) run-it/))
+        let second = try fragileResult(["FAKE_CONSUL_SEED": "\(command.1)", "FAKE_CONSUL_FAULTS": "\(command.2)"])
+        let timelines = try [first, second].map { try require($0.text("message").cut(at: "Timeline:")).1 }
+        expectEqual(timelines[1], timelines[0])
+    }
+
+    @Test func failure_hasNoCommand_whenTheRerunSendsOtherBytes() throws {
+        let driver = try LockstepDriver()
+        var count = 0
+        let result = try result(of: driver) {
+            count += 1
+            try driver.fetch("GET /v1/kv/k?\(count)")
+            return ["failure": failure]
+        }
+
+        expectEqual(result["repeats"], .bool(false))
+        expect(result.text("message"), contains: "took a different course")
+    }
+
+    @Test(arguments: [
+        (#"{"op": "end"}"#, true, "passed: 1 seed, 1 request"),
+        (#"{"op": "end"}"#, false, "inconclusive: The test is inconclusive: the code under test sent no request"),
+        (#"{"op": "end", "gaps": ["a"]}"#, true, "inconclusive: Seed 1 is inconclusive: a."),
+        (#"{"op": "end", "sometimes": ["a", "b"], "reached": ["a"]}"#, true, "failed: b was true in no seed"),
+        (#"{"op": "end", "failure": {"message": "a"}}"#, true, "failed: The run cannot be repeated, because a"),
+    ])
+    func verdict_followsTheEvidence(_ end: String, sendsRequest: Bool, _ expected: String) throws {
+        let driver = try LockstepDriver()
+        if sendsRequest {
+            try driver.fetch("GET /v1/kv/k")
+        }
+
+        let result = try require(driver.send(end)["result"])
+        expect("\(result.text("verdict")): \(result.text("message"))", contains: expected)
+    }
+}
