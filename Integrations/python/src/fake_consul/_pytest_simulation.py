@@ -7,9 +7,12 @@ import inspect
 import logging
 import os
 import shlex
+import subprocess
 import sys
 from bdb import BdbQuit
-from collections.abc import Generator
+from collections.abc import Generator, Iterator, Mapping
+from contextlib import contextmanager, suppress
+from functools import partial
 from typing import Any, NoReturn
 from unittest import SkipTest
 
@@ -31,6 +34,9 @@ _OUTCOMES = (
     SkipTest,
     BdbQuit,
 )
+_LAUNCH_TIMEOUT = 120
+
+_shared_fixtures = pytest.StashKey[set[str]]()
 
 
 class _Placeholder:
@@ -42,6 +48,7 @@ class _Placeholder:
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    config.stash[_shared_fixtures] = set()
     config.addinivalue_line(
         "markers",
         f"{_MARKER}(seeds, servers, clients, ...): run this async test in virtual time, once for "
@@ -68,13 +75,24 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> Generator[None, Any, None
 
 
 def _simulate(item: pytest.Function, function: Any, arguments: dict[str, Any]) -> None:
-    # pytest-asyncio has already wrapped the test.
-    test = inspect.unwrap(function, stop=inspect.iscoroutinefunction)
-    if not inspect.iscoroutinefunction(test):
+    if not inspect.iscoroutinefunction(inspect.unwrap(function, stop=inspect.iscoroutinefunction)):
         raise TypeError(f"A test with the marker {_MARKER} must be an async function.")
 
+    # pytest-asyncio has already wrapped the test, to run it on its own loop.
+    test = inspect.unwrap(function, stop=lambda wrapper: not _is_from_pytest_asyncio(wrapper))
+    monkeypatch = pytest.MonkeyPatch()
+
     async def body(sim: Simulation) -> None:
-        await test(**({**arguments, "sim": sim} if "sim" in arguments else arguments))
+        own = {"sim": sim, "monkeypatch": monkeypatch}
+        await test(**{name: own.get(name, value) for name, value in arguments.items()})
+
+    @contextmanager
+    def around_run(is_reported: bool) -> Iterator[None]:
+        _discard_output(is_reported)
+        try:
+            yield
+        finally:
+            monkeypatch.undo()
 
     settings: dict[str, Any] = {}
     for marker in reversed(list(item.iter_markers(_MARKER))):
@@ -83,22 +101,55 @@ def _simulate(item: pytest.Function, function: Any, arguments: dict[str, Any]) -
         settings.update(marker.kwargs)
 
     path = os.path.relpath(item.path, item.config.invocation_params.dir)
+    selector = f"{path}::{item.nodeid.partition('::')[2]}"
+    shares_fixtures = not item.config.stash[_shared_fixtures].isdisjoint(item.fixturenames)
     seed = item.config.getoption("--sim-seed")
     framework = Framework(
         name=item.name,
-        command=shlex.join(["pytest", f"{path}::{item.nodeid.partition('::')[2]}"]),
+        command=shlex.join(["pytest", selector]),
         environment={} if seed is None else {"FAKE_CONSUL_SEED": str(seed)},
         outcomes=_OUTCOMES,
-        before_reported_run=_separate_output,
+        around_run=around_run,
+        launch=None if shares_fixtures else partial(_launch, item.config, selector),
     )
     report = simulate(body, **settings, _framework=framework)
     item.user_properties.append((_SUMMARY, report.summary))
 
 
-def _separate_output() -> None:
-    logging.getLogger("fake_consul").critical(_SEPARATOR)
-    print(_SEPARATOR)
-    print(_SEPARATOR, file=sys.stderr)
+def _is_from_pytest_asyncio(function: Any) -> bool:
+    return str(getattr(function, "__globals__", {}).get("__name__")).startswith("pytest_asyncio")
+
+
+def pytest_fixture_setup(fixturedef: Any, request: pytest.FixtureRequest) -> None:
+    """Records the fixtures that a second pytest could destroy, such as a test database."""
+    is_harmless = fixturedef.func.__module__.startswith(("_pytest", "pytest_asyncio", "anyio"))
+    if fixturedef.scope != "function" and not is_harmless:
+        request.config.stash[_shared_fixtures].add(fixturedef.argname)
+
+
+def _launch(config: pytest.Config, selector: str, variables: Mapping[str, str]) -> None:
+    # Without the user's options, it doesn't overwrite reports or coverage data.
+    inherited = {name: text for name, text in os.environ.items() if not name.startswith("PYTEST_")}
+    with suppress(subprocess.TimeoutExpired):
+        subprocess.run(
+            [sys.executable, "-m", "pytest", "-o", "addopts=", "-p", "no:cacheprovider", selector],
+            cwd=config.invocation_params.dir,
+            env={**inherited, **variables},
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            timeout=_LAUNCH_TIMEOUT,
+        )
+
+
+def _discard_output(is_reported: bool) -> None:
+    # Captured records would also keep the sockets of earlier runs alive.
+    for handler in logging.root.handlers:
+        if type(handler).__module__.startswith("_pytest"):
+            getattr(handler, "clear", lambda: None)()
+
+    if is_reported:
+        print(_SEPARATOR)
+        print(_SEPARATOR, file=sys.stderr)
 
 
 @pytest.hookimpl(hookwrapper=True)

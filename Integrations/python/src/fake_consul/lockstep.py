@@ -131,8 +131,8 @@ class Simulation(Cluster):
     def always(self, name: str, condition: Callable[[], object]) -> None:
         """Fails the run as soon as the condition is false or raises.
 
-        From now on, it is checked whenever a task suspends, and after every event. It must not
-        sleep or send requests.
+        From now on, it is checked whenever a task suspends, after every event, and every second.
+        It must not sleep or send requests.
         """
         site = CallSite()
 

@@ -9,10 +9,11 @@ import random
 import shlex
 import sys
 from collections.abc import Awaitable, Iterable, Mapping, Sequence
-from contextlib import closing
+from contextlib import AbstractContextManager, closing, nullcontext
 from dataclasses import dataclass, field
 from typing import Any, Callable
 
+from . import _repeating
 from ._control import Json
 from ._values import parse_time
 from ._virtual.failures import Failure
@@ -27,14 +28,8 @@ __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
 Body = Callable[[Simulation], Awaitable[object]]
 
-_ADVICE = (
-    "Look for state that outlives a run, such as fixtures, singletons, caches and files, and for "
-    "code that depends on id() or on the order of a set of objects."
-)
-_HASH_ADVICE = (
-    "That requires that no set of strings decides the order of requests. Otherwise, set "
-    "PYTHONHASHSEED=0 and search again."
-)
+_INHERITED = dict(os.environ)
+_MAX_TIME_LIMIT = 315_360_000
 
 
 @dataclass(frozen=True)
@@ -56,7 +51,9 @@ class Framework:
     environment: Mapping[str, str] = field(default_factory=dict)
     outcomes: tuple[type[BaseException], ...] = ()
     """The exceptions that end a test without failing it, such as a skip."""
-    before_reported_run: Callable[[], None] = lambda: None
+    around_run: Callable[[bool], AbstractContextManager[object]] = nullcontext
+    """Encloses each run. The argument is true for the run that a report describes."""
+    launch: _repeating.Launcher | None = None
 
 
 def simulate(
@@ -97,10 +94,10 @@ def simulate(
         raise FakeConsulError("simulate() can't be called inside a simulation.")
     if isinstance(seeds, int):
         raise TypeError(f"seeds must be a collection, such as range({seeds}) or [{seeds}].")
+    if not 0 < time_limit <= _MAX_TIME_LIMIT:
+        raise ValueError("time_limit must be positive, and at most ten years.")
 
     framework = _framework or _default_framework(body)
-    hash_seed = os.environ.get("PYTHONHASHSEED", "")
-    command = (f"PYTHONHASHSEED={hash_seed} " if hash_seed.isdigit() else "") + framework.command
     flags = cluster_flags("-", servers, clients, datacenters, from_, instances, consul_version, hcl)
     travel = _time_machine().travel
     traces: dict[int, str] = {}
@@ -112,16 +109,17 @@ def simulate(
             version=VERSION,
             seeds=list(seeds),
             name=framework.name,
-            command=command,
-            advice=_ADVICE,
+            command=framework.command,
+            advice=_repeating.ADVICE,
             allow_inconclusive=allow_inconclusive,
             simulates_telemetry=simulates_telemetry,
         )
-        with overrides.installed():
+        with overrides.installed(_INHERITED):
             while description := response.get("run"):
-                if description["final"]:
-                    framework.before_reported_run()
-                response, last = _run_once(body, simulator, description, time_limit, travel)
+                with framework.around_run(description["final"]):
+                    response, last = _run_once(body, simulator, description, time_limit, travel)
+                if _repeating.hand_in(last):
+                    return SimulationReport("", {})
                 gc.collect()
 
                 first = first or last
@@ -132,10 +130,13 @@ def simulate(
     result = response["result"]
     message = result["message"].rstrip()
     if result["verdict"] == "failed":
-        if result["repeats"] and not hash_seed.isdigit():
-            message += "\n" + _HASH_ADVICE
         failure = last if result["repeats"] else first
-        raise SimulationFailed(message).with_traceback(failure.traceback if failure else None)
+        if failure is None:
+            raise SimulationFailed(message)
+        if result["repeats"]:
+            message = _repeating.confirmed(message, failure, framework.launch)
+        cause = failure.error and failure.error.__cause__
+        raise SimulationFailed(message).with_traceback(failure.traceback) from cause
     if result["verdict"] == "inconclusive" and not allow_inconclusive:
         raise InconclusiveError(f"{message} To accept that, pass allow_inconclusive=True.")
     return SimulationReport(message, traces)

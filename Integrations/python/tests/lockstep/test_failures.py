@@ -124,6 +124,10 @@ def test_faults_without_requests_are_inconclusive():
         lambda sim: bool(asyncio.create_task(fail_soon())),
         lambda sim: sim.process("worker", lambda _: fail_soon(), on=sim.clients[0]),
         lambda sim: asyncio.get_running_loop().call_later(1, int, "planted"),
+        lambda sim: asyncio.gather(fail_soon(), asyncio.sleep(100)),
+        lambda sim: asyncio.get_running_loop().run_in_executor(None, int, "planted"),
+        lambda sim: ThreadPoolExecutor().submit(int, "planted"),
+        lambda sim: asyncio.run_coroutine_threadsafe(fail_soon(), asyncio.get_running_loop()),
     ],
 )
 def test_an_exception_in_the_background_fails_the_run(start):
@@ -140,6 +144,85 @@ async def test_an_exception_that_is_handled_later_does_not_fail_the_run(sim):
     await asyncio.sleep(5)
     with pytest.raises(ValueError):
         await task
+
+
+async def kill_afterwards(sim):
+    async def main(process):
+        sim.kept = asyncio.create_task(fail_soon())
+
+    sim.process("worker", main, on=sim.clients[0])
+    await asyncio.sleep(5)
+    sim.faults.crash("worker")
+
+
+async def cancel_afterwards(sim):
+    task = asyncio.create_task(fail_soon())
+    await asyncio.sleep(5)
+    task.cancel()
+    await asyncio.gather(task, return_exceptions=True)
+
+
+async def return_at_once(sim):
+    async def fail():
+        done.set()
+        raise ValueError
+
+    done = asyncio.Event()
+    sim.spawn(fail())
+    await done.wait()
+
+
+async def wait_for_the_others(sim):
+    sim.spawn(asyncio.gather(fail_soon(), asyncio.sleep(1000), return_exceptions=True))
+    await asyncio.sleep(100)
+
+
+@pytest.mark.parametrize(
+    "body", [kill_afterwards, cancel_afterwards, return_at_once, wait_for_the_others]
+)
+def test_an_exception_cannot_be_hidden(body):
+    assert "raised ValueError" in report(body)
+
+
+def test_a_leaked_cancellation_fails_a_spawned_task():
+    async def work():
+        future = asyncio.Future()
+        future.cancel()
+        await future
+
+    async def body(sim):
+        sim.spawn(work())
+        await asyncio.sleep(1)
+
+    assert "raised CancelledError" in report(body)
+
+
+@pytest.mark.consul_simulation(allow_inconclusive=True)
+async def test_abandoned_and_pending_results_do_not_fail_the_run(sim):
+    with pytest.raises(asyncio.TimeoutError):
+        await asyncio.wait_for(asyncio.to_thread(lambda: time.sleep(2) or 1 / 0), 1)
+    sim.spawn(asyncio.sleep(100)).cancel()
+    sim.spawn(asyncio.gather(fail_soon(), asyncio.sleep(10), return_exceptions=True))
+    await asyncio.sleep(5)
+
+
+def test_an_invariant_sees_the_clock_while_all_tasks_sleep():
+    async def body(sim):
+        start = time.time()
+        sim.always("no gap", lambda: not 10 < time.time() - start < 12)
+        await asyncio.sleep(100)
+
+    assert "was violated" in report(body)
+
+
+def test_a_retry_loop_without_a_delay_fails():
+    async def body(sim):
+        sim.faults.crash("c1")
+        while True:
+            with socket.socket() as sock:
+                sock.connect_ex(("localhost", 8500))
+
+    assert "retried 1000 times" in report(body)
 
 
 async def get(url):
@@ -162,6 +245,7 @@ async def get(url):
         (lambda: subprocess.run(["true"]), "started a subprocess"),
         (lambda: os.system("true"), "started a subprocess"),
         (lambda: asyncio.create_subprocess_exec("true"), "started a subprocess"),
+        (lambda: os.kill(os.getpid(), 0), "sent a signal"),
         (lambda: asyncio.new_event_loop(), "created another event loop"),
     ],
 )
@@ -236,7 +320,7 @@ def test_a_failure_that_depends_on_outside_state_gets_no_command():
 
 def test_the_test_ends_when_the_simulator_dies():
     async def body(sim):
-        sim._run._simulator._process.kill()
+        os.killpg(sim._run._simulator._process.pid, 9)
         while True:
             await asyncio.sleep(1)
 
@@ -249,7 +333,7 @@ def test_the_simulator_ends_when_the_test_dies():
     program = """if True:
         import os, fake_consul, sys, tempfile
         tempfile.TemporaryFile = lambda: sys.stdout
-        async def body(sim): os.kill(os.getpid(), 9)
+        async def body(sim): os.setsid(); os.killpg(0, 9)
         fake_consul.simulate(body)
     """
     assert subprocess.run([sys.executable, "-c", program], capture_output=True).returncode == -9

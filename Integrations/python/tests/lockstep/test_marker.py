@@ -21,6 +21,19 @@ async def test_writes(sim):
     await sim.random_faults(seconds=120)
 """
 
+CACHED = """
+import consul, functools, pytest
+
+@functools.cache
+def seeds():
+    return set()
+
+@pytest.mark.consul_simulation(seeds=range(2))
+async def test_cached(sim):
+    seeds().add(sim.seed)
+    assert len(seeds()) == 1
+"""
+
 MIXED = """
 import asyncio, consul, pytest, time
 
@@ -55,6 +68,7 @@ def test_a_failure_has_a_traceback_a_timeline_and_a_command_that_repeats_it(pyte
     pytester.makepyfile(FRAGILE)
     first = pytester.runpytest_subprocess()
     first.stdout.fnmatch_lines(["*Consul().kv.put*", "E *Seed * failed after*", "E *Timeline:"])
+    first.stdout.fnmatch_lines(["E *Repeat it with: PYTHONHASHSEED=*"])
     assert len(re.findall(r"output of seed \d", first.stdout.str())) == 1
 
     variables, arguments = re.search(
@@ -65,6 +79,19 @@ def test_a_failure_has_a_traceback_a_timeline_and_a_command_that_repeats_it(pyte
     pytester.runpytest_subprocess(*shlex.split(arguments)).assert_outcomes(failed=1)
     # The file's name has the seed and the trace.
     assert len(list(pytester.path.glob("*.html"))) == 1
+
+
+def test_a_failure_that_needs_an_earlier_seed_has_no_command(pytester):
+    pytester.makepyfile(CACHED)
+    output = pytester.runpytest_subprocess().stdout
+    output.fnmatch_lines(["E *does not repeat this failure in a new process*"])
+    output.no_fnmatch_line("*Repeat it with*")
+
+
+def test_a_shared_fixture_is_not_set_up_twice(pytester):
+    fixture = '@pytest.fixture(scope="session", autouse=True)\ndef database(): pass'
+    pytester.makepyfile(CACHED + fixture)
+    pytester.runpytest_subprocess().stdout.fnmatch_lines(["E *That command is untested."])
 
 
 @pytest.mark.parametrize(

@@ -3,7 +3,9 @@
 
 import asyncio
 import gc
+import logging
 import os
+import queue
 import random
 import socket
 import ssl
@@ -14,6 +16,7 @@ from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timezone
 from time import monotonic
 
+import anyio.to_thread
 import consul
 import consul.aio
 import pytest
@@ -153,6 +156,44 @@ async def test_locks_and_events_block_in_virtual_time(sim, kind):
     assert time.monotonic() - start == pytest.approx(200, abs=0.01)
 
 
+@without_requests
+async def test_a_notified_thread_waits_for_the_lock_in_virtual_time(sim):
+    condition, results = threading.Condition(), queue.SimpleQueue()
+
+    def wait():
+        with condition:
+            results.put(condition.wait())
+
+    sim.spawn(anyio.to_thread.run_sync(wait))
+    await asyncio.sleep(1)
+    with condition:
+        condition.notify()
+        time.sleep(10)
+    assert results.get()
+
+
+@without_requests
+async def test_equal_timers_fire_in_order(sim):
+    order = []
+    for number in range(8):
+        asyncio.get_running_loop().call_later(1, order.append, number)
+    await asyncio.sleep(2)
+    assert order == list(range(8))
+
+
+@simulation
+async def test_dropped_clients_do_not_exceed_the_connection_limit(sim):
+    for _ in range(250):
+        assert consul.Consul().kv.put("k", "v")
+
+
+@simulation(seeds=range(2))
+async def test_each_run_has_its_own_patches_and_log(sim, monkeypatch, caplog):
+    assert (os.environ.get("COLOR"), caplog.records) == (None, [])
+    monkeypatch.setenv("COLOR", "blue")
+    logging.warning(consul.Consul().kv.put("k", "v"))
+
+
 def test_the_seed_determines_random_numbers_and_the_order_of_responses():
     runs = []
 
@@ -185,6 +226,7 @@ def test_the_trace_covers_the_contents_of_requests():
 
 def test_everything_is_restored_after_a_failure(monkeypatch):
     monkeypatch.setenv("CONSUL_HTTP_ADDR", "127.0.0.1:1")
+    monkeypatch.setattr("fake_consul.runner._INHERITED", dict(os.environ))
     contexts = []
 
     def state():

@@ -7,14 +7,15 @@ import asyncio
 import inspect
 import itertools
 import socket
-from collections.abc import Awaitable, Generator
+from collections.abc import Awaitable
 from contextlib import suppress
 from typing import Any, Callable
 
 from .failures import CallSite, Failure
 from .network import Network
-from .scheduler import SECOND, Ended, Incarnation, escape, local, task_origin
+from .scheduler import SECOND, Ended, Incarnation, escape, local, origin, task_origin
 from .selector import Selector
+from .tracking import Tracked, Tracker
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
@@ -32,59 +33,25 @@ class _Future(asyncio.Future[Any]):
         return self.__hash
 
 
-class _Task(asyncio.Task[Any]):
-    """Like `_Future`. It also tracks whether anything has looked at its exception."""
+class _Task(Tracked, asyncio.Task[Any]):
+    """A task with a hash like that of `_Future`."""
 
     def __init__(self, coroutine: Any, loop: Loop, **options: Any) -> None:
         self.__hash = loop.next_hash()
-        self.__errors = loop.unhandled_errors
-        self.__is_handled = False
-        self.origin = CallSite().place or task_origin.get()
-
-        token = task_origin.set(self.origin)
-        try:
-            super().__init__(coroutine, loop=loop, **options)
-        finally:
-            task_origin.reset(token)
-        self.add_done_callback(_Task.__record_error)
+        super().__init__(coroutine, loop=loop, **options)
 
     def __hash__(self) -> int:
         return self.__hash
 
-    def __await__(self) -> Generator[Any, None, Any]:
-        self.__handle()
-        return super().__await__()
-
-    def result(self) -> Any:
-        self.__handle()
-        return super().result()
-
-    def exception(self) -> BaseException | None:
-        self.__handle()
-        return super().exception()
-
-    def __handle(self) -> None:
-        if self.done():
-            self.__is_handled = True
-            self.__errors.pop(self.__hash, None)
-
-    def __record_error(self) -> None:
-        if not self.__is_handled and not self.cancelled() and (error := super().exception()):
-            self.__errors[self.__hash] = (error, f"the task started at {self.origin}")
-
-    def __del__(self) -> None:
-        # Nothing can await the task any more.
-        if entry := self.__errors.pop(self.__hash, None):
-            self.get_loop().call_exception_handler({"exception": entry[0], "subject": entry[1]})
-
 
 class Loop(asyncio.SelectorEventLoop):
-    def __init__(self, network: Network, process: Incarnation) -> None:
+    def __init__(self, network: Network, tracker: Tracker, process: Incarnation) -> None:
         self.process = process
-        self.unhandled_errors: dict[int, tuple[BaseException, str]] = {}
+        self.__tracker = tracker
+        self.__timers = (0, 0)  # The latest instant at which timers were set, and their number.
         self.__scheduler = network.scheduler
         self.__numbers = itertools.count(self.__scheduler.random.getrandbits(32))
-        self.__supervised: set[asyncio.Future[Any]] = set()
+        self.__supervised: dict[asyncio.Future[Any], str] = {}
         self.__selector = Selector(network)
         self.__selector.ignores_real_files = True
         super().__init__(self.__selector)
@@ -117,16 +84,18 @@ class Loop(asyncio.SelectorEventLoop):
 
     def supervise(self, work: Awaitable[Any], subject: str) -> asyncio.Future[Any]:
         """Starts a task whose exception fails the run."""
-
-        def finish(task: asyncio.Future[Any]) -> None:
-            self.__supervised.discard(task)
-            if not task.cancelled() and (error := task.exception()):
-                self.__scheduler.end(Failure.raised(error, subject))
-
         task = asyncio.ensure_future(work, loop=self)
-        self.__supervised.add(task)
-        task.add_done_callback(finish)
+        self.__supervised[task] = subject
+        task.add_done_callback(self.__finish)
         return task
+
+    def __finish(self, task: asyncio.Future[Any]) -> None:
+        if failure := _failure(task, self.__supervised.pop(task, "a task")):
+            self.__scheduler.end(failure)
+
+    def unreported_failures(self) -> list[Failure]:
+        """Returns the failures of supervised tasks whose callbacks have not run yet."""
+        return [found for item in self.__supervised.items() if (found := _failure(*item))]
 
     def waits(self) -> list[str]:
         """Returns the line of the user's code at which each task waits."""
@@ -156,6 +125,13 @@ class Loop(asyncio.SelectorEventLoop):
         self.__selector.is_woken = True
         return super().call_at(when, self.__call, callback, args, context=context)
 
+    def call_later(self, delay: float, callback: Any, *args: Any, context: Any = None) -> Any:  # type: ignore[override]
+        # A real clock moves between two calls, so timers with the same delay fire in order.
+        instant, count = self.__timers
+        count = count + 1 if instant == self.__scheduler.now else 0
+        self.__timers = (self.__scheduler.now, count)
+        return self.call_at(self.time() + delay + count / SECOND, callback, *args, context=context)
+
     def __call(self, callback: Callable[..., object], args: tuple[object, ...]) -> None:
         had_ended = self.__scheduler.has_ended
         callback(*args)
@@ -177,17 +153,32 @@ class Loop(asyncio.SelectorEventLoop):
         return _Future(self)
 
     def create_task(self, coro: Any, **options: Any) -> asyncio.Task[Any]:
-        if self.get_task_factory():
-            return super().create_task(coro, **options)
-        return _Task(coro, self, **options)
+        if factory := self.get_task_factory():
+            if factory is not getattr(asyncio, "eager_task_factory", None):
+                cure = "It would hide the exceptions of tasks. Don't set it in this test."
+                self.__scheduler.reject("used a task factory", cure)
+            options.setdefault("eager_start", True)
+
+        place = origin()
+        token = task_origin.set(place)
+        try:
+            task = _Task(coro, self, **options)
+        finally:
+            task_origin.reset(token)
+        self.__tracker.track(task, f"the task started at {place}", self.process)
+        return task
+
+    def run_in_executor(self, executor: Any, func: Any, *args: Any) -> Any:  # type: ignore[override]
+        future = super().run_in_executor(executor, func, *args)
+        self.__tracker.track(future, f"the job started at {origin()}", self.process)
+        return future
 
     def call_exception_handler(self, context: dict[str, Any]) -> None:
         # Libraries leave errors behind in plain futures, for example when a connection is reset.
         future = context.get("future")
         if "exception" in context and (future is None or isinstance(future, asyncio.Task)):
-            subject = context.get("subject", "a task" if future else "a callback")
-            if self.process.state != "dead":
-                self.__scheduler.end(Failure.raised(context["exception"], subject))
+            subject = "a task" if future else "a callback"
+            self.__scheduler.end(Failure.raised(context["exception"], subject))
         elif not self.__scheduler.has_ended:
             super().call_exception_handler(context)
 
@@ -196,6 +187,16 @@ class Loop(asyncio.SelectorEventLoop):
 
     def add_signal_handler(self, sig: Any, callback: Any, *args: Any) -> None:  # type: ignore[override]
         """Simulated processes get no signals that they could handle."""
+
+
+def _failure(task: asyncio.Future[Any], subject: str) -> Failure | None:
+    # A task also ends as cancelled if it has only awaited something that was cancelled.
+    if task.done() and not (task.cancelled() and getattr(task, "was_cancel_requested", True)):
+        try:
+            task.result()
+        except BaseException as error:
+            return Failure.raised(error, subject)
+    return None
 
 
 async def _call(main: Callable[[], Awaitable[object]]) -> None:

@@ -6,6 +6,7 @@ from __future__ import annotations
 import errno
 import ipaddress
 import os
+import re
 import socket
 import weakref
 from base64 import b64decode, b64encode
@@ -17,7 +18,7 @@ from typing import Any
 
 from .._control import Json
 from .failures import Failure
-from .scheduler import Incarnation, Scheduler, escape
+from .scheduler import SECOND, Incarnation, Scheduler, escape, origin
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
@@ -33,6 +34,9 @@ CURE = (
 
 _ALIASES = {"localhost": LOCALHOST, "::1": LOCALHOST, "": ANY_HOST, "::": ANY_HOST}
 _FIRST_FREE_PORT = 61_000
+_ERROR_RESPONSE = re.compile(rb"HTTP/1\.1 (5|4(?!04))")
+_MAX_IMMEDIATE_RETRIES = 1_000
+_RETRY_WINDOW = 10 * SECOND
 
 
 def os_error(code: int) -> OSError:
@@ -85,6 +89,8 @@ class Network:
         self._last_number = 0
         self._next_port = _FIRST_FREE_PORT
         self._outside: dict[Address, Failure] = {}
+        self._last_error_at = -1
+        self._retries: deque[int] = deque(maxlen=_MAX_IMMEDIATE_RETRIES)
 
     def take_actions(self) -> list[Json]:
         actions, self._actions = self._actions, []
@@ -148,9 +154,26 @@ class Network:
         # A traceback would keep the caller's variables alive, including its sockets.
         endpoint.if_outside = replace(failure, traceback=None)
         self._begin("connect", endpoint, endpoint.peer)
+        self._limit_retries()
 
     def send(self, endpoint: Endpoint, data: bytes) -> None:
         self._act("send", endpoint, data=b64encode(data).decode())
+        self._limit_retries()
+
+    def _limit_retries(self) -> None:
+        """Fails a retry loop without a delay. One outage of it would take minutes to simulate."""
+        now = self.scheduler.now
+        if now != self._last_error_at:
+            return
+
+        self._last_error_at = -1
+        self._retries.append(now)
+        if len(self._retries) == _MAX_IMMEDIATE_RETRIES and now - self._retries[0] < _RETRY_WINDOW:
+            message = (
+                f"the code at {origin()} retried {_MAX_IMMEDIATE_RETRIES} times in "
+                f"{(now - self._retries[0]) / SECOND:.1f}s without a delay. Make it back off."
+            )
+            self.scheduler.end(Failure(message, "retry storm"))
 
     def end_output(self, endpoint: Endpoint) -> None:
         endpoint.has_output_ended = True
@@ -200,6 +223,9 @@ class Network:
                 self._refused_outside(endpoint.peer, endpoint.if_outside)
         elif kind == "accepted":
             self._accept(endpoint, event["connection"], (event["host"], event["port"]))
+
+        if kind in ("refused", "reset") or _ERROR_RESPONSE.match(endpoint.input):
+            self._last_error_at = self.scheduler.now
 
     def _refused_outside(self, address: Address, failure: Failure) -> None:
         # A server may have started while the refusal was on its way.

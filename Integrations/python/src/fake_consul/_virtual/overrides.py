@@ -7,15 +7,19 @@ import _thread
 import asyncio
 import gc
 import os
+import platform
+import queue
 import random
 import signal
 import socket
 import ssl
 import subprocess
+import sys
 import threading
 import time
+import uuid
 import warnings
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
 from multiprocessing.process import BaseProcess
@@ -24,15 +28,17 @@ from typing import Any, Callable, Union
 from unittest import mock
 from weakref import WeakKeyDictionary
 
-from . import sockets, threads
+from . import libraries, sockets, threads
 from .network import CURE
-from .run import current_run
-from .scheduler import SECOND, local
+from .run import current_process, current_run
+from .scheduler import SECOND, local, origin
+from .tracking import Job
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
 _real_lock, _real_reentrant_lock = threading.Lock, threading.RLock
 _real_load_certificates = ssl.SSLContext.load_verify_locations
+_real_gather, _real_run_threadsafe = asyncio.gather, asyncio.run_coroutine_threadsafe
 _real_seed = random.Random.seed
 _real_as_completed = asyncio.as_completed
 
@@ -60,6 +66,12 @@ class _Function:
         return Union[self.__wrapped__, other]
 
     __ror__ = __or__
+
+    def __getitem__(self, parameters: Any) -> Any:
+        return self.__wrapped__[parameters]
+
+    def __mro_entries__(self, bases: Any) -> tuple[Any]:
+        return (self.__wrapped__,)
 
 
 def _method(real: Callable[..., Any], virtual: Callable[..., Any]) -> Callable[..., Any]:
@@ -100,6 +112,21 @@ def _as_completed(fs: Iterable[Any], **options: Any) -> Any:
     return _real_as_completed([asyncio.ensure_future(f) for f in dict.fromkeys(fs)], **options)
 
 
+def _gather(*work: Any, **options: Any) -> Any:
+    return _tracked(_real_gather(*work, **options))
+
+
+def _run_threadsafe(coro: Any, loop: Any) -> Any:
+    with mock.patch("concurrent.futures.Future", Job):
+        return _tracked(_real_run_threadsafe(coro, loop))
+
+
+def _tracked(future: Any) -> Any:
+    # The future takes over the exceptions of its tasks.
+    current_run().tracker.track(future, f"a task started at {origin()}", current_process())
+    return future
+
+
 _postponed: WeakKeyDictionary[ssl.SSLContext, list[str | None]] = WeakKeyDictionary()
 
 
@@ -128,6 +155,7 @@ def _complete_surviving_contexts() -> None:
 _subprocess = _rejected(
     "started a subprocess", "It would not follow virtual time. Replace it with a fake."
 )
+_signal = _rejected("sent a signal", "To kill a simulated process, use sim.faults.crash.")
 _tls = _rejected("used TLS, which is not simulated", "Connect with http:// in this test. " + CURE)
 
 _FUNCTIONS: dict[tuple[Any, str], Callable[..., Any]] = {
@@ -141,6 +169,14 @@ _FUNCTIONS: dict[tuple[Any, str], Callable[..., Any]] = {
     (os, "urandom"): lambda size: current_run().entropy.randbytes(size),
     (random, "seed"): lambda *args, **named: random.setstate(_seeded_state(*args, **named)),
     (asyncio, "as_completed"): _as_completed,
+    (asyncio, "gather"): _gather,
+    (asyncio, "run_coroutine_threadsafe"): _run_threadsafe,
+    (queue, "SimpleQueue"): queue.Queue,
+    (platform, "node"): lambda: current_process().node,
+    (uuid, "getnode"): lambda: int.from_bytes(socket.inet_aton(current_process().host), "big"),
+    (os, "kill"): _signal,
+    (os, "_exit"): sys.exit,
+    (signal, "raise_signal"): _signal,
     (signal, "signal"): lambda number, handler: signal.SIG_DFL,
     (_thread, "allocate_lock"): lambda: threads.Lock(_real_lock()),
     (threading, "Lock"): lambda: threads.Lock(_real_lock()),
@@ -180,20 +216,23 @@ def _seeded_state(a: Any = None, version: int = 2) -> Any:
 
 
 @contextmanager
-def installed() -> Iterator[None]:
+def installed(inherited: Mapping[str, str]) -> Iterator[None]:
+    """`inherited` is the environment of the user's shell, which may point to a real Consul."""
     with ExitStack() as stack:
         stack.callback(_complete_surviving_contexts)
         for (owner, name), virtual in _METHODS.items():
             method = _method(getattr(owner, name), virtual)
             stack.enter_context(mock.patch.object(owner, name, method))
 
-        functions = [_Function(getattr(*key), virtual) for key, virtual in _FUNCTIONS.items()]
+        table = {**_FUNCTIONS, **libraries.functions()}
+        functions = [_Function(getattr(*key), virtual) for key, virtual in table.items()]
         stack.callback(_replace_everywhere, {id(f): f.__wrapped__ for f in functions})
         _replace_everywhere({id(f.__wrapped__): f for f in functions})
 
         stack.enter_context(mock.patch.dict(os.environ))
-        for name in list(os.environ):
-            if name.startswith("CONSUL_") or name.lower().endswith("_proxy"):
+        for name, value in inherited.items():
+            redirects = name.startswith("CONSUL_HTTP_") or name.lower().endswith("_proxy")
+            if redirects and os.environ.get(name) == value:
                 del os.environ[name]
 
         # Killed processes, and the end of each run, leave sessions and sockets open.
@@ -225,7 +264,8 @@ def _replace_everywhere(replacements: dict[int, Any]) -> None:
                 holder.__kwdefaults__ = {k: replacements.get(id(v), v) for k, v in named.items()}
         elif kind is CellType:
             with suppress(ValueError):  # The cell is empty.
-                if id(holder.cell_contents) in ids:
+                # `super()` finds its class in a cell.
+                if id(holder.cell_contents) in ids and not isinstance(holder.cell_contents, type):
                     holder.cell_contents = replacements[id(holder.cell_contents)]
         elif issubclass(kind, type) or kind is ModuleType:
             members = vars(holder)

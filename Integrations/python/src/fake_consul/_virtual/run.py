@@ -4,6 +4,8 @@
 from __future__ import annotations
 
 import contextvars
+import gc
+import logging
 import random
 from collections.abc import Awaitable
 from dataclasses import replace
@@ -14,12 +16,15 @@ from ..errors import FakeConsulError, InconclusiveError
 from .failures import Failure
 from .loop import Loop
 from .network import Network
-from .scheduler import SECOND, Ended, Incarnation, Scheduler, escape, local
+from .scheduler import SECOND, Incarnation, Scheduler, escape, local
 from .simulator import Simulator
+from .tracking import Tracker
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
 _MAX_LISTED_WAITS = 20
+_STEPS_PER_COLLECTION = 5_000
+_SOCKETS_PER_COLLECTION = 30
 
 _active: dict[Scheduler, Run] = {}
 
@@ -37,6 +42,8 @@ def current_process() -> Incarnation:
 
 
 class Run(Control):
+    """Connects the scheduler and the sockets to the simulator, whose control API it provides."""
+
     def __init__(
         self, simulator: Simulator, description: Json, on_time: Callable[[float], None]
     ) -> None:
@@ -47,6 +54,7 @@ class Run(Control):
         self.agents: dict[str, Json] = {agent["name"]: agent for agent in description["agents"]}
         hosts = {a[key]: a["host"] for a in self.agents.values() for key in ("name", "node")}
         self.network = Network(self.scheduler, hosts, description["agents"][0]["port"])
+        self.tracker = Tracker(self.scheduler)
         self.test = self.incarnation(None, description["default_agent"])
         self.on_process: dict[str, Callable[[str], None]] = {}
         self.gaps: list[str] = []
@@ -55,6 +63,8 @@ class Run(Control):
         self._on_time = on_time
         self._loops: list[Loop] = []
         self._context = contextvars.copy_context()
+        self._steps = 0
+        self._max_sockets = _SOCKETS_PER_COLLECTION
         self._committed: dict[object, Json] = {}
         self._reads: dict[str, Json] = {}
 
@@ -65,13 +75,11 @@ class Run(Control):
         """Runs the body, and returns the simulator's response to the end of the run."""
 
         def time_out() -> None:
-            waits = [wait for loop in self._living_loops() for wait in loop.waits()]
             message = (
-                f"the test did not return within {time_limit:g}s of virtual time:"
-                + "".join(f"\n  {wait}" for wait in waits[:_MAX_LISTED_WAITS])
-                + "\nIf the test needs more time, pass a longer time_limit."
+                f"the test did not return within {time_limit:g}s of virtual time. "
+                "If it needs more, pass a longer time_limit."
             )
-            self.scheduler.end(Failure(message, "time limit"))
+            self.scheduler.end(Failure(message, "time limit", lists_tasks=True))
 
         async def main() -> None:
             try:
@@ -86,9 +94,11 @@ class Run(Control):
         self.scheduler.alarms[time_out] = round(time_limit * SECOND)
         self.start_loop(main, self.test, "the test")
         _active[self.scheduler] = self
+        disabled_level = logging.root.manager.disable
         try:
             self.scheduler.run()
         finally:
+            logging.disable(disabled_level)
             del _active[self.scheduler]
             if self.scheduler.has_abandoned_thread:
                 self.network.close_all()
@@ -106,28 +116,29 @@ class Run(Control):
         self, main: Callable[[], Awaitable[object]], process: Incarnation, subject: str
     ) -> None:
         def target() -> None:
-            self._loops.append(loop := Loop(self.network, process))
+            self._loops.append(loop := Loop(self.network, self.tracker, process))
             self._context.copy().run(loop.run, main, subject)
 
         self.scheduler.start(target, process)
 
-    def _living_loops(self) -> list[Loop]:
-        return [loop for loop in self._loops if loop.process.state != "dead"]
-
     def _did_end(self) -> None:
         """Adds the problems that are only certain at the end. They may have caused a failure."""
+        # The errors that libraries log while they are unwound would look like the cause.
+        logging.disable()
+
         failure = self.scheduler.failure
         if failure and failure.identity is None:
             return
+        if failure and failure.lists_tasks:
+            living = [loop for loop in self._loops if loop.process.state != "dead"]
+            waits = [wait for loop in living for wait in loop.waits()][:_MAX_LISTED_WAITS]
+            failure = replace(failure, message="\n  ".join([failure.message, *waits]))
 
-        errors = [item for loop in self._living_loops() for item in loop.unhandled_errors.values()]
-        if errors:
-            earlier = Failure.raised(*errors[0])
-            text = f"{earlier.message}\nNothing has awaited that task."
-            if failure:
-                text = f"{failure.message}\nBefore that, {text}"
-            failure = replace(failure or earlier, message=text)
-        self.scheduler.failure = self.network.first_escape() or failure
+        unreported = [found for loop in self._loops for found in loop.unreported_failures()]
+        earlier = unreported[0] if unreported else self.tracker.first_failure()
+        if failure and earlier and earlier.error is not failure.error:
+            failure = replace(failure, message=f"{failure.message}\nBefore that, {earlier.message}")
+        self.scheduler.failure = self.network.first_escape() or failure or earlier
 
     # Operations of the protocol
 
@@ -137,8 +148,7 @@ class Run(Control):
             self.scheduler.end(escape("used the simulation from outside", cure))
             raise FakeConsulError(cure)
         if self.scheduler.has_ended:
-            self.scheduler.count_turn()
-            raise Ended
+            self.scheduler.unwind()
 
     def committed(self, **query: str | None) -> Json:
         self.require_inside()
@@ -176,7 +186,16 @@ class Run(Control):
             self.scheduler.abort(error)
             raise
 
+    def _collect_garbage(self) -> None:
+        """Collects at points that repeat, and before dropped clients exceed a connection limit."""
+        self._steps += 1
+        sockets = self.network.descriptors
+        if self._steps % _STEPS_PER_COLLECTION == 0 or len(sockets) >= self._max_sockets:
+            gc.collect()
+            self._max_sockets = len(sockets) + _SOCKETS_PER_COLLECTION
+
     def _step(self, deadline: int) -> None:
+        self._collect_garbage()
         response = self._call("step", until=deadline, actions=self.network.take_actions())
         self._reads.clear()
         self.scheduler.set_time(response["now"])

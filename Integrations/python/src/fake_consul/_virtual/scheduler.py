@@ -5,7 +5,6 @@ from __future__ import annotations
 
 import contextvars
 import ctypes
-import gc
 import math
 import random
 import sys
@@ -18,6 +17,7 @@ from typing import Callable, NoReturn
 
 from ..errors import FakeConsulError
 from .failures import CallSite, Failure
+from .simulator import Simulator
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
@@ -29,13 +29,20 @@ MAX_TURNS_PER_INSTANT = 200_000
 
 _MAX_TURNS_TO_END = 5_000
 _MAX_TIMER_DELAY = SECOND // 1000
-_STEPS_PER_COLLECTION = 5_000
+_MAX_UNWINDS = 50
 _WATCHDOG_INTERVAL = 0.1
 _UPTIME_AT_START = 86_400 * SECOND
-_DEBUGGERS = ("bdb", "pydevd", "_pydevd")
+_MAX_TIME_BETWEEN_CHECKS = SECOND
+# A debugger may take any time, and the simulator has its own timeout.
+_UNWATCHED_MODULES = ("bdb", "pydevd", "_pydevd", Simulator.__module__)
 
-task_origin: contextvars.ContextVar[str | None] = contextvars.ContextVar("origin", default=None)
+task_origin = contextvars.ContextVar("origin", default="an unknown place")
 """The place in the user's code that has started the current task or job."""
+
+
+def origin() -> str:
+    """Returns the place in the user's code that has led to the current call."""
+    return CallSite().place or task_origin.get()
 
 
 class Ended(SystemExit):
@@ -62,6 +69,7 @@ class Thread:
         self.is_ready: Callable[[], object] = lambda: True
         self.deadline = math.inf
         self.ident = 0
+        self.unwinds = 0
         self.turn = threading.Lock()
         self.turn.acquire()
 
@@ -101,7 +109,6 @@ class Scheduler:
         self._seed = seed
         self._step = step
         self._on_end = on_end
-        self._steps = 0
         self._threads: list[Thread] = []
         self._running: Thread | None = None
         self._turns_left = MAX_TURNS_PER_INSTANT
@@ -171,7 +178,7 @@ class Scheduler:
             self._resume(successor)
             thread.turn.acquire()
         if self.has_ended:
-            raise Ended
+            self.unwind()
         return bool(is_ready())
 
     def sleep(self, seconds: float) -> None:
@@ -196,7 +203,7 @@ class Scheduler:
             f"tasks ran {MAX_TURNS_PER_INSTANT} times without waiting for the clock or a response, "
             "so no time can pass. Look for a loop around asyncio.sleep(0), and give it a delay."
         )
-        self.end(Failure(message, "busy loop"))
+        self.end(Failure(message, "busy loop", lists_tasks=True))
 
     def abandon_thread(self) -> NoReturn:
         """Blocks the calling thread for good, because its code ignores the end of the run."""
@@ -245,9 +252,9 @@ class Scheduler:
 
     def _advance(self, deadline: int) -> None:
         self._turns += 1
-        self._steps += 1
-        if self._steps % _STEPS_PER_COLLECTION == 0:
-            gc.collect()
+        # A condition may depend on the clock, as that of a lease does.
+        if self.checks or any(thread.is_observer for thread in self._threads):
+            deadline = min(deadline, self.now + _MAX_TIME_BETWEEN_CHECKS)
 
         try:
             self._step(deadline)
@@ -287,7 +294,14 @@ class Scheduler:
     def reject(self, action: str, cure: str) -> NoReturn:
         """Ends the run, because the caller is about to leave the simulation."""
         self.end(escape(action, cure))
-        self.count_turn()
+        self.unwind()
+
+    def unwind(self) -> NoReturn:
+        """Raises `Ended`, unless the calling thread keeps catching it."""
+        assert local.thread
+        local.thread.unwinds += 1
+        if local.thread.unwinds > _MAX_UNWINDS:
+            self.abandon_thread()
         raise Ended
 
     def run(self) -> None:
@@ -317,7 +331,7 @@ class Scheduler:
         assert self._running
         frame = sys._current_frames().get(self._running.ident)
         modules = (entry.f_globals.get("__name__", "") for entry, _ in traceback.walk_stack(frame))
-        if any(name.startswith(_DEBUGGERS) for name in modules):
+        if any(name.startswith(_UNWATCHED_MODULES) for name in modules):
             return
 
         cure = (
@@ -343,5 +357,4 @@ def escape(action: str, cure: str, site: CallSite | None = None) -> Failure:
     """Returns the failure for code that uses something outside the simulation."""
     site = site or CallSite()
     place = site.place or task_origin.get()
-    subject = f"the code at {place}" if place else "a library"
-    return Failure(f"{subject} {action}.\n{cure}", None, site.traceback)
+    return Failure(f"the code at {place} {action}.\n{cure}", None, site.traceback)

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import json
 import os
+import select
 import subprocess
 import tempfile
 from collections.abc import Mapping, Sequence
@@ -18,6 +19,9 @@ from ..errors import FakeConsulError
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
 VERSION = 1
+
+TIMEOUT = 300.0
+"""The real seconds that one operation may take."""
 
 
 class Simulator:
@@ -35,12 +39,18 @@ class Simulator:
         )
         assert self._process.stdin and self._process.stdout
         self._input, self._output = self._process.stdin, self._process.stdout
+        self._poll = select.poll()
+        self._poll.register(self._output, select.POLLIN)
 
     def call(self, op: str, /, **fields: Any) -> Json:
         """Performs an operation. Raises `Rejected` if it is invalid."""
         with suppress(BrokenPipeError):
             self._input.write(json.dumps({"op": op, **fields}).encode() + b"\n")
             self._input.flush()
+
+        if not self._poll.poll(TIMEOUT * 1000):
+            self._process.kill()
+            raise FakeConsulError(f"The simulator did not respond within {TIMEOUT:g} seconds.")
 
         line = self._output.readline()
         if not line.endswith(b"\n"):

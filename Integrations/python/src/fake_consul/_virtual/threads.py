@@ -9,9 +9,9 @@ from functools import partial
 from typing import Any, Callable
 from weakref import WeakKeyDictionary
 
-from .failures import CallSite
 from .run import current_process, current_run
-from .scheduler import Ended, Incarnation, local, task_origin
+from .scheduler import Ended, Incarnation, local, origin, task_origin
+from .tracking import Job
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
@@ -53,10 +53,14 @@ class Lock:
         self.release()
 
     def __getattr__(self, name: str) -> Any:
-        # A condition releases a reentrant lock through methods of the real one.
+        # A condition releases a reentrant lock through methods of the real one. The method that
+        # acquires it again takes the saved state, and must not block for real.
         attribute = getattr(object.__getattribute__(self, "_real"), name)
 
         def call(*args: Any) -> Any:
+            if args:
+                self.acquire()
+                self._real.release()
             self._releases += 1
             return attribute(*args)
 
@@ -82,9 +86,11 @@ class _Pool:
         if self._is_shut_down:
             raise RuntimeError("cannot schedule new futures after shutdown")
 
-        future: Future[Any] = Future()
+        future = Job()
+        place = origin()
+        current_run().tracker.track(future, f"the job started at {place}", current_process())
         jobs = self._jobs.setdefault(current_process(), _Jobs())
-        jobs.waiting.append((future, call, CallSite().place or task_origin.get()))
+        jobs.waiting.append((future, call, place))
         if jobs.workers < min(self._max_workers, jobs.running + len(jobs.waiting)):
             jobs.workers += 1
             current_run().scheduler.start(partial(self._work, jobs), current_process())
@@ -108,16 +114,16 @@ class _Pool:
 
 class _Jobs:
     def __init__(self) -> None:
-        self.waiting: deque[tuple[Future[Any], Callable[[], object], str | None]] = deque()
+        self.waiting: deque[tuple[Future[Any], Callable[[], object], str]] = deque()
         self.running = 0
         self.workers = 0
 
     def run_next(self) -> None:
-        future, call, origin = self.waiting.popleft()
+        future, call, place = self.waiting.popleft()
         if not future.set_running_or_notify_cancel():
             return
 
-        task_origin.set(origin)
+        task_origin.set(place)
         self.running += 1
         try:
             result = call()
@@ -137,7 +143,7 @@ def _pool(executor: ThreadPoolExecutor) -> _Pool:
     if executor not in _pools:
         current_run().scheduler.reject(
             "used a thread pool that was created before the test",
-            "Its threads don't follow virtual time. Create it in the test, or use asyncio.to_thread.",
+            "Its threads are real. Create it in the test, or use asyncio.to_thread.",
         )
     return _pools[executor]
 
