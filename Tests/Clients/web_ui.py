@@ -376,6 +376,8 @@ def watch_upgrade(browser, cluster):
     browser.find(".status li", "Consul 2.0.0")
     browser.click(".controls li button", "Stop")
     browser.wait("the upgrade to stop", lambda: "No active faults" in cluster.sim("faults"))
+    # This moves the controls below the list, so an earlier click on one of them could miss.
+    browser.find(".controls h2", "No active faults")
 
 
 def undo_random_fault(browser, cluster):
