@@ -82,6 +82,8 @@ extension Observations {
             return !during.isEmpty
         case .fault(.fail(.connectionRefused)):
             return mustHaveConnected(in: fault.period)
+        case .fault(.wire(let rule)) where resetsConnectionInUse(rule, in: fault.period):
+            return true
         case .fault(.wire), .fault(.fail):
             // If an instance goes down anyway, it doesn't matter whether a call has selected it before.
             return affectsInstances && !unhealthyPeriods.isEmpty
@@ -90,6 +92,24 @@ extension Observations {
             return !during.isEmpty || wasAgentDown && mustHaveConnected(in: fault.period)
         }
     }
+
+    /// Returns true if a rule closed the port of an instance while the program kept a connection to it alive, and the
+    /// program called the service again. The journal has no failed call if it reconnects to another instance.
+    private func resetsConnectionInUse(_ rule: WireRule, in period: ClosedRange<Instant>) -> Bool {
+        guard rule.actions == [.refuse], let instance = rule.match.agent else { return false }
+
+        // Simulated callers have no ports, and open a connection for each call.
+        let calls = calls.filter { service(of: $0.agent) == service(of: instance) && !$0.client.hasSuffix(":0") }
+        let before = calls.filter { $0.at < period.lowerBound }
+        guard let last = before.last, last.agent == instance else { return false }
+
+        let connection = before.reversed().prefix { $0.agent == instance && $0.client == last.client }
+        return connection.contains { last.at - $0.at >= Self.minKeepAliveTime }
+            && calls.contains { period.contains($0.at) }
+    }
+
+    /// The time for which all calls must have used one connection. A short burst of calls may have closed its own.
+    private static let minKeepAliveTime = Duration.seconds(5)
 
     /// The named failures that change Consul's data, and leave no mark on a request in the journal.
     private static let failuresOfData: [FailureMode] = [

@@ -62,6 +62,41 @@ struct CallRuleTests {
         }
     }
 
+    /// The program calls web-1 until the fault, and then web-2. None of its calls is refused.
+    @Test(arguments: [
+        ("web-1", true, 30, "passed"),
+        ("web-1", false, 30, "inconclusive"),
+        ("web-1", true, 20, "inconclusive"),
+        ("web-3", true, 30, "inconclusive"),
+    ])
+    func refusal_isMet_whenItResetsAConnectionInUse(target: String, keepsAlive: Bool, count: Int, verdict: String) {
+        let start = Instant(nanoseconds: 0)
+        var observed = Observations(start: start, end: start + .seconds(60))
+        observed.serviceOfInstance = ["web-1": "web", "web-2": "web"]
+        observed.calls = (0..<count).map { second in
+            var record = JournalRecord(
+                number: UInt64(second),
+                at: start + .seconds(second),
+                agent: 0,
+                method: .get,
+                path: "/",
+                query: "",
+                client: "127.0.0.1:\(40_000 + (keepsAlive ? second / 20 : second))",
+                userAgent: "",
+                token: .none,
+                requestIndex: 0
+            )
+            record.status = 200
+            record.endedAt = record.at
+            return JournalEntry(record, agent: second < 20 ? "web-1" : "web-2")
+        }
+        observed.requests = [observed.calls[0]]
+
+        let rule = WireRule("", RequestMatch(agent: target), .refuse)
+        observed.faults = [.init(action: .fault(.wire(rule)), period: (start + .seconds(20))...observed.end)]
+        expectEqual(observed.exposure.name, verdict)
+    }
+
     @Test func existingInstances_areUsed_whateverTheirNames() throws {
         try expectEqual(findings(of: nil, existing: 9, seed: 1), [])
         try expectEqual(findings(of: .givesUp, existing: 3, seed: 1), ["tries no other instance (refusing-instance)"])
