@@ -9,5 +9,4 @@ step { at   = "20s"  partition  = [["c1"]]  for  = "40s" }
 step { wait = "40s"  partition  = [["c2"]]  for  = "40s" }
 
 expect { always = "holders of jobs <= 1" }
-# When a partition heals, the worker on the healthy side can lose its session too, while the other one is still rejoining.
-expect { that   = "holders of jobs = 1"  within = "45s" }
+expect { that   = "holders of jobs = 1"  within = "25s" }
