@@ -180,11 +180,12 @@ final class EventFeed {
 
     private var subscribers: [Subscriber] = []
     /// The last reported state, by datacenter or by the number of an agent or instance. Outdated without subscribers.
-    private var leaders: [String: Int] = [:]
+    private var leaders: LeaderTracker
     private var processes: [Int: MachineCondition] = [:]
     private var members: [Int: Member.Status] = [:]
 
     fileprivate init(on host: Host) {
+        leaders = LeaderTracker(host.world.cluster)
         observe(host.world.cluster)
         host.onWorldChange = { [self] world in
             guard let cluster = world?.cluster else { return finish() }
@@ -214,13 +215,9 @@ final class EventFeed {
     }
 
     private func readState(of cluster: Cluster) {
-        leaders = [:]
+        leaders = LeaderTracker(cluster)
         processes = [:]
         members = [:]
-
-        for agent in cluster.serverAgents {
-            leaders[agent.identity.datacenter] = cluster.runningLeader(of: agent.identity.datacenter)?.number
-        }
 
         for agent in cluster.agents {
             let observer = leaders[agent.identity.datacenter].map { cluster.agents[$0] }
@@ -246,12 +243,14 @@ final class EventFeed {
             emit(isOver ? .faultEnded(state) : .faultInjected(state), in: cluster)
         case .process(let number, let condition):
             updateProcess(number, condition, in: cluster)
-        case .became(let number, _, _):
-            updateLeader(of: cluster.agents[number].identity.datacenter, in: cluster)
         case .saw(let observer, let member, _) where leaders[cluster.agents[member].identity.datacenter] == observer:
             updateMember(cluster.agents[member], seenBy: cluster.agents[observer], in: cluster)
         default:
             break
+        }
+
+        if let (datacenter, leader) = leaders.update(after: observation, in: cluster) {
+            report(leader, of: datacenter, in: cluster)
         }
     }
 
@@ -265,17 +264,9 @@ final class EventFeed {
         case .frozen: emit(.processPaused(name), in: cluster)
         case .running: emit(previous == .frozen ? .processResumed(name) : .processStarted(name), in: cluster)
         }
-
-        if number < Instance.first {
-            updateLeader(of: cluster.agents[number].identity.datacenter, in: cluster)
-        }
     }
 
-    private func updateLeader(of datacenter: String, in cluster: Cluster) {
-        let leader = cluster.runningLeader(of: datacenter)
-        guard leader?.number != leaders[datacenter] else { return }
-
-        leaders[datacenter] = leader?.number
+    private func report(_ leader: Agent?, of datacenter: String, in cluster: Cluster) {
         guard let leader else { return emit(.leaderLost(datacenter: datacenter), in: cluster) }
 
         emit(.leaderChanged(datacenter: datacenter, leader: leader.name), in: cluster)

@@ -6,8 +6,8 @@ final class TimelineRecorder {
     private let start: Instant
     private var events: [RunTimeline.Row] = []
     private var droppedCount = 0
-    /// The last known leader and committed state of each datacenter.
-    private var leaders: [String: Int] = [:]
+    private var leaders: LeaderTracker
+    /// The last committed state of each datacenter.
     private var states: [String: StateSnapshot] = [:]
     private var lastFaultChange: Instant?
 
@@ -17,9 +17,9 @@ final class TimelineRecorder {
     init(_ world: World, commits: CommitTracker) {
         self.world = world
         start = world.cluster.now
+        leaders = LeaderTracker(world.cluster)
 
         for datacenter in cluster.serverAgents.map(\.identity.datacenter).unique {
-            leaders[datacenter] = cluster.runningLeader(of: datacenter)?.number
             states[datacenter] = commits.store(of: datacenter)?.tables
         }
 
@@ -58,13 +58,12 @@ final class TimelineRecorder {
             if lastFaultChange != cluster.now, !isFirstStart {
                 add("\(cluster.name(of: number)) is \(condition)", .error)
             }
-            if number < Instance.first {
-                updateLeader(of: cluster.agents[number].identity.datacenter)
-            }
-        case .became(let number, _, _):
-            updateLeader(of: cluster.agents[number].identity.datacenter)
         default:
             break
+        }
+
+        if let (datacenter, leader) = leaders.update(after: observation, in: cluster) {
+            add(leader.map { "\($0.name) becomes the leader" } ?? "\(datacenter) has no leader", .anomaly)
         }
     }
 
@@ -80,14 +79,6 @@ final class TimelineRecorder {
         lastFaultChange = cluster.now
         let phase = isInstantaneous ? "" : isOver ? "ends: " : "starts: "
         add(phase + cluster.state(of: fault).summary, from: "fault", .fault)
-    }
-
-    private func updateLeader(of datacenter: String) {
-        let leader = cluster.runningLeader(of: datacenter)
-        guard leader?.number != leaders[datacenter] else { return }
-
-        leaders[datacenter] = leader?.number
-        add(leader.map { "\($0.name) becomes the leader" } ?? "\(datacenter) has no leader", .anomaly)
     }
 
     private func recordCommit(by agent: Agent, index: LogIndex, term: Term) {
