@@ -24,7 +24,12 @@ extension World {
             throw FakeConsulError("too many schedules of random faults (limit \(Self.maxSchedules)): undo some first")
         }
 
-        let schedule = try drawSchedule(of: fault.injection, after: cluster.faults.scheduleCount)
+        let schedule =
+            if let playback = playbacks[fault.id] {
+                playback.schedule
+            } else {
+                try drawSchedule(of: fault.injection, after: cluster.faults.scheduleCount)
+            }
         cluster.faults.scheduleCount += 1
 
         // The list shows the seed, so that the user can repeat the schedule.
@@ -85,8 +90,10 @@ extension World {
         admit: () -> Int?,
         onFault: @escaping (Int, FaultState) -> Void
     ) throws(FakeConsulError) -> SchedulePlayback {
-        let numbers = try drawSchedule(of: injection, after: cluster.faults.scheduleCount).entries.map { _ in admit() }
-        let playback = SchedulePlayback(FaultID(cluster.faults.lastNumber + 1), numbers: numbers, onFault: onFault)
+        let schedule = try drawSchedule(of: injection, after: cluster.faults.scheduleCount)
+        let numbers = schedule.entries.map { _ in admit() }
+        let id = FaultID(cluster.faults.lastNumber + 1)
+        let playback = SchedulePlayback(id, schedule, numbers: numbers, onFault: onFault)
         playbacks[playback.id] = playback
 
         do throws(FakeConsulError) {
@@ -102,6 +109,7 @@ extension World {
 /// A schedule that the world plays for a test. Must only be used on the world's thread.
 final class SchedulePlayback: @unchecked Sendable {
     let id: FaultID
+    fileprivate let schedule: FaultSchedule
     fileprivate let numbers: [Int?]
     fileprivate let onFault: (Int, FaultState) -> Void
     fileprivate var rejections: [FakeConsulError] = []
@@ -109,8 +117,14 @@ final class SchedulePlayback: @unchecked Sendable {
     /// The error of the last fault, if all of them were impossible.
     var rejection: FakeConsulError? { rejections.count == numbers.count ? rejections.last : nil }
 
-    fileprivate init(_ id: FaultID, numbers: [Int?], onFault: @escaping (Int, FaultState) -> Void) {
+    fileprivate init(
+        _ id: FaultID,
+        _ schedule: FaultSchedule,
+        numbers: [Int?],
+        onFault: @escaping (Int, FaultState) -> Void
+    ) {
         self.id = id
+        self.schedule = schedule
         self.numbers = numbers
         self.onFault = onFault
     }
