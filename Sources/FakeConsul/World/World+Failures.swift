@@ -240,9 +240,13 @@ extension World {
     }
 
     /// Executes a request whose response is ignored.
-    func dispatchWithoutClient(_ request: Request, at agent: Int) {
+    ///
+    /// - Parameter original: the client's request to which a report attributes the write, if any.
+    func dispatchWithoutClient(_ request: Request, at agent: Int, continuing original: RequestID? = nil) {
         lastInternalRequest += 1
-        dispatch(request, id: RequestID(.failureMode, serial: lastInternalRequest), at: agent)
+        let id = RequestID(.failureMode, serial: lastInternalRequest)
+        original.flatMap(cluster.journal.details)?.id = id
+        dispatch(request, id: id, at: agent)
         cluster.settle()
     }
 

@@ -52,9 +52,11 @@ extension World {
                 continue
             }
 
-            let duration = armed.until.map { min(lasting, max(Self.nextInstant, $0 - cluster.now)) } ?? lasting
+            // Whole milliseconds are easier to read in a report.
+            let timeLeft = armed.until.map { Duration.milliseconds(($0 - cluster.now).milliseconds) }
+            let duration = timeLeft.map { min(lasting, max(Self.nextInstant, $0)) } ?? lasting
             var rule = WireRule(action.rawValue)
-            rule.actions = fire(armed, action, for: duration, request, at: agent)
+            rule.actions = fire(armed, action, for: duration, request, id: id, at: agent)
             guard !rule.actions.isEmpty, let plan = try? WirePlan(rule) else { return nil }
             return WireRuleTable.Match(rule: rule.name, serial: 0, plan: plan)
         }
@@ -86,6 +88,7 @@ extension World {
         _ action: Fault.TriggerAction,
         for duration: Duration,
         _ request: Request,
+        id requestID: RequestID,
         at agent: Int
     ) -> [WireAction] {
         let id = armed.id
@@ -97,7 +100,7 @@ extension World {
         fired.setAgents([target])
         fired.expiry = cluster.schedule(after: lifetime ?? Self.nextInstant, owner: self) { world in
             if action == .lateWrite {
-                world.dispatchWithoutClient(request, at: agent)
+                world.dispatchWithoutClient(request, at: agent, continuing: requestID)
             }
             world.end(id)
         }

@@ -105,6 +105,66 @@ struct SimulationReportTests {
         expect(!report.contains("TTL of 11s"))
     }
 
+    @Test func lateWrite_isShownAsApplied() async throws {
+        let report = try await report { sim in
+            try await sim.consul.inject(.trigger(.lateWrite, on: .write, lasting: .seconds(2)))
+            try await sim.send("PUT", "/v1/kv/a")
+            try await sim.clock.sleep(for: .seconds(3))
+        }
+
+        try expect(line(with: "-> 500", in: report), contains: "but it was applied at 2.0")
+    }
+
+    @Test func deletionOfALockedKey_isNotShownAsARelease() async throws {
+        let report = try await report { sim in
+            _ = try await sim.kv.acquire("a", session: sim.sessions.create())
+            try await sim.send("DELETE", "/v1/kv/a")
+        }
+
+        expect(report, contains: "loses the lock on a: the key is deleted")
+        expect(!report.contains("releases"))
+    }
+
+    @Test func lockDelay_isNamed_onlyIfItRejectedTheRequest() async throws {
+        let report = try await report(servers: 3) { sim in
+            let holder = try await sim.sessions.create()
+            let target = try await "/v1/kv/a?acquire=\(sim.sessions.create())"
+            _ = try await sim.kv.acquire("a", session: holder)
+            try await sim.clients[0].send("PUT", target, body: Array("held".utf8))
+            try await sim.sessions.destroy(holder)
+            try await sim.clients[0].send("PUT", target, body: Array("free".utf8))
+        }
+
+        expect(report, contains: #""held" -> 200 false (not acquired)"#)
+        expect(report, contains: #""free" -> 200 false (lock-delay until 15.0"#)
+    }
+
+    @Test func sessionsWithoutLocks_doNotDisplaceAHolder() async throws {
+        let report = try await report { sim in
+            for seconds in 10...90 {
+                let session = try await sim.sessions.create(ttl: .seconds(seconds))
+                if seconds == 30 {
+                    _ = try await sim.kv.acquire("a", session: session)
+                }
+            }
+            try await sim.eventually(within: .seconds(200)) { sim.committed.sessions.isEmpty }
+        }
+
+        expect(report, contains: "its TTL of 30s expired")
+        // The others are the first one, and the last three rows of the run.
+        expectEqual(report.split(separator: "\n").count { $0.contains("is invalidated") }, 5)
+    }
+
+    @Test func flagsAndQuotedValues_areReadable() async throws {
+        let report = try await report { sim in
+            try await sim.kv.put("a", #""node""#)
+            try await sim.consul.inject(.restart("c1", graceful: true, down: .seconds(1)))
+        }
+
+        expect(report, contains: #" '"node"' -> 200"#)
+        expect(report, contains: "restart c1, graceful, down 1s")
+    }
+
     @Test func repetitions_areFolded_andTokensHidden() async throws {
         let report = try await report { sim in
             try await sim.consul.inject(.crash("c1"))

@@ -254,7 +254,8 @@ final class Journal {
 
     /// Returns the details of a request, even if its client has disconnected.
     func details(of id: RequestID) -> RequestDetails? {
-        (open(id) ?? records.last { $0.details?.id == id })?.details
+        guard keepsDetails else { return nil }
+        return (open(id) ?? records.last { $0.details?.id == id })?.details
     }
 
     func recordLostSessions(_ count: Int) {

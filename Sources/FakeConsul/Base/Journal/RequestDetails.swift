@@ -9,13 +9,16 @@ final class RequestDetails {
         let term: UInt64
     }
 
-    let id: RequestID
+    /// The ID under which Consul executes the request. A late write gets a new one.
+    var id: RequestID
     /// The value that the request writes to a key, or the TTL of its new session. Other bodies may hold tokens.
     let value: String
     /// A summary of the response's body, such as `false` or `2 entries`.
     private(set) var content = ""
     /// The log entries of the request that have changed data. If an agent retries a write, there can be several.
     var commits: [(index: UInt64, at: Instant)] = []
+    /// The end of the lock-delay, if the leader has rejected a lock because of it.
+    var lockDelayEnd: Instant?
 
     private static let maxValueLength = 40
     private static let maxListedEntries = 3
@@ -70,7 +73,8 @@ final class RequestDetails {
 
     private static func quote(_ bytes: [UInt8]) -> String {
         let text = String(decoding: bytes.prefix(8 * maxValueLength), as: UTF8.self).withShortIDs
-        return "\"\(text.shortened(to: maxValueLength))\""
+        let mark = text.contains("\"") ? "'" : "\""
+        return mark + text.shortened(to: maxValueLength) + mark
     }
 }
 

@@ -379,7 +379,7 @@ extension JSONValue {
         case .object(let members):
             members
                 .filter { !names.contains($0.name) }
-                .map { "\($0.name) \($0.value.summary(separator: " "))" }
+                .map { $0.value == .bool(true) ? $0.name : "\($0.name) \($0.value.summary(separator: " "))" }
                 .joined(separator: separator)
         default:
             text

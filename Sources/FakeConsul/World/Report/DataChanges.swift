@@ -36,16 +36,23 @@ struct DataChanges {
 
         if case .session(let change) = command {
             guard case .delete(let id) = change, origin != .client, let session = old.sessions[id] else { return [] }
-            guard origin == .leader else { return [("destroyed", "session \(id) is destroyed", .anomaly)] }
-            return [("TTL", "session \(id) is invalidated: its TTL of \(session.ttl) expired", .anomaly)]
+            guard origin == .leader else { return [end(of: session, kind: "destroyed", "destroyed")] }
+            return [end(of: session, kind: "TTL", "invalidated: its TTL of \(session.ttl) expired")]
         }
 
         return old.sessions.all.filter { new.sessions[$0.id] == nil }.map { session in
             let healthy = new.catalog.checks(onNode: session.node).filter { $0.value.status != .critical }
             let failed = session.checkIDs.first { id in !healthy.contains { $0.value.id == id } }
             let reason = failed.map { ": check \($0) on \(session.node) is critical or gone" } ?? ""
-            return ("session", "session \(session.id) is invalidated\(reason)", .anomaly)
+            return end(of: session, kind: "session", "invalidated\(reason)")
         }
+    }
+
+    /// Clients often abandon sessions that hold no lock, so the end of one rarely explains a failure.
+    private func end(of session: Session, kind: String, _ outcome: String) -> Change {
+        let text = "session \(session.id) is \(outcome)"
+        let isHolder = old.kv.holders(upTo: Self.maxLockHolders).contains { $0.session == session.id }
+        return isHolder ? (kind, text, .anomaly) : (kind + " without a lock", text, .change)
     }
 
     private var locks: [Change] {
@@ -56,6 +63,10 @@ struct DataChanges {
         }
 
         let released = locks(in: old, notIn: new).map { key, session -> Change in
+            if command != nil, new.kv.pairs[key] == nil, new.sessions[session] != nil {
+                return ("deleted", "session \(session) loses the lock on \(key.text): the key is deleted", .anomaly)
+            }
+
             let verb = origin == .client ? "releases" : "loses"
             return (verb, "session \(session) \(verb) the lock on \(key.text)", origin == .client ? .change : .anomaly)
         }

@@ -102,6 +102,9 @@ struct RequestRows {
         }
 
         let content = record.details?.content ?? ""
+        if content == "false", let delayEnd = record.details?.lockDelayEnd {
+            return ("200 false (lock-delay until \(RunTimeline.format(delayEnd - start)))", .error)
+        }
         if content == "false" {
             let query = QueryParameters.parse(record.query)
             let meanings = [("cas", " (CAS lost)"), ("acquire", " (not acquired)"), ("release", " (not the holder)")]

@@ -268,6 +268,7 @@ extension Cluster: ParkedQueriesDelegate {
         var view = LeaderView(
             cluster: self,
             agent: leader,
+            request: replyTarget.caller.id,
             token: write.token,
             store: server.store,
             now: clock(of: leader),

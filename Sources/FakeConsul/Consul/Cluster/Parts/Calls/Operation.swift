@@ -209,6 +209,7 @@ struct Write {
 struct LeaderView {
     let cluster: Cluster
     let agent: Agent
+    let request: RequestID
     let token: String
     let store: StateStore
     let now: Instant
