@@ -72,6 +72,26 @@ struct ApplicationProcessTests {
         expectEqual(world.cluster.applications.named("late")?.state, .running)
     }
 
+    @Test(arguments: [
+        (Fault.pause("machine:c1"), MachineCondition.frozen), (.pause("c1"), .running),
+        (.pause("machine:s1"), .running),
+    ])
+    func newProcess_isFrozen_onlyWithItsMachine(_ fault: Fault, _ expected: MachineCondition) throws {
+        let pause = try world.inject(fault)
+        try world.perform(.addApplication("late", agent: worker.agent))
+        expectEqual(world.cluster.applications.named("late")?.state, expected)
+
+        world.undo(pause)
+        expectEqual(world.cluster.applications.named("late")?.state, .running)
+    }
+
+    @Test func trigger_lastsWholeMilliseconds_whenItsLifetimeCutsItShort() throws {
+        try world.inject(.trigger(.pause, on: .write, lasting: .seconds(60)), for: .seconds(30))
+        world.advance(by: .nanoseconds(80_216_659))
+        _ = send("PUT", "/v1/kv/a", as: worker.sender)
+        expectEqual(world.cluster.faults.active.first?.injection.lifetime, .milliseconds(29_919))
+    }
+
     @Test func trigger_freezesTheSender() throws {
         try world.inject(.trigger(.pause, on: .write, lasting: .seconds(5)))
         _ = send("PUT", "/v1/kv/a", as: worker.sender)

@@ -162,9 +162,9 @@ public enum Fault: Hashable, Sendable {
         resolver.includesInstances = appliesToInstances
         resolver.includesApplications = appliesToApplications
         return switch self {
-        case .crash(let agents):
-            FaultTarget(agents: try resolver.agents(agents), withoutPower: try resolver.agents(agents.wholeMachines))
-        case .restart(let agents, _, _, _, _), .pause(let agents), .resume(let agents),
+        case .crash(let agents), .pause(let agents):
+            FaultTarget(agents: try resolver.agents(agents), wholeMachines: try resolver.agents(agents.wholeMachines))
+        case .restart(let agents, _, _, _, _), .resume(let agents),
             .leave(let agents), .skewClock(let agents, _, _), .gray(let agents, _), .dns(let agents, _),
             .upgrade(let agents, _, _, _), .fillDisk(let agents):
             FaultTarget(agents: try resolver.agents(agents))

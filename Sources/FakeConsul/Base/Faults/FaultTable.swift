@@ -274,8 +274,8 @@ struct ActiveFault: Sendable {
     private var affected: Set<Int> = []
     /// The links that are cut, slow or lose messages.
     var links: LinkSet?
-    /// The affected agents and instances whose machines have lost power.
-    var withoutPower: Set<Int> = []
+    /// The affected agents and instances whose machines have lost power or are frozen.
+    var wholeMachines: Set<Int> = []
     var expiry: EventID?
     /// The timer for the next fault that a schedule or a trigger starts.
     var nextChild: EventID?
@@ -297,6 +297,8 @@ struct ActiveFault: Sendable {
 
     /// True for a trigger that has not fired. It has no effect yet, so the trace and the history leave it out.
     var isArmed: Bool { requestsToSkip != nil }
+    /// The affected agents and instances whose machines have lost power.
+    var withoutPower: Set<Int> { fault.endsProcesses ? wholeMachines : [] }
     var fault: Fault { injection.fault }
     var until: Instant? { injection.lifetime.map { since + $0 } }
 
@@ -326,7 +328,7 @@ struct ActiveFault: Sendable {
     fileprivate mutating func release(_ agent: Int) -> Bool {
         guard affected.remove(agent) != nil, let index = agents.firstIndex(of: agent) else { return false }
         agents.remove(at: index)
-        withoutPower.remove(agent)
+        wholeMachines.remove(agent)
         return true
     }
 }

@@ -4,8 +4,8 @@
 struct FaultTarget: Sendable {
     var agents: [Int] = []
     var links: LinkSet?
-    /// The agents and instances whose machines lose power.
-    var withoutPower: [Int] = []
+    /// The agents and instances whose machines lose power or are frozen.
+    var wholeMachines: [Int] = []
 }
 
 extension AgentDirectory {

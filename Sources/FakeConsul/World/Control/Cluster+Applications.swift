@@ -2,7 +2,7 @@
 
 /// The lifecycle of application processes. Their state follows from the fault table.
 extension Cluster {
-    /// Declares a process and starts it. On a machine without power, it starts when the power returns.
+    /// Declares a process and starts it. On a machine that is frozen or has no power, it runs when that fault ends.
     func addApplication(_ name: String, at agent: Int) throws(FakeConsulError) {
         guard agents.indices.contains(agent) else { throw FakeConsulError("unknown agent \(agent)") }
         guard applications.all.count < ApplicationProcess.maxCount else {
@@ -19,7 +19,7 @@ extension Cluster {
 
         let number = applications.add(name, at: agent)
         links[MachineID(number)] = .dead
-        for fault in faults.active where fault.withoutPower.contains(agent) {
+        for fault in faults.active where fault.wholeMachines.contains(agent) {
             faults[fault.id]?.setAgents(fault.agents + [number])
         }
         applyFaults(toApplication: number)

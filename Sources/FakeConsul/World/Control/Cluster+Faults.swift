@@ -101,7 +101,7 @@ extension Cluster {
         var fault = new
         fault.setAgents(target.agents)
         fault.links = target.links
-        fault.withoutPower = Set(target.withoutPower).intersection(target.agents)
+        fault.wholeMachines = Set(target.wholeMachines).intersection(target.agents)
 
         record(.fault(fault, isOver: false))
         var state = self.state(of: fault)
