@@ -37,6 +37,27 @@ struct RunMonitorTests {
         expect(!outcome.errors.contains("seed 4 crashed"))
     }
 
+    /// Repeats itself in a child process, with a handler in place of that of Swift's backtracer.
+    @Test(.live) func earlierHandler_runsWithItsSignalUnblocked() async throws {
+        if Environment["TRAP_IN_SIMULATION"] != nil {
+            var action = sigaction()
+            action.sa_flags = SA_SIGINFO | SA_NODEFER
+            action.handler = { number, _, _ in
+                var blocked = sigset_t()
+                pthread_sigmask(SIG_BLOCK, nil, &blocked)
+                _exit(sigismember(&blocked, number) == 0 ? 42 : 43)
+            }
+            sigaction(SIGSEGV, &action, nil)
+            try await simulate(seed: 3) { _ in raise(SIGSEGV) }
+            return
+        }
+
+        let command = [CommandLine.arguments[0], "--testing-library", "swift-testing", "--filter", "earlierHandler_"]
+        let outcome = try await TestProcess(command, environment: ["TRAP_IN_SIMULATION": "1"]).wait()
+        expect(outcome.errors, contains: "seed 3 crashed")
+        expectEqual(outcome.status, 42)
+    }
+
     private func trapBesideAnotherSeed() async throws {
         try await simulate(seed: 3) { _ in
             let hasOtherStarted = Locked(false)

@@ -91,7 +91,8 @@ final class RunMonitor: @unchecked Sendable {
 
     private static let installHandlers: Void = {
         var action = sigaction()
-        action.sa_flags = SA_SIGINFO | SA_ONSTACK
+        // After a stack overflow, Swift's backtracer reads unmapped memory, and must be able to catch that SIGSEGV.
+        action.sa_flags = SA_SIGINFO | SA_ONSTACK | SA_NODEFER
         action.handler = { RunMonitor.handle($0, $1, $2) }
         for number in [SIGILL, SIGTRAP, SIGABRT, SIGSEGV, SIGBUS] {
             sigaction(number, &action, previousActions + Int(number))
