@@ -19,11 +19,15 @@ extension World {
         return schedule
     }
 
-    func startSchedule(_ kinds: [RandomFault], as fault: ActiveFault) throws(FakeConsulError) -> FaultState {
-        guard cluster.faults.active.count(where: { $0.kind == fault.kind }) < Self.maxSchedules else {
+    func checkScheduleLimit() throws(FakeConsulError) {
+        let schedules = cluster.faults.active.count { if case .randomFaults = $0.fault { true } else { false } }
+        guard schedules < Self.maxSchedules else {
             throw FakeConsulError("too many schedules of random faults (limit \(Self.maxSchedules)): undo some first")
         }
+    }
 
+    func startSchedule(_ kinds: [RandomFault], as fault: ActiveFault) throws(FakeConsulError) -> FaultState {
+        try checkScheduleLimit()
         let schedule =
             if let playback = playbacks[fault.id] {
                 playback.schedule

@@ -228,6 +228,7 @@ final class LockstepRun {
         let injection = try Injection(reading: &fault)
         try fields.finish()
         // An invalid schedule must not leave a goal behind.
+        try driver.world.checkScheduleLimit()
         _ = try driver.world.drawSchedule(of: injection, after: cluster.faults.scheduleCount)
 
         let playback = try log.play(injection, goal: log.evidence.declareSchedule())
