@@ -201,6 +201,8 @@ def test_a_leaked_cancellation_fails_a_spawned_task():
 async def test_abandoned_and_pending_results_do_not_fail_the_run(sim):
     with pytest.raises(asyncio.TimeoutError):
         await asyncio.wait_for(asyncio.to_thread(lambda: time.sleep(2) or 1 / 0), 1)
+    with pytest.raises(ValueError):
+        await asyncio.to_thread(int, "handled")
     sim.spawn(asyncio.sleep(100)).cancel()
     sim.spawn(asyncio.gather(fail_soon(), asyncio.sleep(10), return_exceptions=True))
     await asyncio.sleep(5)

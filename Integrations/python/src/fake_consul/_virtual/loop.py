@@ -168,11 +168,6 @@ class Loop(asyncio.SelectorEventLoop):
         self.__tracker.track(task, f"the task started at {place}", self.process)
         return task
 
-    def run_in_executor(self, executor: Any, func: Any, *args: Any) -> Any:  # type: ignore[override]
-        future = super().run_in_executor(executor, func, *args)
-        self.__tracker.track(future, f"the job started at {origin()}", self.process)
-        return future
-
     def call_exception_handler(self, context: dict[str, Any]) -> None:
         # Libraries leave errors behind in plain futures, for example when a connection is reset.
         future = context.get("future")

@@ -39,6 +39,7 @@ __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 _real_lock, _real_reentrant_lock = threading.Lock, threading.RLock
 _real_load_certificates = ssl.SSLContext.load_verify_locations
 _real_gather, _real_run_threadsafe = asyncio.gather, asyncio.run_coroutine_threadsafe
+_real_wrap_future = asyncio.wrap_future
 _real_seed = random.Random.seed
 _real_as_completed = asyncio.as_completed
 
@@ -121,9 +122,18 @@ def _run_threadsafe(coro: Any, loop: Any) -> Any:
         return _tracked(_real_run_threadsafe(coro, loop))
 
 
+def _wrap_future(future: Any, **options: Any) -> Any:
+    wrapper = _real_wrap_future(future, **options)
+    if not isinstance(future, Job):
+        return wrapper
+
+    future.mark_as_seen()
+    return _tracked(wrapper)
+
+
 def _tracked(future: Any) -> Any:
-    # The future takes over the exceptions of its tasks.
-    current_run().tracker.track(future, f"a task started at {origin()}", current_process())
+    # The future takes over the exceptions of its tasks or its job.
+    current_run().tracker.track(future, f"the work started at {origin()}", current_process())
     return future
 
 
@@ -171,6 +181,7 @@ _FUNCTIONS: dict[tuple[Any, str], Callable[..., Any]] = {
     (asyncio, "as_completed"): _as_completed,
     (asyncio, "gather"): _gather,
     (asyncio, "run_coroutine_threadsafe"): _run_threadsafe,
+    (asyncio, "wrap_future"): _wrap_future,
     (queue, "SimpleQueue"): queue.Queue,
     (platform, "node"): lambda: current_process().node,
     (uuid, "getnode"): lambda: int.from_bytes(socket.inet_aton(current_process().host), "big"),

@@ -97,22 +97,22 @@ class Tracked(_AnyFuture):
         if self.__scheduler and not self.__scheduler.has_ended and (failure := self.__failure()):
             self.__scheduler.end(failure)
 
-    def __see(self) -> None:
+    def mark_as_seen(self) -> None:
         # A thread's future blocks until its result, or until its caller gives up on purpose.
         self.__is_seen = self.done() or not isinstance(self, asyncio.Future)
 
     # Methods of futures
 
     def __await__(self) -> Generator[Any, None, Any]:
-        self.__see()
+        self.mark_as_seen()
         return super().__await__()
 
     def result(self, *args: Any, **options: Any) -> Any:
-        self.__see()
+        self.mark_as_seen()
         return super().result(*args, **options)
 
     def exception(self, *args: Any, **options: Any) -> BaseException | None:
-        self.__see()
+        self.mark_as_seen()
         return super().exception(*args, **options)
 
     def add_done_callback(self, callback: Any, /, **options: Any) -> None:
@@ -124,7 +124,7 @@ class Tracked(_AnyFuture):
     def cancel(self, *args: Any, **options: Any) -> bool:
         self.was_cancel_requested = True
         if not isinstance(self, asyncio.Future):
-            self.__see()
+            self.mark_as_seen()
         elif self.__done_at is not None and self.__age() > 0 and not self.__is_collected:
             # The caller assumes that the task is still working, and may discard its result.
             self.__report()
