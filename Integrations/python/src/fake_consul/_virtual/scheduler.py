@@ -9,10 +9,12 @@ import math
 import random
 import sys
 import threading
+import time
 import traceback
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
+from types import FrameType
 from typing import Callable, NoReturn
 
 from ..errors import FakeConsulError
@@ -319,17 +321,31 @@ class Scheduler:
             raise self._error
 
     def _watch(self) -> None:
-        # Intervals are counted instead of measured, so that a suspended machine is not a stall.
-        seen, stalled = self._turns, 0.0
+        seen, position, cpu_time, stalled = self._turns, None, time.process_time(), 0.0
         while not self._done.acquire(timeout=_WATCHDOG_INTERVAL):
-            stalled = stalled + _WATCHDOG_INTERVAL if seen == self._turns else 0
-            seen = self._turns
+            last_cpu_time, cpu_time = cpu_time, time.process_time()
+            if seen != self._turns:
+                seen, stalled = self._turns, 0
+                continue
+
+            # Code that moves is charged its CPU time, so that a busy machine is not a stall.
+            last_position, position = position, self._position()
+            stalled += _WATCHDOG_INTERVAL if position == last_position else cpu_time - last_cpu_time
             if stalled >= STALL_TIMEOUT:
                 self._report_stall()
+                stalled = 0
+
+    def _frame(self) -> FrameType | None:
+        assert self._running
+        return sys._current_frames().get(self._running.ident)
+
+    def _position(self) -> object:
+        # Keeping the frame itself would delay the finalizers of its variables.
+        frame = self._frame()
+        return frame and (frame.f_code, frame.f_lasti)
 
     def _report_stall(self) -> None:
-        assert self._running
-        frame = sys._current_frames().get(self._running.ident)
+        frame = self._frame()
         modules = (entry.f_globals.get("__name__", "") for entry, _ in traceback.walk_stack(frame))
         if any(name.startswith(_UNWATCHED_MODULES) for name in modules):
             return
