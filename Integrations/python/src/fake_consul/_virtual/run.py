@@ -82,6 +82,7 @@ class Run(Control):
             self.scheduler.end(Failure(message, "time limit", lists_tasks=True))
 
         async def main() -> None:
+            self._simulator.share_core()
             try:
                 await body()
             except InconclusiveError as error:

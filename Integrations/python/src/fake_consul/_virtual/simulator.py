@@ -3,10 +3,12 @@
 
 from __future__ import annotations
 
+import ctypes
 import json
 import os
 import select
 import subprocess
+import sys
 import tempfile
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -58,10 +60,22 @@ class Simulator:
             log = os.pread(self._log.fileno(), 4000, 0).decode(errors="replace").strip()
             raise FakeConsulError(f"The simulator exited with status {status}. {log}")
 
-        response: Json = json.loads(line)
+        response: Json = json.loads(line.decode())
         if "error" in response:
             raise Rejected(response["error"])
         return response
+
+    def share_core(self) -> None:
+        """Keeps the simulator, this thread and its new threads on this thread's current core.
+
+        They never run at once, and waking an idle core takes longer than most steps. Each run
+        starts on a new thread, which the kernel puts on the least busy core.
+        """
+        if sys.platform == "linux":
+            with suppress(OSError, ValueError):
+                core = ctypes.CDLL(None).sched_getcpu()
+                for target in (0, self._process.pid):
+                    os.sched_setaffinity(target, [core])
 
     def close(self) -> None:
         self._process.kill()
