@@ -82,6 +82,8 @@ class Network:
     def __init__(self, scheduler: Scheduler, hosts: Mapping[str, str], agent_port: int) -> None:
         self.scheduler = scheduler
         self.descriptors: dict[int, Endpoint] = {}
+        self.changes = 0
+        """The number of times that a socket may have become ready."""
         self._hosts = {**hosts, **_ALIASES}
         self._agent_port = agent_port
         self._endpoints: dict[int, Endpoint] = {}
@@ -175,6 +177,10 @@ class Network:
             )
             self.scheduler.end(Failure(message, "retry storm"))
 
+    def end_input(self, endpoint: Endpoint) -> None:
+        endpoint.has_input_ended = True
+        self.changes += 1
+
     def end_output(self, endpoint: Endpoint) -> None:
         endpoint.has_output_ended = True
         self._act("shutdown", endpoint)
@@ -204,6 +210,7 @@ class Network:
     # Events
 
     def handle(self, event: Json) -> None:
+        self.changes += 1
         kind = event["event"]
         endpoint = self._endpoints.get(event["socket"])
         if endpoint is None:

@@ -21,11 +21,13 @@ class Selector(selectors.SelectSelector):
         self.ignores_real_files = False
         self._network = network
         self._watched: dict[int, tuple[Endpoint, int]] = {}
+        self._idle_at: int | None = None
 
     def register(self, fileobj: Any, events: int, data: Any = None) -> selectors.SelectorKey:
         key = super().register(fileobj, events, data)
         if endpoint := self._network.descriptors.get(key.fd):
             self._watched[key.fd] = (endpoint, events)
+            self._idle_at = None
         elif not self.ignores_real_files:
             self._network.scheduler.reject("waited for a real socket, pipe or file", CURE)
         return key
@@ -50,8 +52,14 @@ class Selector(selectors.SelectSelector):
         return [(self.get_key(descriptor), events) for descriptor, events in ready]
 
     def _ready(self) -> list[tuple[int, int]]:
-        return [
+        # Most calls find that nothing has happened since the last one.
+        if self._idle_at == self._network.changes:
+            return []
+
+        ready = [
             (descriptor, events)
             for descriptor, (endpoint, wanted) in self._watched.items()
             if (events := endpoint.events() & wanted)
         ]
+        self._idle_at = None if ready else self._network.changes
+        return ready

@@ -161,7 +161,7 @@ def shutdown(sock: socket.socket, how: int) -> None:
     if endpoint is None or endpoint.state != "connected":
         raise os_error(errno.ENOTCONN)
     if how != socket.SHUT_WR:
-        endpoint.has_input_ended = True
+        current_run().network.end_input(endpoint)
     if how != socket.SHUT_RD:
         current_run().network.end_output(endpoint)
 
