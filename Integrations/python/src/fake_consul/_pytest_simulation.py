@@ -13,6 +13,7 @@ from bdb import BdbQuit
 from collections.abc import Generator, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from functools import partial
+from tempfile import TemporaryDirectory
 from typing import Any, NoReturn
 from unittest import SkipTest
 
@@ -128,11 +129,14 @@ def pytest_fixture_setup(fixturedef: Any, request: pytest.FixtureRequest) -> Non
 
 
 def _launch(config: pytest.Config, selector: str, variables: Mapping[str, str]) -> None:
-    # Without the user's options, it doesn't overwrite reports or coverage data.
-    inherited = {name: text for name, text in os.environ.items() if not name.startswith("PYTEST_")}
-    with suppress(subprocess.TimeoutExpired):
+    # It must not overwrite this process's cache or coverage data.
+    plugins = {"xdist": "-n0", "pytest_cov": "--no-cov"}
+    options = [option for name, option in plugins.items() if config.pluginmanager.has_plugin(name)]
+    inherited = {k: value for k, value in os.environ.items() if not k.startswith("PYTEST_XDIST")}
+    with TemporaryDirectory() as cache, suppress(subprocess.TimeoutExpired):
+        own = ["-o", f"cache_dir={cache}", f"--basetemp={cache}/tmp"]
         subprocess.run(
-            [sys.executable, "-m", "pytest", "-o", "addopts=", "-p", "no:cacheprovider", selector],
+            [sys.executable, "-m", "pytest", *options, *own, selector],
             cwd=config.invocation_params.dir,
             env={**inherited, **variables},
             stdin=subprocess.DEVNULL,

@@ -122,7 +122,7 @@ class Simulation(Cluster):
                 started = handle._incarnation = self._run.incarnation(name, on.name)
                 start = partial(main, Process(name, on, started))
                 self._run.start_loop(start, started, f'the process "{name}"')
-            handle._incarnation.state = state
+            handle._incarnation.change(state, self._scheduler.now)
 
         self._run.on_process[name] = follow
         self._run.change("process", name=name, agent=on.name)

@@ -34,6 +34,15 @@ async def fail_soon():
     raise ValueError("planted")
 
 
+async def await_after(seconds):
+    task = asyncio.create_task(fail_soon())
+    try:
+        await asyncio.sleep(seconds)
+    finally:
+        task.cancel()
+        await asyncio.gather(task, return_exceptions=True)
+
+
 def test_an_invariant_sees_a_state_that_lasts_no_time():
     async def body(sim):
         state = [True]
@@ -125,6 +134,7 @@ def test_faults_without_requests_are_inconclusive():
         lambda sim: sim.process("worker", lambda _: fail_soon(), on=sim.clients[0]),
         lambda sim: asyncio.get_running_loop().call_later(1, int, "planted"),
         lambda sim: asyncio.gather(fail_soon(), asyncio.sleep(100)),
+        lambda sim: sim.spawn(await_after(1000)),
         lambda sim: asyncio.get_running_loop().run_in_executor(None, int, "planted"),
         lambda sim: ThreadPoolExecutor().submit(int, "planted"),
         lambda sim: asyncio.run_coroutine_threadsafe(fail_soon(), asyncio.get_running_loop()),
@@ -206,6 +216,24 @@ async def test_abandoned_and_pending_results_do_not_fail_the_run(sim):
     sim.spawn(asyncio.sleep(100)).cancel()
     sim.spawn(asyncio.gather(fail_soon(), asyncio.sleep(10), return_exceptions=True))
     await asyncio.sleep(5)
+
+
+@pytest.mark.consul_simulation(allow_inconclusive=True)
+@pytest.mark.parametrize("fault", ["crash", "pause"])
+async def test_code_that_is_interrupted_before_it_awaits_is_not_blamed(sim, fault):
+    sim.process("worker", lambda _: await_after(10), on=sim.clients[0])
+    await asyncio.sleep(5)
+    with getattr(sim.faults, fault)("worker"):
+        await asyncio.sleep(100)
+    await asyncio.sleep(2)
+
+
+def test_a_fake_from_before_the_test_is_used(monkeypatch):
+    async def body(sim):
+        assert os.system("true") == 7
+
+    monkeypatch.setattr(os, "system", lambda command: 7)
+    simulate(body, allow_inconclusive=True)
 
 
 def test_an_invariant_sees_the_clock_while_all_tasks_sleep():

@@ -31,7 +31,7 @@ class Failure:
             error = getattr(error, "exceptions")[0]
 
         frames = list(traceback.walk_tb(error.__traceback__))
-        own = [entry for entry in frames if _is_users_file(entry[0].f_code.co_filename)] or frames
+        own = [entry for entry in frames if is_users_file(entry[0].f_code.co_filename)] or frames
         place = _format(*own[-1]) if own else "unknown place"
         kind = type(error).__name__
         text = str(error)[:4000].encode(errors="replace").decode()
@@ -44,7 +44,7 @@ class CallSite:
 
     def __init__(self, frame: FrameType | None = None) -> None:
         frame = frame or inspect.currentframe()
-        while frame and not _is_users_file(frame.f_code.co_filename):
+        while frame and not is_users_file(frame.f_code.co_filename):
             frame = frame.f_back
 
         self.place = frame and _format(frame, frame.f_lineno)
@@ -59,7 +59,7 @@ class CallSite:
 
 
 @cache
-def _is_users_file(path: str) -> bool:
+def is_users_file(path: str) -> bool:
     return not path.startswith(_LIBRARY_PREFIXES) and "-packages" + os.sep not in path
 
 

@@ -171,7 +171,9 @@ class Loop(asyncio.SelectorEventLoop):
     def call_exception_handler(self, context: dict[str, Any]) -> None:
         # Libraries leave errors behind in plain futures, for example when a connection is reset.
         future = context.get("future")
-        if "exception" in context and (future is None or isinstance(future, asyncio.Task)):
+        error = context.get("exception")
+        has_failed = error is not None and not isinstance(error, asyncio.CancelledError)
+        if has_failed and (future is None or isinstance(future, asyncio.Task)):
             subject = "a task" if future else "a callback"
             self.__scheduler.end(Failure.raised(context["exception"], subject))
         elif not self.__scheduler.has_ended:
@@ -185,12 +187,15 @@ class Loop(asyncio.SelectorEventLoop):
 
 
 def _failure(task: asyncio.Future[Any], subject: str) -> Failure | None:
-    # A task also ends as cancelled if it has only awaited something that was cancelled.
-    if task.done() and not (task.cancelled() and getattr(task, "was_cancel_requested", True)):
-        try:
+    try:
+        if task.done():
             task.result()
-        except BaseException as error:
+    except asyncio.CancelledError as error:
+        # A task also ends as cancelled if it has only awaited something that was cancelled.
+        if not getattr(task, "was_cancel_requested", True):
             return Failure.raised(error, subject)
+    except BaseException as error:
+        return Failure.raised(error, subject)
     return None
 
 

@@ -34,9 +34,9 @@ CURE = (
 
 _ALIASES = {"localhost": LOCALHOST, "::1": LOCALHOST, "": ANY_HOST, "::": ANY_HOST}
 _FIRST_FREE_PORT = 61_000
-_ERROR_RESPONSE = re.compile(rb"HTTP/1\.1 (5|4(?!04))")
+_ERROR_RESPONSE = re.compile(rb"HTTP/1\.1 (5|403|429)")
 _MAX_IMMEDIATE_RETRIES = 1_000
-_RETRY_WINDOW = 10 * SECOND
+_MIN_BACKOFF = SECOND // 50
 
 
 def os_error(code: int) -> OSError:
@@ -92,7 +92,8 @@ class Network:
         self._next_port = _FIRST_FREE_PORT
         self._outside: dict[Address, Failure] = {}
         self._last_error_at = -1
-        self._retries: deque[int] = deque(maxlen=_MAX_IMMEDIATE_RETRIES)
+        self._last_retry_at = 0
+        self._retries = 0
 
     def take_actions(self) -> list[Json]:
         actions, self._actions = self._actions, []
@@ -169,11 +170,12 @@ class Network:
             return
 
         self._last_error_at = -1
-        self._retries.append(now)
-        if len(self._retries) == _MAX_IMMEDIATE_RETRIES and now - self._retries[0] < _RETRY_WINDOW:
+        self._retries = self._retries + 1 if now - self._last_retry_at < _MIN_BACKOFF else 1
+        self._last_retry_at = now
+        if self._retries == _MAX_IMMEDIATE_RETRIES:
             message = (
-                f"the code at {origin()} retried {_MAX_IMMEDIATE_RETRIES} times in "
-                f"{(now - self._retries[0]) / SECOND:.1f}s without a delay. Make it back off."
+                f"the code at {origin()} retried {self._retries} times without a delay. "
+                "Make it back off."
             )
             self.scheduler.end(Failure(message, "retry storm"))
 

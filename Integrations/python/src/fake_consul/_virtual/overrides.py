@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import _thread
 import asyncio
+import concurrent.futures
 import gc
 import os
 import platform
@@ -23,12 +24,13 @@ from collections.abc import Iterable, Iterator, Mapping
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
 from multiprocessing.process import BaseProcess
-from types import CellType, FunctionType, ModuleType
+from types import FunctionType, ModuleType
 from typing import Any, Callable, Union
 from unittest import mock
 from weakref import WeakKeyDictionary
 
 from . import libraries, sockets, threads
+from .failures import is_users_file
 from .network import CURE
 from .run import current_process, current_run
 from .scheduler import SECOND, local, origin
@@ -40,6 +42,7 @@ _real_lock, _real_reentrant_lock = threading.Lock, threading.RLock
 _real_load_certificates = ssl.SSLContext.load_verify_locations
 _real_gather, _real_run_threadsafe = asyncio.gather, asyncio.run_coroutine_threadsafe
 _real_wrap_future = asyncio.wrap_future
+_real_jobs_as_completed = concurrent.futures.as_completed
 _real_seed = random.Random.seed
 _real_as_completed = asyncio.as_completed
 
@@ -61,7 +64,7 @@ class _Function:
     # Some of the originals are classes.
 
     def __instancecheck__(self, value: object) -> bool:
-        return isinstance(value, self.__wrapped__)
+        return isinstance(value, self.__wrapped__) or type(value) is self._virtual
 
     def __or__(self, other: Any) -> Any:
         return Union[self.__wrapped__, other]
@@ -111,6 +114,14 @@ def _seed(generator: random.Random, a: Any = None, version: int = 2) -> None:
 def _as_completed(fs: Iterable[Any], **options: Any) -> Any:
     # The original starts coroutines in the order of their memory addresses.
     return _real_as_completed([asyncio.ensure_future(f) for f in dict.fromkeys(fs)], **options)
+
+
+def _jobs_as_completed(fs: Iterable[Any], timeout: float | None = None) -> Any:
+    # Like `map`, a loop over the results may stop at the first exception.
+    for job in (jobs := list(fs)):
+        if isinstance(job, Job):
+            job.mark_as_seen()
+    return _real_jobs_as_completed(jobs, timeout)
 
 
 def _gather(*work: Any, **options: Any) -> Any:
@@ -182,6 +193,7 @@ _FUNCTIONS: dict[tuple[Any, str], Callable[..., Any]] = {
     (asyncio, "gather"): _gather,
     (asyncio, "run_coroutine_threadsafe"): _run_threadsafe,
     (asyncio, "wrap_future"): _wrap_future,
+    (concurrent.futures, "as_completed"): _jobs_as_completed,
     (queue, "SimpleQueue"): queue.Queue,
     (platform, "node"): lambda: current_process().node,
     (uuid, "getnode"): lambda: int.from_bytes(socket.inet_aton(current_process().host), "big"),
@@ -226,17 +238,25 @@ def _seeded_state(a: Any = None, version: int = 2) -> Any:
     return generator.getstate()
 
 
+def _is_fake(value: Any) -> bool:
+    """Returns true if a fixture has already replaced the function."""
+    if isinstance(value, FunctionType):
+        return is_users_file(value.__code__.co_filename)
+    return isinstance(value, mock.NonCallableMock)
+
+
 @contextmanager
 def installed(inherited: Mapping[str, str]) -> Iterator[None]:
     """`inherited` is the environment of the user's shell, which may point to a real Consul."""
     with ExitStack() as stack:
         stack.callback(_complete_surviving_contexts)
         for (owner, name), virtual in _METHODS.items():
-            method = _method(getattr(owner, name), virtual)
-            stack.enter_context(mock.patch.object(owner, name, method))
+            if not _is_fake(real := getattr(owner, name)):
+                stack.enter_context(mock.patch.object(owner, name, _method(real, virtual)))
 
         table = {**_FUNCTIONS, **libraries.functions()}
         functions = [_Function(getattr(*key), virtual) for key, virtual in table.items()]
+        functions = [function for function in functions if not _is_fake(function.__wrapped__)]
         stack.callback(_replace_everywhere, {id(f): f.__wrapped__ for f in functions})
         _replace_everywhere({id(f.__wrapped__): f for f in functions})
 
@@ -252,7 +272,6 @@ def installed(inherited: Mapping[str, str]) -> Iterator[None]:
 
         # Finalizers close sockets, so the scheduler decides when garbage is collected.
         stack.callback(gc.enable if gc.isenabled() else gc.disable)
-        stack.callback(gc.unfreeze)
         gc.disable()
         gc.freeze()
 
@@ -266,6 +285,7 @@ def _replace_everywhere(replacements: dict[int, Any]) -> None:
     This also covers `from time import monotonic`, and `def f(clock=time.monotonic)`.
     """
     ids = replacements.keys()
+    gc.unfreeze()
     for holder in gc.get_objects():
         kind = type(holder)
         if kind is FunctionType:
@@ -273,17 +293,17 @@ def _replace_everywhere(replacements: dict[int, Any]) -> None:
                 holder.__defaults__ = tuple(replacements.get(id(v), v) for v in defaults)
             if (named := holder.__kwdefaults__) and not ids.isdisjoint(map(id, named.values())):
                 holder.__kwdefaults__ = {k: replacements.get(id(v), v) for k, v in named.items()}
-        elif kind is CellType:
-            with suppress(ValueError):  # The cell is empty.
-                # `super()` finds its class in a cell.
-                if id(holder.cell_contents) in ids and not isinstance(holder.cell_contents, type):
-                    holder.cell_contents = replacements[id(holder.cell_contents)]
-        elif issubclass(kind, type) or kind is ModuleType:
-            members = vars(holder)
-            if ids.isdisjoint(map(id, members.values())):
-                continue
-            if kind is ModuleType and holder.__name__.startswith(_UNTOUCHED_MODULES):
-                continue
-            for name, value in list(members.items()):
+            for name, cell in zip(holder.__code__.co_freevars, holder.__closure__ or ()):
+                with suppress(ValueError):  # The cell is empty.
+                    if id(cell.cell_contents) in ids and name != "__class__":
+                        cell.cell_contents = replacements[id(cell.cell_contents)]
+        elif issubclass(kind, type) or kind is ModuleType and not _is_untouched(holder):
+            for name, value in list(vars(holder).items()):
                 if id(value) in ids:
                     setattr(holder, name, replacements[id(value)])
+                elif type(value) is staticmethod and id(value.__func__) in ids:
+                    setattr(holder, name, staticmethod(replacements[id(value.__func__)]))
+
+
+def _is_untouched(module: ModuleType) -> bool:
+    return str(vars(module).get("__name__")).startswith(_UNTOUCHED_MODULES)

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextvars
 import gc
 import logging
@@ -18,7 +19,7 @@ from .loop import Loop
 from .network import Network
 from .scheduler import SECOND, Incarnation, Scheduler, escape, local
 from .simulator import Simulator
-from .tracking import Tracker
+from .tracking import GRACE_PERIOD, Tracker
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
@@ -83,6 +84,7 @@ class Run(Control):
 
         async def main() -> None:
             self._simulator.share_core()
+            self.tracker.body = asyncio.current_task()
             try:
                 await body()
             except InconclusiveError as error:
@@ -90,6 +92,12 @@ class Run(Control):
             except BaseException as error:
                 self.scheduler.end(Failure.raised(error, "the test"))
             self.scheduler.check()
+
+            self.scheduler.checks.clear()
+            self.scheduler.alarms = {
+                time_out: self.scheduler.now + round(time_limit + 2 * GRACE_PERIOD) * SECOND
+            }
+            await self.tracker.await_grace_periods()
             self.scheduler.end(None)
 
         self.scheduler.alarms[time_out] = round(time_limit * SECOND)
@@ -136,7 +144,9 @@ class Run(Control):
             failure = replace(failure, message="\n  ".join([failure.message, *waits]))
 
         unreported = [found for loop in self._loops for found in loop.unreported_failures()]
-        earlier = unreported[0] if unreported else self.tracker.first_failure()
+        earlier = (
+            unreported[0] if unreported else self.tracker.first_failure(with_grace=not failure)
+        )
         if failure and earlier and earlier.error is not failure.error:
             failure = replace(failure, message=f"{failure.message}\nBefore that, {earlier.message}")
         self.scheduler.failure = self.network.first_escape() or failure or earlier

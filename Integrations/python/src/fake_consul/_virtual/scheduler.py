@@ -59,6 +59,15 @@ class Incarnation:
     node: str
     host: str
     state: str = "running"
+    _changed_at: int = 0
+    _ran_before: int = 0
+
+    def change(self, state: str, now: int) -> None:
+        self._ran_before, self._changed_at, self.state = self.running_time(now), now, state
+
+    def running_time(self, now: int) -> int:
+        """Returns a clock in nanoseconds that stands still while the process is frozen or dead."""
+        return self._ran_before + (now - self._changed_at if self.state == "running" else 0)
 
 
 class Thread:

@@ -10,10 +10,11 @@ from collections.abc import Generator
 from dataclasses import replace
 from functools import cache
 from typing import TYPE_CHECKING, Any
-from weakref import WeakValueDictionary
+from weakref import WeakValueDictionary, ref
 
+from .._waiting import running_loop
 from .failures import Failure
-from .scheduler import SECOND, Incarnation, Scheduler
+from .scheduler import SECOND, Incarnation, Scheduler, local
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
@@ -22,8 +23,8 @@ if TYPE_CHECKING:
 else:
     _AnyFuture = object
 
-# How long `gather` or `wait` may keep an exception while it waits for other tasks.
-_MAX_COLLECTION_TIME = 60 * SECOND
+# The seconds for which code may wait for other results before it looks at a failed one.
+GRACE_PERIOD = 60
 
 
 class Tracker:
@@ -31,6 +32,7 @@ class Tracker:
 
     def __init__(self, scheduler: Scheduler) -> None:
         self.scheduler = scheduler
+        self.body: asyncio.Task[Any] | None = None
         self._futures: WeakValueDictionary[int, Tracked] = WeakValueDictionary()
         self._numbers = itertools.count()
 
@@ -38,12 +40,27 @@ class Tracker:
         """Tracks a `Job`, or a future of asyncio whose class is written in Python."""
         if not isinstance(future, Tracked):
             future.__class__ = _tracked_subclass(future.__class__)
-        future.start_tracking(self.scheduler, subject, process)
+        creator = _current_task()
+        future.start_tracking(
+            self.scheduler, subject, process, None if creator is self.body else creator
+        )
         self._futures[next(self._numbers)] = future
 
-    def first_failure(self) -> Failure | None:
-        failures = (future.failure_at_end() for future in self._futures.values())
-        return next(filter(None, failures), None)
+    def first_failure(self, *, with_grace: bool) -> Failure | None:
+        futures = (f for f in self._futures.values() if not (with_grace and f.may_be_awaited()))
+        return next(filter(None, (future.failure() for future in futures)), None)
+
+    async def await_grace_periods(self) -> None:
+        """Lets the code run until it is clear whether it looks at the exceptions so far."""
+        pending = [ref(future) for future in self._futures.values() if future.is_undecided()]
+        for _ in range(GRACE_PERIOD):
+            if not any(future and future.is_undecided() for future in (f() for f in pending)):
+                return
+            await asyncio.sleep(1)
+
+
+def _current_task() -> asyncio.Task[Any] | None:
+    return asyncio.current_task() if running_loop() else None
 
 
 @cache
@@ -63,19 +80,29 @@ class Tracked(_AnyFuture):
     __is_collected = False
     was_cancel_requested = False
 
-    def start_tracking(self, scheduler: Scheduler, subject: str, process: Incarnation) -> None:
+    def start_tracking(
+        self,
+        scheduler: Scheduler,
+        subject: str,
+        process: Incarnation,
+        creator: asyncio.Task[Any] | None,
+    ) -> None:
         self.__scheduler, self.__subject, self.__process = scheduler, subject, process
+        self.__creator = ref(creator) if creator else lambda: None
         super().add_done_callback(Tracked.__record_time)
 
-    def __record_time(self) -> None:
+    def __now(self) -> int:
         assert self.__scheduler
-        self.__done_at = self.__scheduler.now
+        return self.__process.running_time(self.__scheduler.now)
+
+    def __record_time(self) -> None:
+        self.__done_at = self.__now()
 
     def __age(self) -> int:
-        assert self.__scheduler
-        return 0 if self.__done_at is None else self.__scheduler.now - self.__done_at
+        return 0 if self.__done_at is None else self.__now() - self.__done_at
 
-    def __failure(self) -> Failure | None:
+    def failure(self) -> Failure | None:
+        """Returns the failure for an exception that nothing has looked at so far."""
         if not self.__scheduler or self.__is_seen or not self.done() or self.cancelled():
             return None
 
@@ -85,16 +112,20 @@ class Tracked(_AnyFuture):
         failure = Failure.raised(error, self.__subject)
         return replace(failure, message=failure.message + "\nNothing has awaited its result.")
 
-    def failure_at_end(self) -> Failure | None:
+    def may_be_awaited(self) -> bool:
+        """Returns true if `gather`, a thread or the task that has started it may just be busy."""
+        if self.__age() >= GRACE_PERIOD * SECOND:
+            return False
         if self.__has_callbacks and self.__done_at is None:
-            return None
-        if self.__is_collected:
-            if self.__process.state != "running" or self.__age() < _MAX_COLLECTION_TIME:
-                return None
-        return self.__failure()
+            return True
+        creator = self.__creator()
+        return self.__is_collected or isinstance(self, Job) or bool(creator and not creator.done())
+
+    def is_undecided(self) -> bool:
+        return self.__process.state != "dead" and self.may_be_awaited() and bool(self.failure())
 
     def __report(self) -> None:
-        if self.__scheduler and not self.__scheduler.has_ended and (failure := self.__failure()):
+        if self.__scheduler and not self.__scheduler.has_ended and (failure := self.failure()):
             self.__scheduler.end(failure)
 
     def mark_as_seen(self) -> None:
@@ -118,16 +149,15 @@ class Tracked(_AnyFuture):
     def add_done_callback(self, callback: Any, /, **options: Any) -> None:
         self.__has_callbacks = True
         if str(getattr(callback, "__module__", "")).startswith("asyncio."):
-            self.__is_collected = isinstance(self, asyncio.Future)
+            self.__is_collected = True
         super().add_done_callback(callback, **options)
 
     def cancel(self, *args: Any, **options: Any) -> bool:
         self.was_cancel_requested = True
-        if not isinstance(self, asyncio.Future):
-            self.mark_as_seen()
-        elif self.__done_at is not None and self.__age() > 0 and not self.__is_collected:
+        if self.__age() > 0 and not self.may_be_awaited():
             # The caller assumes that the task is still working, and may discard its result.
             self.__report()
+        self.mark_as_seen()
         return super().cancel(*args, **options)
 
     def __del__(self) -> None:
@@ -135,6 +165,14 @@ class Tracked(_AnyFuture):
 
 
 class Job(Tracked, concurrent.futures.Future[Any]):  # type: ignore[misc, override]
-    """The future of a thread."""
+    """The future of a thread. Its position in a set depends on the seed."""
 
     __await__ = None  # type: ignore[assignment]
+
+    def __init__(self) -> None:
+        assert local.thread
+        self.__hash = local.thread.scheduler.random.getrandbits(60)
+        super().__init__()
+
+    def __hash__(self) -> int:
+        return self.__hash
