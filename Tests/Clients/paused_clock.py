@@ -136,6 +136,7 @@ NOT_CLIENTS = [
     "exam",
     "impact",
     "keygen",
+    "lockstep",
     "replay",
     "resource",
     "run",

@@ -82,7 +82,7 @@ struct CommandVerdictTests {
 
     @Test func everyCommandWithAVerdict_hasSubjects() {
         let withoutVerdict = ["agent", "topology"]
-        let withSubjectsPerRule = ["sim", "scenario", "exam", "alerts"]
+        let withSubjectsPerRule = ["sim", "scenario", "exam", "alerts", "lockstep"]
         let known = Self.table.map(\.command) + withoutVerdict + withSubjectsPerRule
         expectEqual(Subcommand.own.map(\.name).sorted(), known.sorted())
     }
