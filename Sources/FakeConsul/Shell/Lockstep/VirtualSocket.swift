@@ -12,7 +12,7 @@ final class VirtualSocket {
         case reset
     }
 
-    /// Where a socket is, and who owns it.
+    /// The machine and the process of a socket.
     struct Owner {
         /// The agent on the same machine; nil for the test itself, which no fault reaches.
         var agent: Int?

@@ -11,7 +11,7 @@ struct Diagnosis {
         let name: String
         /// The command that runs the test.
         let command: String
-        /// What to look for if a failure doesn't repeat.
+        /// The advice for a failure that doesn't repeat.
         let advice: String
         /// The directory for the HTML report; nil for the default, and empty for none.
         var reportDirectory: String?

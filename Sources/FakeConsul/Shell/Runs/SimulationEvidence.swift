@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// What a run of the user's code has observed. It decides the verdict of a run that has not failed.
+/// The observations of a run of the user's code. They decide the verdict of a run that has not failed.
 package final class SimulationEvidence {
     /// The progress of an asynchronous invariant, which sees nothing while its condition waits.
     final class AsyncInvariant {
