@@ -30,8 +30,7 @@ struct LockstepAction {
             address = VirtualAddress(host: try fields.required("host", host), port: try fields.required("port", port))
             process = try fields.text("process")
         } else if kind == .send {
-            let text = try fields.text("data", upTo: .max)
-            let encoded = try fields.required("data", text)
+            let encoded = try fields.requiredText("data", upTo: .max)
             guard let decoded = try? Base64.standard.decode(encoded) else {
                 throw fields.error("data", "must be Base64")
             }

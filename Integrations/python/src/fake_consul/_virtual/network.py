@@ -130,15 +130,17 @@ class Network:
         endpoint.local = (self.resolve(host), port)
         self._require_free_port(endpoint)
 
+    def _listeners(self, port: int) -> list[Endpoint]:
+        endpoints = self._endpoints.values()
+        return [each for each in endpoints if each.state == "listening" and each.local[1] == port]
+
     def _require_free_port(self, endpoint: Endpoint) -> None:
         host, port = endpoint.local
-        listeners = (other for other in self._endpoints.values() if other.state == "listening")
         if port == self._agent_port or any(
-            other.local[1] == port
-            and other.process.state != "dead"
+            other.process.state != "dead"
             and other.process.host == endpoint.process.host
             and (other.local[0] == host or ANY_HOST in (host, other.local[0]))
-            for other in listeners
+            for other in self._listeners(port)
         ):
             raise os_error(errno.EADDRINUSE)
 
@@ -238,8 +240,7 @@ class Network:
 
     def _refused_outside(self, address: Address, failure: Failure) -> None:
         # A server may have started while the refusal was on its way.
-        ports = (other.local[1] for other in self._endpoints.values() if other.state == "listening")
-        if address[0] != LOCALHOST or address[1] not in ports:
+        if address[0] != LOCALHOST or not self._listeners(address[1]):
             self._outside.setdefault(address, failure)
 
     def _accept(self, listener: Endpoint, number: int, client: Address) -> None:
