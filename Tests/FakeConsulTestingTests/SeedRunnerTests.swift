@@ -129,22 +129,21 @@ struct SeedRunnerTests {
     }
 
     @Test(arguments: [
-        (2, 2, "test: 3 seeds, 1 request"),
-        (4, 2, "inconclusive: The test is inconclusive: the code under test sent no request"),
-        (2, 4, "inconclusive: The test is inconclusive: randomFaults injected no fault"),
+        (1, "inconclusive: The test is inconclusive: 1 of 3 seeds had evidence"), (2, "test: 3 seeds, 201 requests"),
     ])
-    func requestsAndFaults_areNeededInOneSeed(seedWithRequest: Int, seedWithFaults: Int, text: String) async throws {
+    func affectedRequests_areNeededInHalfOfTheSeeds(activeSeeds: Int, text: String) async throws {
         let result = try await run { consul in
             try await consul.simulate { sim in
-                try await sim.kv.put("set-up", "v")
-                if consul.seed == seedWithRequest {
-                    try await sim.send("PUT", "/v1/kv/a")
+                try await sim.send("PUT", "/v1/kv/a")
+                sim.spawn {
+                    for _ in 1..<100 where consul.seed <= activeSeeds {
+                        try await sim.clock.sleep(for: .seconds(1))
+                        try await sim.send("PUT", "/v1/kv/a")
+                    }
                 }
 
-                sim.spawn { try await sim.randomFaults([.pause], for: .seconds(100)) }
-                if consul.seed == seedWithFaults {
-                    try await sim.clock.sleep(for: .seconds(101))
-                }
+                try await sim.randomFaults([.pause], for: .seconds(100))
+                try await sim.clock.sleep(for: .seconds(101))
             }
         }
         expect(result, hasPrefix: text)

@@ -35,10 +35,11 @@ def test_a_filter_that_matches_nothing_is_inconclusive(consul_agent):
     consul_agent.journal.verify(at_most_per_second=5, path="/v1/kvv/*", allow_inconclusive=True)
 
 
-def test_a_closed_port_is_inconclusive(consul_cluster):
+def test_a_closed_port_is_a_warning(consul_cluster):
     consul.Consul().agent.services()
     consul_cluster.faults.crash("c1").undo()
-    with pytest.raises(InconclusiveError, match="can't see refused connections to c1"):
+    with pytest.warns(match="can't see refused connections to c1"):
+        consul_cluster.journal.verify(exactly=0, method="DELETE")
         consul_cluster.journal.verify(at_most_per_second=5)
 
     consul_cluster.journal.clear()
@@ -51,13 +52,35 @@ def test_a_rule_that_was_never_applied_is_inconclusive(consul_agent):
         with consul_agent.faults.wire(actions.reset(), path="/v1/kv", lifetime="1h"):
             consul.Consul().kv.get("a")
             consul_agent.clock.advance("1h")
-    with pytest.raises(InconclusiveError, match="can't see refused connections"):
-        with consul_agent.faults.fail("connection-refused"):
-            pass
+    with pytest.warns(match="not visible"):
+        with consul_agent.faults.fail("connection-refused"), pytest.raises(OSError):
+            consul.Consul().kv.get("a")
     with consul_agent.faults.fail("txn-conflict", allow_inconclusive=True):
         pass
     with pytest.raises(KeyError), consul_agent.faults.fail("txn-conflict"):
         raise KeyError
+
+
+@pytest.mark.parametrize(
+    "inject",
+    [
+        lambda faults: faults.fail("no-leader"),
+        lambda faults: faults.fail("session-gone"),
+        lambda faults: faults.gray("leader", error="EOF"),
+        lambda faults: faults.random_faults(lifetime=60),
+    ],
+)
+def test_a_fault_of_a_cluster_that_touched_nothing_is_inconclusive(consul_cluster, inject):
+    with pytest.raises(InconclusiveError), inject(consul_cluster.faults):
+        pass
+
+
+@pytest.mark.fake_consul(paused=True)
+def test_a_rate_names_a_paused_clock(consul_agent):
+    for _ in range(3):
+        consul.Consul().kv.get("a")
+    with pytest.raises(AssertionError, match="the clock was paused"):
+        consul_agent.journal.verify(at_most_per_second=2)
 
 
 def test_a_rule_without_a_block_is_checked_at_the_end(pytester):

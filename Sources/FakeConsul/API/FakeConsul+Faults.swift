@@ -12,7 +12,7 @@ extension FakeConsul {
     /// - Parameters:
     ///   - fault: the fault.
     ///   - lifetime: the virtual time after which the fault ends. If nil, it lasts until you undo it.
-    ///   - allowsInconclusive: true to let the test pass even if the fault acts on requests, but affects none.
+    ///   - allowsInconclusive: true to let the test pass even if the fault touches nothing.
     /// - Throws: ``FakeConsulError`` if the fault cannot be applied. In that case, nothing changes. After scaling, also
     ///   throws ``FakeConsulError/Code/startFailed`` if an instance can't listen. That instance is dead.
     @discardableResult
@@ -30,7 +30,7 @@ extension FakeConsul {
             }
         }
 
-        if state.applied != nil, !allowsInconclusive {
+        if state.needsEvidence, !allowsInconclusive {
             world.requiredFaults.insert(state.id)
         }
         return FaultHandle(id: state.id, agents: state.agents, consul: self, resetCount: host.resetCount)
@@ -43,7 +43,7 @@ extension FakeConsul {
     /// - Parameters:
     ///   - failure: the failure mode.
     ///   - lifetime: the virtual time after which it ends. If nil, it lasts until you undo it.
-    ///   - allowsInconclusive: true to let the test pass even if the fault acts on requests, but affects none.
+    ///   - allowsInconclusive: true to let the test pass even if the fault touches nothing.
     /// - Throws: ``FakeConsulError`` if the failure mode does not apply to this cluster, or the lifetime is not
     ///   positive.
     @discardableResult
@@ -67,7 +67,7 @@ extension FakeConsul {
     /// - Parameters:
     ///   - rule: the rule.
     ///   - lifetime: the virtual time after which the rule ends. If nil, it lasts until you undo it.
-    ///   - allowsInconclusive: true to let the test pass even if the fault acts on requests, but affects none.
+    ///   - allowsInconclusive: true to let the test pass even if the fault touches nothing.
     /// - Throws: ``FakeConsulError`` if the rule is invalid, or the lifetime is not positive.
     @discardableResult
     public func inject(
@@ -80,7 +80,7 @@ extension FakeConsul {
 
     /// Injects a fault while `body` runs, and undoes it afterwards, even if `body` throws.
     ///
-    /// - Throws: ``FakeConsulError`` with the code `inconclusive` if it acts on requests but was applied to none,
+    /// - Throws: ``FakeConsulError`` with the code `inconclusive` if the fault is known to have touched nothing,
     ///   unless `allowsInconclusive` is true. Inside `simulate`, the run becomes inconclusive instead.
     public func withFault<Result>(
         _ fault: Fault,
@@ -92,8 +92,11 @@ extension FakeConsul {
         let result = try await withCleanup(handle.undo, body)
         guard needsEvidence else { return result }
 
-        let verdict = await handle.state?.verdict ?? .inconclusive("a reset has discarded the counts of \(handle.id)")
-        guard verdict.isPass else {
+        let state = await handle.state
+        state?.warning.map(Self.warn)
+        if let verdict = state == nil
+            ? .inconclusive("a reset has discarded the counts of \(handle.id)") : state?.verdict, !verdict.isPass
+        {
             throw FakeConsulError(.inconclusive, "\(verdict). To accept that, pass allowsInconclusive: true.")
         }
         return result
@@ -106,7 +109,7 @@ extension FakeConsul {
 
     /// Injects a failure mode while `body` runs, and undoes it afterwards, even if `body` throws.
     ///
-    /// - Throws: ``FakeConsulError`` with the code `inconclusive` if it acts on requests but was applied to none,
+    /// - Throws: ``FakeConsulError`` with the code `inconclusive` if the fault is known to have touched nothing,
     ///   unless `allowsInconclusive` is true. Inside `simulate`, the run becomes inconclusive instead.
     public func withFault<Result>(
         _ failure: FailureMode,
@@ -119,7 +122,7 @@ extension FakeConsul {
 
     /// Adds a wire rule while `body` runs, and removes it afterwards, even if `body` throws.
     ///
-    /// - Throws: ``FakeConsulError`` with the code `inconclusive` if it acts on requests but was applied to none,
+    /// - Throws: ``FakeConsulError`` with the code `inconclusive` if the fault is known to have touched nothing,
     ///   unless `allowsInconclusive` is true. Inside `simulate`, the run becomes inconclusive instead.
     public func withFault<Result>(
         _ rule: WireRule,
@@ -164,7 +167,7 @@ public struct FaultHandle: Sendable {
     /// After a reset, the same ID belongs to another fault.
     let resetCount: Int
 
-    /// The fault's state. After its end, only a fault that counts requests still has one, until the next reset.
+    /// The fault's state. After its end, only a fault with a verdict or a warning has one, until the next reset.
     public var state: FaultState? {
         get async {
             await consul.run { $0.host.resetCount == resetCount ? $0.world.faultState(id) : nil }

@@ -30,13 +30,18 @@ extension FakeConsul {
         /// Checks whether the matching requests meet an expectation.
         ///
         /// Requests of the typed helpers, such as `kv.put`, don't count. The verdict is inconclusive if no request
-        /// matches, if the journal has dropped requests, or if a port that a client uses was closed. To pass an
-        /// expectation of 0, a client must have sent some other request.
+        /// matches, or if the journal has dropped requests. To pass an expectation of 0, a client must have sent some
+        /// other request, possibly before the journal was cleared.
         public func verify(
             _ match: JournalMatch,
             _ expectation: JournalExpectation
         ) async -> JournalVerdict {
-            await consul.run { $0.world.journalReader.verify(JournalCheck(match, expectation)) }
+            await consul.run { consul in
+                if consul.host.clock.virtual.isPaused, !consul.world.cluster.faults.isPartOfRun {
+                    consul.world.cluster.journal.recordPausedClock()
+                }
+                return consul.world.journalReader.verify(JournalCheck(match, expectation))
+            }
         }
 
         /// The number of entries that have been dropped from the journal.

@@ -110,13 +110,10 @@ extension FakeConsul {
 
     /// Hands in the first run's summary, waits for the seed's turn, and throws if the run is inconclusive.
     private func checkEvidence(of outcome: SimulationOutcome, allowsInconclusive: Bool) async throws {
-        let hasFailed = outcome.failure != nil
         if let run = options.seedRun {
-            run.endFirstRun(
-                .init(summary: outcome.summary, hasFailed: hasFailed, allowsInconclusive: allowsInconclusive)
-            )
+            run.endFirstRun(.init(run: outcome, allowsInconclusive: allowsInconclusive))
             try await run.turn.wait()
-        } else if !hasFailed {
+        } else if outcome.failure == nil {
             runSummary { $0 = outcome.summary }
         }
 

@@ -52,6 +52,7 @@ extension FakeConsul {
         ) {
             let callSite = CallSite(fileID, line)
             if run.admitsCurrentTask("called always", at: callSite) {
+                run.evidence.addInvariant("\(GoQuote.quote(name)) (\(callSite))", at: clock.now)
                 run.addInvariant(orFail: Self.violation(of: name, at: callSite), condition)
             }
         }

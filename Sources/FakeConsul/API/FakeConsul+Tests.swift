@@ -71,12 +71,19 @@ extension FakeConsul {
         )
     }
 
-    /// Throws if a fault that acts on requests has affected none, unless the test has failed anyway.
+    /// Throws if a fault is known to have touched nothing, unless the test has failed anyway.
     package func checkFaultsHadEffect() throws(FakeConsulError) {
-        guard let gap = (try? runningHost())?.world.takeFaultGaps().first, !hasTestFailed else { return }
+        guard let (gaps, warnings) = (try? runningHost())?.world.takeFaultEvidence(), !hasTestFailed else { return }
+
+        warnings.forEach(Self.warn)
+        guard let gap = gaps.first else { return }
 
         let advice = "To accept that, inject it with allowsInconclusive: true."
         throw FakeConsulError(.inconclusive, "\(Verdict.inconclusive(gap)). \(advice)")
+    }
+
+    static func warn(_ warning: String) {
+        print("FakeConsul warning: " + warning)
     }
 
     /// True if the test has been marked as failed.

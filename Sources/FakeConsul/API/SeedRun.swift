@@ -4,8 +4,7 @@
 final class SeedRun: Sendable {
     /// The result of the first run of `simulate`.
     struct Outcome {
-        let summary: RunSummary
-        let hasFailed: Bool
+        let run: SimulationOutcome
         let allowsInconclusive: Bool
     }
 

@@ -66,7 +66,7 @@ package struct SeedRunner: Sendable {
         var next = Optional(seeds.lowerBound)
         var first: SeedRun?
         var active: [SeedRun] = []
-        var summary = RunSummary()
+        var search = SeedSearch(hasAllSeeds: hasAllSeeds)
         var allowsInconclusive = true
         defer {
             for run in active {
@@ -80,7 +80,7 @@ package struct SeedRunner: Sendable {
                 guard try result.get() else { return nil }
 
                 if let outcome = run.outcome {
-                    summary.add(outcome.summary)
+                    search.record(outcome.run)
                     allowsInconclusive = allowsInconclusive && outcome.allowsInconclusive
                 }
                 active.removeFirst()
@@ -88,7 +88,7 @@ package struct SeedRunner: Sendable {
 
             let simulates = first?.hasSimulated == true
             // After a failed run, higher seeds would most likely be discarded.
-            let mayOverlap = isParallel && simulates && !active.contains { $0.outcome?.hasFailed == true }
+            let mayOverlap = isParallel && simulates && !active.contains { $0.outcome?.run.failure != nil }
             while let seed = next, active.isEmpty || mayOverlap,
                 capacity.reserve(bytes: bytes, evenIfFull: active.isEmpty)
             {
@@ -100,7 +100,7 @@ package struct SeedRunner: Sendable {
             }
 
             guard let lowest = active.first else {
-                return try conclude(summary, allowsInconclusive: allowsInconclusive)
+                return try conclude(search, allowsInconclusive: allowsInconclusive)
             }
             lowest.giveTurn()
         }
@@ -135,16 +135,16 @@ package struct SeedRunner: Sendable {
         }
     }
 
-    private func conclude(_ summary: RunSummary, allowsInconclusive: Bool) throws(FakeConsulError) -> String? {
-        guard summary.runs > 0 else { return nil }
+    private func conclude(_ search: SeedSearch, allowsInconclusive: Bool) throws(FakeConsulError) -> String? {
+        guard search.summary.runs > 0 else { return nil }
 
-        switch summary.verdictOfTest(hasAllSeeds: hasAllSeeds) {
+        switch search.verdict {
         case .failed(let reason):
-            throw FakeConsulError(.simulationFailed, "\(reason). \(RunSummary.missedGoalAdvice)")
+            throw FakeConsulError(.simulationFailed, reason)
         case .inconclusive(let reason) where !allowsInconclusive:
             throw .inconclusive("The test", reason)
         default:
-            return "\(name): \(summary.text)"
+            return "\(name): \(search.text)"
         }
     }
 }

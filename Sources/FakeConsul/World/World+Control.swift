@@ -6,6 +6,8 @@ package indirect enum ControlOperation: Sendable {
     case inject(Injection)
     /// Injects random faults without the entries of their schedule that have these indexes.
     case injectSchedule(Injection, omitting: [Int])
+    /// Injects random faults as if they had started this long ago, to continue them after a reset.
+    case resumeSchedule(Injection, after: Duration)
     /// Ends one fault, with everything that it has created.
     case undo(FaultID)
     /// Ends all faults.
@@ -25,7 +27,7 @@ package indirect enum ControlOperation: Sendable {
 package struct ControlResult {
     /// The faults that were injected or undone.
     package var faults: [FaultState] = []
-    /// The entries that `injectSchedule` has not left out.
+    /// The entries that `injectSchedule` or `resumeSchedule` has not left out.
     package var entries: [FaultSchedule.Entry] = []
     /// The names of the servers that have started an election.
     var candidates: [String] = []
@@ -76,6 +78,12 @@ extension World {
             let entries = cluster.faults[result.faults[0].id]?.entries ?? []
             result.entries = entries.indices.filter { !omitted.contains($0) }.map { entries[$0] }
             cluster.faults[result.faults[0].id]?.omittedEntries = omitted
+        case .resumeSchedule(let injection, let elapsed):
+            result.faults = [try inject(injection, after: elapsed)]
+            result.entries = (cluster.faults[result.faults[0].id]?.entries ?? []).compactMap { entry in
+                let rest = entry.at < elapsed ? entry.injection.remainder(after: elapsed - entry.at) : entry.injection
+                return rest.map { FaultSchedule.Entry(at: max(.zero, entry.at - elapsed), $0) }
+            }
         case .undo(let id):
             if let fault = cluster.faults[id], !fault.isPart {
                 result.faults = [cluster.state(of: fault)]
@@ -110,23 +118,30 @@ extension World {
 
     // MARK: Faults
 
-    private func inject(_ injection: Injection) throws(FakeConsulError) -> FaultState {
+    private func inject(_ injection: Injection, after elapsed: Duration = .zero) throws(FakeConsulError) -> FaultState {
         // A rejected fault doesn't use up an ID.
-        let state = try start(injection, as: FaultID(cluster.faults.lastNumber + 1))
+        let state = try start(injection, as: FaultID(cluster.faults.lastNumber + 1), after: elapsed)
         cluster.faults.lastNumber += 1
         return state
     }
 
     /// Starts a fault of any kind, and schedules the end of its lifetime.
     ///
-    /// - Parameter isPart: true for a part of a named failure.
+    /// - Parameters:
+    ///   - isPart: true for a part of a named failure.
+    ///   - elapsed: the part of the lifetime that has already passed.
     @discardableResult
-    func start(_ injection: Injection, as id: FaultID, isPart: Bool = false) throws(FakeConsulError) -> FaultState {
+    func start(
+        _ injection: Injection,
+        as id: FaultID,
+        isPart: Bool = false,
+        after elapsed: Duration = .zero
+    ) throws(FakeConsulError) -> FaultState {
         guard cluster.faults.active.count < FaultTable.maxActiveFaults else {
             throw FakeConsulError("too many active faults (limit \(FaultTable.maxActiveFaults)): undo some first")
         }
 
-        var fault = ActiveFault(id: id, injection: injection, since: cluster.now, isPart: isPart)
+        var fault = ActiveFault(id: id, injection: injection, since: cluster.now - elapsed, isPart: isPart)
         let state: FaultState
         switch injection.fault {
         case .fail(let failure):
@@ -149,7 +164,7 @@ extension World {
         }
 
         if let lifetime = injection.lifetime, cluster.faults[id] != nil {
-            let expiry = cluster.schedule(after: lifetime, owner: self) { $0.end(id) }
+            let expiry = cluster.schedule(after: lifetime - elapsed, owner: self) { $0.end(id) }
             cluster.faults[id]?.expiry = expiry
         }
         return state
@@ -183,21 +198,30 @@ extension World {
         }
     }
 
-    /// Returns the state of an active fault, or the final state of one that counted requests.
+    /// Returns the state of an active fault, or the final state of one that needs evidence.
     func faultState(_ id: FaultID) -> FaultState? {
-        guard let fault = cluster.faults[id] else { return endedFaults.last { $0.id == id } }
-        return fault.isPart ? nil : cluster.state(of: fault)
+        if let fault = cluster.faults[id] {
+            return fault.isPart ? nil : cluster.state(of: fault)
+        }
+
+        // A request can show the effect of a fault after that has ended.
+        guard var state = endedFaults.last(where: { $0.id == id }) else { return nil }
+        cluster.addExposure(to: &state)
+        return state
     }
 
-    /// Returns the reason for each required fault that has affected no request, and stops requiring them.
-    func takeFaultGaps() -> [String] {
+    /// Returns the complaints about the required faults, and stops requiring them.
+    func takeFaultEvidence() -> (gaps: [String], warnings: [String]) {
         defer { requiredFaults = [] }
-        return requiredFaults.sorted().compactMap { faultState($0)?.verdict }.filter { !$0.isPass }.map { $0.reason }
+        let states = requiredFaults.sorted().compactMap(faultState)
+        return (
+            states.compactMap { $0.verdict }.filter { !$0.isPass }.map { $0.reason }, states.compactMap { $0.warning }
+        )
     }
 
     /// Must be called before the fault's parts end, because they hold the counts.
     private func keepFinalCounts(of state: FaultState) {
-        guard state.applied != nil, !endedFaults.contains(where: { $0.id == state.id }) else { return }
+        guard state.needsEvidence, !endedFaults.contains(where: { $0.id == state.id }) else { return }
 
         endedFaults.append(state)
         if endedFaults.count > FaultTable.maxActiveFaults {
@@ -241,6 +265,11 @@ extension ControlOperation: BinaryCodable {
     fileprivate func validate() throws(FakeConsulError) {
         switch self {
         case .inject(let injection), .injectSchedule(let injection, _): try injection.validate()
+        case .resumeSchedule(let injection, let elapsed):
+            try injection.validate()
+            guard injection.fault.isSchedule, elapsed >= .zero, elapsed < injection.lifetime ?? .zero else {
+                throw FakeConsulError("only random faults that have not ended can be resumed")
+            }
         case .elect(let selector): _ = try AgentSelector(selector.description)
         case .undo, .heal, .addInstances, .addApplication, .destroyMachines, .clearJournal: break
         }
@@ -257,6 +286,7 @@ extension ControlOperation: BinaryCodable {
         case .destroyMachines(let agents): writer.enumCase(6, agents)
         case .addApplication(let name, let agent): writer.enumCase(7, name, agent)
         case .injectSchedule(let injection, let omitted): writer.enumCase(8, injection.body, omitted)
+        case .resumeSchedule(let injection, let elapsed): writer.enumCase(10, injection.body, elapsed)
         }
     }
 
@@ -293,6 +323,8 @@ extension ControlOperation: BinaryCodable {
             self = .addApplication(try reader.value(), agent: try reader.value())
         case 8:
             self = .injectSchedule(try Self.injection(from: &reader), omitting: try reader.value())
+        case 10:
+            self = .resumeSchedule(try Self.injection(from: &reader), after: try reader.value())
         case let kind:
             throw reader.decodingError("unknown operation \(kind)")
         }

@@ -6,6 +6,7 @@ extension World {
     ///
     /// - Throws: `FakeConsulError` if this cluster cannot have the failure. Parts that have started are undone.
     func startFailure(_ failure: FailureMode, as fault: inout ActiveFault) throws(FakeConsulError) {
+        fault.missingTarget = missingTarget(of: failure)
         do throws(FakeConsulError) {
             for (index, step) in try steps(of: failure).enumerated() {
                 try perform(step, of: failure, as: fault.id.child(index + 1), undoRequests: &fault.undoRequests)
@@ -17,6 +18,23 @@ extension World {
         }
 
         fault.setAgents(cluster.faults.children(of: fault.id).flatMap(\.agents).unique)
+    }
+
+    /// Returns what a failure acts on at its start, if there is nothing of that kind.
+    private func missingTarget(of failure: FailureMode) -> String? {
+        switch failure {
+        case .sessionGone:
+            cluster.serverAgents.contains { $0.server?.store.tables.sessions.count ?? 0 > 0 } ? nil : "session"
+        case .unknownService:
+            cluster.agents.allSatisfy { $0.local.state.services.pairs.isEmpty && $0.local.state.checks.pairs.isEmpty }
+                ? "service or check" : nil
+        case .checksCritical:
+            cluster.agents.contains { $0.local.runners.all.contains { $0.kind == .ttl } } ? nil : "TTL check"
+        case .watchesAbandoned:
+            cluster.requests.open.isEmpty ? "blocking query" : nil
+        default:
+            nil
+        }
     }
 
     /// Reverts what all injections of a failure share, such as maintenance mode, unless one of them is still active.

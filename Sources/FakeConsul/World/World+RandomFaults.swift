@@ -20,7 +20,7 @@ extension World {
     }
 
     func checkScheduleLimit() throws(FakeConsulError) {
-        let schedules = cluster.faults.active.count { if case .randomFaults = $0.fault { true } else { false } }
+        let schedules = cluster.faults.active.count { $0.fault.isSchedule }
         guard schedules < Self.maxSchedules else {
             throw FakeConsulError("too many schedules of random faults (limit \(Self.maxSchedules)): undo some first")
         }
@@ -40,7 +40,17 @@ extension World {
         let seeded = Injection(.randomFaults(kinds, seed: schedule.seed), lifetime: fault.injection.lifetime)
         let state = cluster.register(ActiveFault(id: fault.id, injection: seeded, since: fault.since))
         cluster.faults[fault.id]?.entries = schedule.entries
-        play(schedule, from: 0, as: fault.id)
+
+        // A schedule that is resumed starts with the faults that would still be active.
+        let elapsed = cluster.now - fault.since
+        let past = schedule.entries.prefix { $0.at < elapsed }
+        for (index, entry) in past.enumerated() {
+            if let rest = entry.injection.remainder(after: elapsed - entry.at) {
+                startEntry(rest, at: index, of: fault.id)
+            }
+        }
+
+        play(schedule, from: past.count, as: fault.id)
         return state
     }
 
@@ -146,8 +156,6 @@ extension Cluster {
 }
 
 extension Testbed {
-    package var hasStartedRandomFault: Bool { cluster.faults.scheduledFaultCount > 0 }
-
     /// Draws the schedule of an injection that has been validated. Returns nil unless its kind is `random_faults`.
     ///
     /// - Parameter count: the number of schedules before this one, which determines its default seed.

@@ -205,6 +205,10 @@ extension World {
         removeInterception(id)
         wire.waiting[id] = nil
         cluster.journal.recordRuleMatch(id, rule: match.rule)
+        if matches.contains(where: { $0.hasEffect }) {
+            cluster.journal.recordFaultEffect(on: id, .interception)
+        }
+
         var interception = WireInterception(matches: matches, request: request, agent: agent)
         interception.request.hidesData = interception.plan.hidesData && request.readsData
 

@@ -15,7 +15,7 @@ package final class World {
     var lastInternalRequest: UInt64 = 0
     /// The agents whose listeners are closed by a rule.
     var refusingAgents: Set<Int> = []
-    /// The final states of the latest faults that counted requests and have ended, oldest first.
+    /// The final states of the latest faults that need evidence and have ended, oldest first.
     var endedFaults: [FaultState] = []
     /// The faults that a Swift test has injected, and that must affect a request before the test ends.
     var requiredFaults: Set<FaultID> = []
@@ -29,8 +29,6 @@ package final class World {
     package var readyAt: Instant
     /// The reason why a copy's catalog was not that of its source at that time; nil if it was, or if there is no copy.
     package private(set) var copyError: String?
-    /// The number of requests and DNS queries that clients have sent to agents.
-    private(set) var clientRequestCount = 0
     /// Receives every input before it takes effect.
     private(set) var recorder: Recorder?
     /// Replicates an input to all processes that share this world. Nil if there is only one process.
@@ -219,7 +217,6 @@ package final class World {
             return
         }
 
-        clientRequestCount += 1
         dns.received(packet, id: id, at: cluster.agents[agent], isTCP: isTCP, client: client)
     }
 
@@ -284,13 +281,6 @@ package final class World {
         cluster.journal.recordStart(request, id: id, at: agent, now: cluster.now)
         if let sender = request.sender {
             applicationRequests[id] = sender.process
-        }
-
-        // An agent's own watches have neither a socket nor a user agent.
-        if agent < Instance.first,
-            request.remoteAddress != Request.inProcessAddress || request.headers[.userAgent] != nil
-        {
-            clientRequestCount += 1
         }
 
         if isWireIdle {
@@ -494,7 +484,8 @@ package final class World {
             journal: cluster.journal,
             agents: agents,
             instances: cluster.instances.all.map(\.name),
-            routes: Self.routePatterns
+            routes: Self.routePatterns,
+            now: cluster.now
         )
     }
 

@@ -24,6 +24,8 @@ package struct Request: Sendable {
     package var hidesData = false
     /// The application process that has sent the request; nil for all other clients.
     package var sender: Sender?
+    /// True if one of a scenario's simulated clients has sent the request.
+    package var isSimulated = false
 
     /// An application process, from one start until its death.
     package struct Sender: Equatable, Sendable {

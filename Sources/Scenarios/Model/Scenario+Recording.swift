@@ -121,7 +121,9 @@ extension Scenario {
             }
 
             // The limit has a margin, because elections can take longer with another seed.
-            if runs.allSatisfy(\.passed), let longest = runs.compactMap({ $0.checks.first?.longest }).max() {
+            if runs.allSatisfy(\.passed), let longest = runs.compactMap({ $0.checks.first?.longest }).max(),
+                longest > .zero
+            {
                 let limit = Duration.seconds(10 + 2 * (longest.nanoseconds / 1_000_000_000))
                 expectations = [Expect("leader elected", within: limit)]
             } else if runs.allSatisfy({ $0.failures.isEmpty && $0.checks.first?.longest == .zero }) {
@@ -289,7 +291,7 @@ private struct RecordedSteps {
             if let renamed = try? renamedInjection(injection.json) {
                 add(.fault(renamed.fault), at: time, named: name, for: renamed.lifetime)
             }
-        case .injectSchedule:
+        case .injectSchedule, .resumeSchedule:
             start = start ?? time - .seconds(1)
             for entry in result.entries {
                 guard let renamed = try? renamedInjection(entry.injection.json) else { continue }

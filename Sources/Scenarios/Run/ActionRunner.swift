@@ -32,6 +32,11 @@ final class ActionRunner {
     /// The steps that have registered instances. Each repetition of such a step registers new ones.
     private var deployments: Set<Int> = []
     private var snapshots: [String: [UInt8]] = [:]
+    /// The requests with which each action has changed the data, in order. They are repeated after a reset.
+    private var writes: [[ActionRequest]] = []
+    /// The faults that a reset has removed, by their position in the timeline.
+    private var suspendedFaults: [Int] = []
+    private var resetCount = 0
 
     /// The maximum number of retries, one per second, for a request or a fault that the cluster cannot execute.
     private static let maxRetries = 60
@@ -93,7 +98,11 @@ final class ActionRunner {
         case .restore(let name):
             restore(name, done)
         case .put, .delete, .register, .deregister, .mark, .request:
-            sendAll(requests(for: action, of: step), done)
+            let requests = requests(for: action, of: step)
+            if run.command != nil {
+                writes.append(requests.filter { !$0.isForSimulation })
+            }
+            sendAll(requests, done)
         }
     }
 
@@ -185,9 +194,9 @@ final class ActionRunner {
             end()
         }
 
-        undo(step, after: nil) { [self] in
+        undo(step, after: nil) { [self, world = resetCount] in
             end()
-            if testbed.state.isActive(state.id) {
+            if world == resetCount, testbed.state.isActive(state.id) {
                 _ = try? testbed.perform(.undo(state.id))
             }
         }
@@ -227,7 +236,7 @@ final class ActionRunner {
     }
 
     private func awaitEnd(of state: FaultState, until limit: Instant, _ done: @escaping Completion) {
-        guard testbed.state.isActive(state.id) else { return done(nil) }
+        guard testbed.state.isActive(state.id) || !suspendedFaults.isEmpty else { return done(nil) }
         guard testbed.now < limit else { return done("the \(state.fault.kind) did not finish within an hour") }
         run.after(.milliseconds(100)) { [self] in awaitEnd(of: state, until: limit, done) }
     }
@@ -363,6 +372,36 @@ final class ActionRunner {
     func healAll() {
         undoAll()
         _ = try? testbed.perform(.heal)
+    }
+
+    // MARK: Resets
+
+    /// Remembers the active faults, because a reset is about to remove them.
+    func suspendFaults() {
+        resetCount += 1
+        forgetLogs()
+        suspendedFaults = run.timeline.faults.indices.filter { run.timeline.faults[$0].to == nil }
+    }
+
+    /// Writes the scenario's data to a new cluster, and injects its faults for the rest of their time.
+    func restoreSetup(from write: Int = 0, completion: @escaping () -> Void) {
+        guard write == writes.count else {
+            return sendAll(writes[write]) { [self] _ in
+                run.after(.zero) { [self] in restoreSetup(from: write + 1, completion: completion) }
+            }
+        }
+
+        for index in suspendedFaults.takeAll() {
+            let span = run.timeline.faults[index]
+            guard span.to == nil, let state = span.state else { continue }
+
+            run.timeline.recordEnd(index, at: run.now)
+            let injection = Injection(state.fault, lifetime: state.until.map { $0 - state.since })
+            if let rest = injection.remainder(after: testbed.now - state.since) {
+                inject(rest, of: span.step, attemptsLeft: 0, { _ in }, { _ in })
+            }
+        }
+        completion()
     }
 
     // MARK: Requests

@@ -25,6 +25,12 @@ struct ExpectationCheck {
     /// True once the subject of the condition has existed: see `RunningScenario.hasSubject`.
     private var hasSeenSubject = false
     private var evaluations = 0
+    /// True if the expectation was still not met when the run healed its last faults.
+    var dependsOnHealing = false
+    /// True if the command has reset the cluster, and with it what the expectation measures.
+    private var isInterrupted = false
+    /// True if that doesn't matter, because the expectation says nothing about the command.
+    var isSkipped: Bool { isInterrupted && failedAt == nil && expected?.condition.isAboutPath == false }
     private(set) var verdict = Verdict.inconclusive("the run ended before it was decided")
 
     init(_ expected: ResolvedScenario.Expectation?, start: ResolvedScenario.Trigger) {
@@ -37,7 +43,7 @@ struct ExpectationCheck {
     ///
     /// - Parameter recheck: receives the delay after which the caller must evaluate the expectation again.
     mutating func evaluate(at run: RunningScenario, recheck: (Duration) -> Void) {
-        guard failedAt == nil else { return }
+        guard failedAt == nil, !isInterrupted else { return }
 
         let isActive = activate(run, recheck)
         guard let expected else { return }
@@ -152,8 +158,55 @@ struct ExpectationCheck {
         return expected.map { "\($0.condition.text) is still false" }
     }
 
+    /// Returns true while an outage lasts that had begun by a given time, and has not failed the expectation yet.
+    func isUndecided(since time: Duration, in run: RunningScenario) -> Bool {
+        guard failedAt == nil, !isInterrupted, let expected, var stats else { return false }
+
+        let condition = expected.condition
+        let isMet = run.check(condition, &stats).holds == expected.mode.hasToHold
+        switch (condition.measure, expected.mode) {
+        case (.outage, _), (.slowest, _):
+            guard isMet, condition.isUpperLimit == expected.mode.hasToHold else { return false }
+            return condition.measure == .outage && stats.hasOutage(since: time)
+                || run.hasPendingRequest(of: condition.load(in: run.scenario), since: time)
+        case (_, .within):
+            return falseSince.map { $0 <= time } ?? false
+        case (.errors, .end):
+            return !isMet && condition.isUpperLimit
+        case (let measure, .end):
+            return !isMet && !measure.isCumulative
+        default:
+            return false
+        }
+    }
+
+    /// The time for which the final healing waits while the expectation is undecided.
+    var timeToDecide: Duration {
+        if case .within(let limit)? = expected?.mode {
+            return limit + Self.recoveryTime
+        }
+        guard case .number(let bound, .duration)? = expected?.condition.bound else { return Self.recoveryTime }
+        return .nanoseconds(Int64(min(bound, Double(Scenario.durationRange.upperBound.nanoseconds) / 2)))
+            + Self.recoveryTime
+    }
+
+    /// The time in which a cluster gets over a fault that it tolerates, such as the loss of its leader.
+    private static let recoveryTime = Duration.seconds(60)
+
+    /// The scenario restores its data and its faults after a reset, but not the journal or the state of its clients.
+    mutating func clusterWasReset() {
+        falseSince = nil
+        isInterrupted = ![.leaders, .value, .instances].contains(expected?.condition.measure)
+    }
+
     /// Evaluates the expectation at the end of the run.
     mutating func conclude(_ assertion: Expect.Assertion, _ run: RunningScenario) {
+        if isInterrupted {
+            verdict =
+                failedAt == nil ? .inconclusive("not checked, because the command has reset the cluster") : verdict
+            return
+        }
+
         guard stats != nil else {
             verdict = .inconclusive("never evaluated, because its start time or trigger did not come")
             return
@@ -189,12 +242,18 @@ struct ExpectationCheck {
         if condition.isTrivial(toHold: expected.mode.hasToHold, in: run.scenario) {
             return .inconclusive("it can never fail")
         }
-        if wasAlwaysTrue {
+        if dependsOnHealing {
+            return .inconclusive(
+                "it was only met after the final healing; to expect a recovery, end the fault with for or heal"
+            )
+        }
+        // With a fault, staying true is a result, as for the leader while a follower crashes.
+        if wasAlwaysTrue, !run.timeline.faults.contains(where: { $0.state != nil }) {
             return .inconclusive("it was true from the start; if it should stay true, use always")
         }
 
         // A condition that was once false has shown that its subject exists.
-        let needsSubject = !expected.mode.mayBeFalse
+        let needsSubject = !expected.mode.mayBeFalse || wasAlwaysTrue
         var observed = (count: hasSeenSubject || !needsSubject ? evaluations : 0, noun: "evaluation")
         var absence = "the simulated clients got no response; to check a command's requests, use journal"
         switch condition.measure {
@@ -247,6 +306,7 @@ struct ExpectationCheck {
 
 extension Condition {
     var isAboutPath: Bool { measure == .requests && subject.hasPrefix("/") }
+    fileprivate var isUpperLimit: Bool { comparison == .less || comparison == .atMost }
 }
 
 /// The result of evaluating a condition at one moment.
@@ -317,6 +377,28 @@ extension RunningScenario {
         case .holders: clients.contains { $0.load == load && $0.holdsLock }
         case .backends, .outdated: viewCounts[load ?? -1]?.keys.contains { $0.lastResult != .nothing } ?? false
         case .errors, .requests, .slowest, .outage, .missing, .leaders, .elections, .index: true
+        }
+    }
+
+    /// Returns true if a client has had no response since it sent a request before a given time. Only loads without
+    /// blocking queries count.
+    fileprivate func hasPendingRequest(of load: Int?, since time: Duration) -> Bool {
+        scenario.loads.indices.filter { load ?? $0 == $0 }.contains { load in
+            switch scenario.loads[load].clients {
+            case .writers, .readers, .callers, .resolvers, .registrars: break
+            case .watchers, .keyWatchers, .lockers, .like: return false
+            }
+
+            var seen: Set<Int> = []
+            for event in requests.reversed() where event.load == load && seen.insert(event.client).inserted {
+                if event.response == nil, event.at < time {
+                    return true
+                }
+                if seen.count == scenario.loads[load].clients.count {
+                    break
+                }
+            }
+            return false
         }
     }
 
@@ -455,6 +537,11 @@ struct RequestStats {
     /// Returns the longest time that any client went without a successful response.
     func outage(at now: Duration) -> Duration {
         outages.values.reduce(longestOutage) { max($0, now - $1) }
+    }
+
+    /// Returns true if a client has had no successful response since this time, but an error.
+    func hasOutage(since time: Duration) -> Bool {
+        outages.values.contains { $0 <= time }
     }
 
     /// Returns true if the longest outage has not ended, so that `outage` is only a lower bound.

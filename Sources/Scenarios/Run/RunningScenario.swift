@@ -29,6 +29,12 @@ package final class RunningScenario {
     private(set) var isCutShort = false
     /// The invariants that applied to this run and were not violated.
     private(set) var invariantChecks: [ScenarioRun.Check] = []
+    /// The command's requests up to its latest reset of the cluster; nil if there was none.
+    private(set) var exposureBeforeReset: Exposure?
+    /// The number of the command's requests before the first step; nil until that has run.
+    private(set) var requestsBeforeSteps: Int?
+    /// The number of resets after which the setup is still being restored.
+    private var pendingResets = 0
     private lazy var actions = ActionRunner(self)
     /// The schedules for the remaining repetitions of each step with random faults.
     private var schedules: [Int: [FaultSchedule]]
@@ -47,6 +53,8 @@ package final class RunningScenario {
     /// The number of elections before each step that has run.
     private var electionsBefore: [Int: Int] = [:]
     private var startedAt: Instant
+    /// The time after which no step starts. Healing follows, unless it would decide an expectation.
+    private(set) var stepsEndedAt: Duration?
     private(set) var healedAt: Duration?
     /// True once the clients have stopped.
     private(set) var isOver = false
@@ -100,7 +108,9 @@ package final class RunningScenario {
         schedules = resolved.scenario.drawSchedules(on: testbed)
         timeline = Timeline(testbed)
         checks = zip(resolved.expectations, resolved.expectationStarts).map { ExpectationCheck($0, start: $1) }
-        testbed.journal.ignoresInProcessClients = command != nil
+        if command != nil {
+            testbed.journal.excludeSimulatedClients()
+        }
         prepare(0)
     }
 
@@ -158,7 +168,7 @@ package final class RunningScenario {
     }
 
     private func startClients(of number: Int) {
-        guard healedAt == nil, timeline.loads[number] == nil else { return }
+        guard stepsEndedAt == nil, timeline.loads[number] == nil else { return }
 
         timeline.loads[number] = now
         let load = scenario.loads[number]
@@ -244,7 +254,7 @@ package final class RunningScenario {
     }
 
     private func startStep(_ step: Int) {
-        guard healedAt == nil, progress[step] == .waiting else { return }
+        guard stepsEndedAt == nil, progress[step] == .waiting else { return }
         progress[step] = .running
         testbed.after(scenario.steps[step].wait) { [self] in
             perform(step, times: scenario.steps[step].times)
@@ -252,10 +262,11 @@ package final class RunningScenario {
     }
 
     private func perform(_ number: Int, times: Int) {
-        guard healedAt == nil else { return }
+        guard stepsEndedAt == nil else { return }
 
         let step = scenario.steps[number]
         timeline.recordStep(number, at: now)
+        requestsBeforeSteps = requestsBeforeSteps ?? exposure.requests
         electionsBefore[number] = electionsBefore[number] ?? timeline.elections
         perform(step.action, at: .step(number), for: step.duration) { [self] errorMessage in
             if let errorMessage {
@@ -414,7 +425,7 @@ package final class RunningScenario {
     }
 
     private func evaluate() {
-        guard !isOver else { return }
+        guard !isOver, pendingResets == 0 else { return }
 
         timeline.sample(at: testbed, now, changed: observer.takeChangedAgents())
         for step in progress.indices {
@@ -442,7 +453,7 @@ package final class RunningScenario {
         if status != 0 {
             findings.append(("the command exited with status \(status)", now))
         }
-        if healedAt == nil {
+        if stepsEndedAt == nil {
             isCutShort = true
         }
 
@@ -452,9 +463,9 @@ package final class RunningScenario {
     }
 
     private func heal(isEarly: Bool = false) {
-        guard healedAt == nil, !isOver else { return }
+        guard stepsEndedAt == nil, !isOver else { return }
 
-        healedAt = now
+        stepsEndedAt = now
         for step in progress.indices where progress[step] == .waiting && !isEarly {
             isIncomplete = true
             findings.append(("step \(step + 1) never ran" + explain(condition(for: step)), now))
@@ -465,6 +476,25 @@ package final class RunningScenario {
             findings.append(("\(scenario.loads[load].name) never started" + explain(start?.condition), now))
         }
 
+        healWhenDecided()
+    }
+
+    /// Heals the remaining faults once that can't satisfy an expectation about them any more.
+    private func healWhenDecided() {
+        guard let stepsEndedAt, !isOver else { return }
+
+        if timeline.faults.contains(where: { $0.to == nil }) {
+            let open = checks.indices.filter { checks[$0].isUndecided(since: stepsEndedAt, in: self) }
+            if open.contains(where: { now < stepsEndedAt + checks[$0].timeToDecide }) {
+                return testbed.after(.seconds(1)) { [self] in healWhenDecided() }
+            }
+
+            for index in open {
+                checks[index].dependsOnHealing = true
+            }
+        }
+
+        healedAt = now
         actions.healAll()
         testbed.after(timing.coolDownTime) { [self] in awaitConvergence() }
     }
@@ -531,7 +561,7 @@ package final class RunningScenario {
                 checks[index].conclude(expectation.assertion, self)
             }
 
-            switch kvHistory.check() {
+            switch exposureBeforeReset == nil ? kvHistory.check() : nil {
             case .failed(let violation)?: findings.append(("lost write or stale read: \(violation)", now))
             case let verdict?: invariantChecks.append(ScenarioRun.Check(name: "no lost write", verdict: verdict))
             case nil: break
@@ -544,5 +574,29 @@ package final class RunningScenario {
 
         finish(ScenarioRun(self, problem))
         finish = { _ in }
+    }
+}
+
+extension RunningScenario: ResetDelegate {
+    package func worldWillReset() {
+        pendingResets += 1
+        exposureBeforeReset = exposure
+        timeline.keepExposure(in: testbed.journal)
+        actions.suspendFaults()
+    }
+
+    package func worldDidReset(completion: @escaping () -> Void) {
+        observer.observeCluster()
+        testbed.journal.excludeSimulatedClients()
+        testbed.journal.setCapacity(Self.journalCapacity)
+        for index in checks.indices {
+            checks[index].clusterWasReset()
+        }
+
+        actions.restoreSetup { [self] in
+            pendingResets -= 1
+            observer.changed()
+            completion()
+        }
     }
 }

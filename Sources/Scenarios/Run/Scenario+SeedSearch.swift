@@ -17,7 +17,7 @@ extension Scenario {
         var failure: Result<ScenarioRun, FakeConsulError>?
         var lastPass: ScenarioRun?
         var undecided: ScenarioRun?
-        var counts = (passed: 0, total: 0)
+        var search = SeedSearch()
         Parallel.run(seeds, bytesEach: minimumMemory, progress: progress) { seed throws(FakeConsulError) in
             try run(seed: seed)
         } consume: { result in
@@ -26,9 +26,8 @@ extension Scenario {
                 return false
             }
 
-            counts.total += 1
+            search.record(run.verdict, lacksData: run.lacksData)
             if run.passed {
-                counts.passed += 1
                 lastPass = run
             } else if undecided == nil || run.lacksData {
                 undecided = run
@@ -44,22 +43,9 @@ extension Scenario {
             return lastPass
         }
 
-        let verdict = Verdict(passedSeeds: counts.passed, of: counts.total, lacksData: undecided.lacksData)
+        let verdict = search.verdict
         var found = verdict.isPass ? lastPass ?? undecided : undecided
         found.searchVerdict = verdict
         return found
-    }
-}
-
-extension Verdict {
-    /// Decides a group of runs of which none has failed.
-    init(passedSeeds passed: Int, of total: Int, lacksData: Bool) {
-        let evidence = Evidence(total, "seed", detail: "\(passed) passed, \(total - passed) inconclusive")
-        self.init(
-            violation: nil,
-            gaps: lacksData ? ["a seed lacks data, and may hide a violation"] : [],
-            evidence: passed * 2 >= total ? evidence : nil,
-            otherwise: "\(passed) of \(counted(total, "seed")) had evidence; at least half must"
-        )
     }
 }

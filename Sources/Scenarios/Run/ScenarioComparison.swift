@@ -154,9 +154,13 @@ package struct ScenarioComparison: Sendable {
             return failure.verdict
         }
 
-        let passed = runs.count(where: \.verdict.isPass)
-        guard passed > 0, runs.count > 1 else { return runs[0].verdict }
-        return Verdict(passedSeeds: passed, of: runs.count, lacksData: runs.contains(where: \.lacksData))
+        guard runs.count > 1 else { return runs[0].verdict }
+
+        var search = SeedSearch()
+        for run in runs {
+            search.record(run.verdict, lacksData: run.lacksData)
+        }
+        return search.verdict
     }
 
     private static func summarize(

@@ -22,7 +22,7 @@ extension ScenarioRun {
         let steps = Set(timeline.steps.map(\.step)).count
         // Convergence is always checked.
         let evidence =
-            Verdict.Evidence(checks.count, "expectation", detail: counted(steps, "step"))
+            Verdict.Evidence(expectationChecks.count, "expectation", detail: counted(steps, "step"))
             ?? Verdict.Evidence(otherChecks.count + 1, "built-in check", detail: counted(steps, "step"))
         return Verdict(
             violation: failures.first,
@@ -33,7 +33,7 @@ extension ScenarioRun {
     }
 
     var expectationChecks: [Check] {
-        zip(scenario.expectations, checks).map { Check(name: $0.text, verdict: $1.verdict) }
+        zip(scenario.expectations, checks).filter { !$1.isSkipped }.map { Check(name: $0.text, verdict: $1.verdict) }
     }
 
     var allChecks: [Check] { expectationChecks + otherChecks }
@@ -64,7 +64,7 @@ extension RunningScenario {
 
         // A step can also miss its time by waiting, or because a command has exited.
         if let step = scenario.steps.indices.first(where: { !ran.contains($0) }), !isIncomplete {
-            let time = ScenarioRun.time(healedAt ?? now)
+            let time = ScenarioRun.time(stepsEndedAt ?? now)
             let reason = isCutShort ? "the command exited after \(time)" : "the scenario ended after \(time)"
             checks.append(
                 ScenarioRun.Check(name: "step \(step + 1)", verdict: .inconclusive("not run, because \(reason)"))
@@ -101,101 +101,74 @@ extension RunningScenario {
         return verdicts.allSatisfy { $0?.isPass == false } ? verdicts.first??.reason : nil
     }
 
-    /// Returns whether a fault has affected a request; nil if that isn't counted, as for a command at a closed port.
+    /// Returns whether a fault that acts on requests has affected one; nil for other faults, or if that is unknown.
     private func verdict(of fault: Timeline.Span) -> Verdict? {
-        guard let id = fault.state?.id, command == nil || !fault.closesPorts else { return nil }
-        return testbed.faultState(id)?.verdict
+        guard let state = fault.state, state.applied != nil, exposureBeforeReset == nil else { return nil }
+        return testbed.faultState(state.id)?.verdict
+    }
+
+    /// The counts of the command's requests, also before a reset.
+    var exposure: Exposure {
+        var sum = exposureBeforeReset ?? Exposure()
+        sum.add(testbed.journal.exposure)
+        return sum
+    }
+
+    private func exposures(to faults: [Timeline.Span]) -> [FaultExposure] {
+        faults.compactMap { $0.finalExposure ?? $0.state.map { testbed.journal.exposure(to: $0.id) } }
     }
 
     private var commandVerdict: Verdict {
-        let requests = (testbed.journal.requests(after: 0) + testbed.journal.calls(after: 0)).filter(\.isFromProgram)
-        let faults = timeline.faults
-        let overall = exposure(of: requests, to: faults)
-        let relation = faults.allSatisfy(\.actsOnRequests) ? "affected by" : "during"
-        let subject = faults.isEmpty ? "after the first step" : "\(relation) \(faults.count > 1 ? "a" : "the") fault"
-        let hasSteps = !faults.isEmpty || !timeline.steps.isEmpty
-        let notes = limitsOfEvidence(from: requests).map { "; " + $0 }.joined()
+        var exposure = exposure
+        let faults = timeline.faults.filter { $0.state != nil }
+        var gap = exposure.lackOfSuccess
+        var detail = "\(exposure.succeeded) succeeded"
 
-        // One fault that the command has met says nothing about the others.
-        let missedStep = scenario.steps.indices.first { step in
-            let own = faults.filter { $0.step == step && $0.state != nil }
-            return !own.isEmpty && !scenario.steps[step].isOptional && !exposure(of: requests, to: own).isMet
+        if !faults.isEmpty {
+            // The command may inject faults of its own.
+            exposure.affected = min(exposure.affected, exposures(to: faults).reduce(0) { $0 + $1.affected })
+            gap =
+                exposure.verdict.isPass
+                ? missedStep.map { "it sent no request during step \($0 + 1)" } : exposure.verdict.reason
+            detail += ", \(exposure.affected) affected by a fault"
+        } else if requestsBeforeSteps == exposure.requests {
+            gap = gap ?? "it sent no request after the first step"
         }
-        let missed = hasSteps && !overall.isMet ? subject : missedStep.map { "met the fault of step \($0 + 1)" }
-        let gap = missed.map { "\(counted(requests.count, "request")), but none \($0)\(notes)" }
+
+        let notes = limitsOfEvidence.map { "; " + $0 }.joined()
         return Verdict(
             violation: nil,
-            gaps: requests.isEmpty ? [] : [gap].compactMap { $0 },
-            evidence: Verdict.Evidence(
-                requests.count,
-                "request",
-                detail: hasSteps ? "\(overall.count) \(subject)\(notes)" : ""
-            ),
+            gaps: exposure.requests == 0 ? [] : gap.map { [$0 + notes] } ?? [],
+            evidence: Verdict.Evidence(exposure.requests, "request", detail: detail + notes),
             otherwise: "it sent no request to this cluster; it must use CONSUL_HTTP_ADDR or CONSUL_DNS_ADDR"
         )
     }
 
-    /// Returns the number of the command's requests that met any of the faults, or followed the first step if there
-    /// are none.
-    private func exposure(of requests: [JournalEntry], to faults: [Timeline.Span]) -> (count: Int, isMet: Bool) {
-        let start = testbed.now - now
-        // The effects of an instantaneous fault, or of a step that changes data, have no known end.
-        let periods =
-            faults.isEmpty
-            ? timeline.steps.prefix(1).map { (from: $0.at, to: now) }
-            : faults.map { (from: $0.from, to: $0.to == $0.from ? now : $0.to ?? now) }
-        // Wire rules reach only the requests that they match.
-        let needsRule = !faults.isEmpty && faults.allSatisfy(\.actsOnRequests)
-        let count = requests.count { request in
-            let from: Duration = request.at - start
-            let to: Duration = request.duration.map { from + $0 } ?? now
-            return (!needsRule || request.rule != nil || request.method == "DNS")
-                && periods.contains { $0.from <= to && from <= $0.to }
+    /// The first step during whose faults the command was idle. Not every fault can affect it: a follower's crash
+    /// is usually harmless.
+    private var missedStep: Int? {
+        scenario.steps.indices.first { step in
+            let own = exposures(to: timeline.faults.filter { $0.step == step })
+            return !own.isEmpty && !scenario.steps[step].isOptional
+                && own.allSatisfy { $0.concurrent + $0.affected == 0 }
         }
-
-        // While its agent's port is closed, a command leaves no trace. It shows itself by coming back.
-        let outlastedClosedPort = faults.contains { fault in
-            guard fault.closesPorts else { return false }
-            let times: [Duration] = requests.filter { fault.agents.isEmpty || fault.agents.contains($0.agent) }
-                .map { $0.at - start }
-            return times.contains { $0 < fault.from } && times.contains { $0 >= fault.to ?? now }
-        }
-        return (count, count > 0 || outlastedClosedPort)
     }
 
-    /// Returns what the number of the command's requests doesn't show.
-    private func limitsOfEvidence(from requests: [JournalEntry]) -> [String] {
-        var notes = timeline.faults.contains(where: \.closesPorts) ? ["refused connections are not visible"] : []
-        let unused = Set(testbed.agents.filter { !$0.isServer }.map(\.name)).subtracting(requests.map(\.agent))
-        if !timeline.faults.isEmpty,
-            timeline.faults.allSatisfy({ !$0.agents.isEmpty && unused.isSuperset(of: $0.agents) })
+    /// What the number of the command's requests doesn't show.
+    private var limitsOfEvidence: [String] {
+        var notes = testbed.journal.mayLackRefusals ? ["refused connections are not visible"] : []
+        if isCutShort, let stepsEndedAt,
+            timeline.faults.contains(where: { $0.step != nil && $0.to ?? now >= stepsEndedAt })
         {
-            notes.append("it used none of the affected agents")
-        }
-        if isCutShort, let healedAt, timeline.faults.contains(where: { $0.step != nil && $0.to ?? now >= healedAt }) {
             notes.append("it exited during a fault, so its recovery is not tested")
+        }
+        if exposureBeforeReset != nil {
+            let skipped = zip(scenario.expectations, checks).filter { $1.isSkipped }.map { $0.0.text }
+            notes.append(
+                "it reset the cluster"
+                    + (skipped.isEmpty ? "" : ", so these are not checked: " + skipped.joined(separator: ", "))
+            )
         }
         return notes
     }
-}
-
-extension JournalEntry {
-    /// False for the requests of simulated clients, steps, test helpers, health checks and the web UI.
-    fileprivate var isFromProgram: Bool {
-        client != Request.inProcessAddress
-            && !["Consul Health Check", "web UI", Request.helperUserAgent].contains(userAgent)
-    }
-}
-
-extension Timeline.Span {
-    /// True if connections to the affected agents are refused while the fault lasts.
-    fileprivate var closesPorts: Bool {
-        switch state?.fault {
-        case .crash, .restart, .leave, .upgrade: true
-        default: state?.closesPorts ?? false
-        }
-    }
-
-    /// True if the fault applies to single requests, which the journal then shows.
-    fileprivate var actsOnRequests: Bool { state?.applied != nil && !closesPorts }
 }

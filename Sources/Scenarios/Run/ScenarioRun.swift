@@ -159,6 +159,7 @@ extension Scenario {
         on testbed: EmbeddedTestbed,
         onStepFailure: ((_ step: Int, _ errorMessage: String) -> Void)? = nil
     ) throws(FakeConsulError) -> ScenarioRun {
+        testbed.journal.assumeNoSockets()
         var (run, isOver): (ScenarioRun?, Bool) = (nil, false)
         let running = try start(on: testbed) {
             run = $0
@@ -300,6 +301,8 @@ struct Timeline {
         let agents: [String]
         let from: Duration
         var to: Duration?
+        /// The command's requests during the fault, if a reset has discarded its world.
+        var finalExposure: FaultExposure?
 
         /// The fault with the selector as it was written; nil for other spans.
         var summary: String? { state?.summary }
@@ -389,6 +392,13 @@ struct Timeline {
 
     mutating func recordEnd(_ fault: Int, at time: Duration) {
         faults[fault].to = faults[fault].to ?? time
+    }
+
+    /// Stores the counts of all faults so far, because a reset is about to reuse their IDs.
+    mutating func keepExposure(in journal: JournalInspector) {
+        for index in faults.indices where faults[index].finalExposure == nil {
+            faults[index].finalExposure = faults[index].state.map { journal.exposure(to: $0.id) }
+        }
     }
 
     mutating func lockChanged(of client: Client, _ load: Load, at time: Duration) {

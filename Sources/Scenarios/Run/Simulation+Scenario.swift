@@ -22,7 +22,7 @@ extension FakeConsul.Simulation {
     /// Faults, failure modes and wire rules are listed and shrunk like those of `randomFaults`. A step that is left out
     /// still takes its `duration`, or the `down` time of a restart. The expectations describe the whole scenario, so
     /// they apply only to runs that leave out none of its faults, apart from random and optional ones. If the scenario
-    /// is inconclusive, so is the run.
+    /// is inconclusive, or its faults affect no request of your own code, so is the run.
     ///
     /// - Parameters:
     ///   - scenario: the scenario. It can't advance the clock or run commands.
@@ -41,6 +41,10 @@ extension FakeConsul.Simulation {
                     try resolved.check(on: testbed, isAlone: false)
                     return resolved
                 }
+
+                testbed.journal.excludeSimulatedClients()
+                run.evidence.hasScenarioFaults =
+                    run.evidence.hasScenarioFaults || scenario.actions.contains { $0.action.isFault }
 
                 let filter = FaultFilter(scenario, on: testbed, in: run)
                 let running = RunningScenario(

@@ -92,10 +92,11 @@ extension AgentProcess {
         completion: @escaping (_ status: Int, _ index: UInt64, _ text: String) -> Void
     ) {
         let headers = token.isEmpty ? [] : [(name: "X-Consul-Token", value: token)]
-        guard let request = Request(method: "GET", target: target, headers: headers, body: []) else {
+        guard var request = Request(method: "GET", target: target, headers: headers, body: []) else {
             return completion(0, 0, "invalid URL \(target)")
         }
 
+        request.userAgent = Request.helperUserAgent
         host.send(request) { response in
             let index = response?.headers[.consulIndex].flatMap { UInt64($0) } ?? 0
             completion(response?.status.code ?? 0, index, response.map { GoText.string($0.body) } ?? "EOF")

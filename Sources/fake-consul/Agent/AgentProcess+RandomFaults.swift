@@ -3,12 +3,15 @@
 import FakeConsul
 
 /// Implements `-sim-random-faults`.
-extension AgentProcess {
+extension AgentProcess: ResetDelegate {
+    private var randomFaults: Injection? {
+        randomFaultsDuration.map { Injection(.randomFaults(seed: seed), lifetime: $0) }
+    }
+
     /// Starts the random faults, if the flag is set. Call it when the agents are ready.
     func startRandomFaults() {
-        guard let duration = randomFaultsDuration else { return }
+        guard let injection = randomFaults else { return }
 
-        let injection = Injection(.randomFaults(seed: seed), lifetime: duration)
         do {
             try host.perform(.inject(injection))
         } catch {
@@ -16,25 +19,28 @@ extension AgentProcess {
             return stop(with: 1)
         }
 
-        let entries = Testbed(host).drawSchedule(of: injection, after: 0)?.entries ?? []
-        if let first = entries.first(where: { $0.injection.fault.kind != "trigger" }) {
-            firstRandomFaultTime = host.now + first.at
-        }
+        randomFaultsStart = host.now
+        host.resetDelegate = self
     }
 
-    /// True if random faults were requested, but none has started. A trigger only counts once it has fired.
-    var awaitsFirstRandomFault: Bool {
-        guard let firstRandomFaultTime else { return false }
-        return host.now < firstRandomFaultTime && !Testbed(host).hasStartedRandomFault
+    func worldWillReset() {}
+
+    func worldDidReset(completion: @escaping () -> Void) {
+        if let randomFaults, let randomFaultsStart {
+            // This only fails if they have ended.
+            _ = try? Testbed(host).perform(.resumeSchedule(randomFaults, after: host.now - randomFaultsStart))
+        }
+        completion()
+    }
+
+    /// Passed if the random faults have tested the command of `run`; nil if there are none.
+    var randomFaultsVerdict: Verdict? {
+        randomFaultsStart == nil ? nil : host.exposure.toRandomFaults.verdict
     }
 
     /// Returns what the user should know about the random faults after the command of `run` has exited.
     func randomFaultsAdvice(status: Int32) -> String? {
-        guard let duration = randomFaultsDuration, firstRandomFaultTime != nil else { return nil }
-        guard !awaitsFirstRandomFault else {
-            return "warning: the command exited before the first random fault"
-        }
-        guard status != 0 else { return nil }
+        guard let duration = randomFaultsDuration, randomFaultsStart != nil, status != 0 else { return nil }
 
         let agents = Testbed(host).agents
         let sizes = agents.map(\.datacenter).unique.map { name in

@@ -24,7 +24,7 @@ final class AgentProcess {
     var notifier = ServiceNotifier(socket: Environment["NOTIFY_SOCKET"])
     var isReady = false
     let randomFaultsDuration: Duration?
-    var firstRandomFaultTime: Instant?
+    var randomFaultsStart: Instant?
 
     /// Starts the agents and opens their listeners. They serve requests once `run` is called.
     ///

@@ -172,7 +172,10 @@ enum RunCommand {
             return 1
         }
 
-        guard let list = values["sim-consul-version"], list.contains(",") else { return run(command, flags) }
+        let allowsInconclusive = FlagSet.bool(values[allowInconclusive.name] ?? "") == true
+        guard let list = values["sim-consul-version"], list.contains(",") else {
+            return run(command, flags, allowsInconclusive: allowsInconclusive)
+        }
 
         do {
             let names = list.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
@@ -182,19 +185,23 @@ enum RunCommand {
             }
 
             Terminal.printError("\n\(verdict)")
-            return verdict.exitStatus(allowingInconclusive: FlagSet.bool(values[allowInconclusive.name] ?? "") == true)
+            return verdict.exitStatus(allowingInconclusive: allowsInconclusive)
         } catch {
             Terminal.printError("fake-consul run: \(AgentCommand.describe(error))")
             return 1
         }
     }
 
-    /// Runs the command against a new simulation. Returns its exit status.
-    static func run(_ command: [String], _ flags: AgentFlags) -> Int32 {
+    /// Runs the command against a new simulation. Returns its exit status, unless random faults haven't tested it.
+    static func run(_ command: [String], _ flags: AgentFlags, allowsInconclusive: Bool = false) -> Int32 {
         do {
             let process = try AgentCommand.start(flags)
             process.configuration.simulation.copy?.summary.forEach(Terminal.printError)
-            return process.run(command)
+            let status = process.run(command)
+            guard status == 0, let verdict = process.randomFaultsVerdict else { return status }
+
+            Terminal.printError("fake-consul run: \(verdict) (seed \(process.seed))")
+            return verdict.exitStatus(allowingInconclusive: allowsInconclusive)
         } catch {
             Terminal.printError("==> \(AgentCommand.describe(error))")
             return 1
@@ -275,14 +282,14 @@ enum RunCommand {
         if try Machine.settings(of: flags)["simulation"]?["agent_versions"] != nil {
             gaps.append("the agents in agent_versions keep their releases: remove that setting")
         }
-        if process.awaitsFirstRandomFault {
-            gaps.append("the command exited before the first random fault: let it run longer")
+        if let verdict = process.randomFaultsVerdict, !verdict.isPass {
+            gaps.append(verdict.reason)
         }
 
         return Verdict(
             violation: status == 0 ? nil : "the command exited with status \(status)",
             gaps: gaps,
-            evidence: Verdict.Evidence(process.host.clientRequestCount, "request"),
+            evidence: Verdict.Evidence(process.host.exposure.requests, "request"),
             otherwise: "the command sent no request: check that it uses CONSUL_HTTP_ADDR"
         )
     }

@@ -286,6 +286,7 @@ enum ScenarioCommand {
                         process.stop(with: 0)
                     }
                 }
+                process.host.resetDelegate = running
             } catch {
                 result = .failure(error)
                 process.stop(with: 0)

@@ -84,7 +84,7 @@ struct FakeConsulErrorTests {
 
     @Test func failureMode_endsOnTime_whileAHelperWaits() async throws {
         try await withFakeConsul(.init(servers: 3, seed: 1, clock: .manual)) { consul in
-            try await consul.inject(.noLeader, for: .seconds(1))
+            try await consul.inject(.noLeader, for: .seconds(1), allowsInconclusive: true)
             _ = try? await consul.kv.put("a", "b")
 
             let start = try require(await consul.journal.entries().last?.at)

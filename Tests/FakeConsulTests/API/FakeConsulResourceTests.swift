@@ -38,7 +38,7 @@ struct FakeConsulResourceTests {
             await consul.run { _ = $0.host.clock.advance(.by(.seconds(2))) { _ in } }
             sleeper.cancel()
         case .passingSimulation:
-            try await consul.simulate(Self.watchThroughFaults)
+            try await consul.simulate(allowsInconclusive: true, Self.watchThroughFaults)
         case .failingSimulation:
             await expectError(.simulationFailed) {
                 try await consul.simulate { sim in

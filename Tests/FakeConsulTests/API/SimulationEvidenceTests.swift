@@ -96,6 +96,65 @@ struct SimulationEvidenceTests {
         }
     }
 
+    @Test(arguments: [(true, false, "passed"), (true, true, "passed"), (false, true, "inconclusive")])
+    func invariant_mustBeActiveDuringTheFaults(isEarly: Bool, isLate: Bool, expected: String) async throws {
+        let verdict = try await verdict { sim in
+            try await sim.send("PUT", "/v1/kv/a")
+            sim.spawn {
+                while true {
+                    _ = try? await sim.send("PUT", "/v1/kv/a")
+                    try await sim.clock.sleep(for: .seconds(1))
+                }
+            }
+
+            if isEarly {
+                sim.always("early") { true }
+            }
+            try await sim.randomFaults(for: .seconds(60))
+            if isLate {
+                sim.always("late") { true }
+            }
+            try await sim.clock.sleep(for: .seconds(30))
+        }
+        expectEqual(verdict.name, expected, "\(verdict)")
+    }
+
+    @Test(arguments: [
+        (Fault.fail(.noLeader), "none sent a request"), (.gray(.leader, .error("EOF")), "none sent a request"),
+        (.fail(.sessionGone), "there was no session"), (.fail(.unknownService), "there was no service"),
+        (.fail(.checksCritical), "there was no TTL check"), (.fail(.watchesAbandoned), "there was no blocking query"),
+    ])
+    func faultOfACluster_isInconclusive_whenItHasTouchedNothing(fault: Fault, reason: String) async throws {
+        try await expectInconclusive(reason) { sim in
+            try await sim.send("PUT", "/v1/kv/a")
+            try await sim.consul.withFault(fault) {}
+        }
+    }
+
+    @Test func faultWithoutVisibleEffect_isOnlyAWarning() async throws {
+        try await withFakeConsul(.init(servers: 3, clock: .manual)) { consul in
+            let outage = try await consul.inject(.noLeader)
+            try await consul.send("GET", "/v1/kv/a?stale")
+            try await expect(require(outage.state?.warning), contains: "no request failed")
+
+            let refusal = try await consul.inject(.connectionRefused)
+            try await expect(require(refusal.state?.warning), contains: "not visible")
+        }
+    }
+
+    @Test func absence_passes_whenTheClientHasBeenSilentSinceTheJournalWasCleared() async throws {
+        try await withFakeConsul(.init(clock: .manual)) { consul in
+            for _ in 1...3 {
+                try await consul.send("GET", "/v1/kv/a")
+            }
+            await expect(consul.journal.verify(.all, .atMostPerSecond(2)).description, contains: "the clock was paused")
+
+            try await consul.journal.clear()
+            let verdict = await consul.journal.verify(JournalMatch(RequestMatch(path: "/v1/kv/*")), .exactly(0))
+            expectEqual(verdict.description, "PASS: 3 earlier requests, 0 matching")
+        }
+    }
+
     @Test func inconclusiveRun_isReturned_whenAllowed() async throws {
         let report = try await FakeConsul.simulate(.init(), allowsInconclusive: true) { _ in }
         expectEqual(report.verdict.name, "inconclusive")

@@ -110,8 +110,8 @@ struct SimulationTests {
         }
 
         let options = FakeConsul.Options(servers: 3, instances: ["web": 1], seed: 1)
-        let report = try await withFakeConsul(options) { try await $0.simulate(body) }
-        expectEqual(try await FakeConsul.simulate(options, body), report)
+        let report = try await withFakeConsul(options) { try await $0.simulate(allowsInconclusive: true, body) }
+        expectEqual(try await FakeConsul.simulate(options, allowsInconclusive: true, body), report)
     }
 
     @Test func traceHash_coversTheRequestsOfTheTest() async throws {

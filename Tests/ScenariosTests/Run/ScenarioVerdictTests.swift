@@ -150,18 +150,18 @@ struct ScenarioVerdictTests {
     @Test(
         arguments: [
             ([], #"pause = "c1""#, "INCONCLUSIVE: it sent no request"),
-            ([1, 20], #"pause = "c1""#, "INCONCLUSIVE: 2 requests, but none during the fault"),
-            ([1, 7], #"pause = "c1""#, "PASS: 2 requests, 1 during the fault"),
-            (
-                [1], #"crash = "c1""#,
-                "INCONCLUSIVE: 1 request, but none during the fault; refused connections are not visible"
-            ),
-            ([1, 20], #"crash = "c1""#, "PASS: 2 requests, 0 during the fault; refused connections are not visible"),
-            ([7], resetRule("/v1/kv/a/*"), "INCONCLUSIVE: 1 request, but none affected by the fault"),
-            ([7], resetRule("/v1/kv/b"), "PASS: 1 request, 1 affected by the fault"),
+            ([1, 20], #"pause = "c1""#, "INCONCLUSIVE: 2 requests, but no fault affected any"),
+            ([1, 7], #"pause = "c1""#, "PASS: 2 requests, 2 succeeded, 1 affected by a fault"),
+            ([1, 7], #"pause = "c2""#, "INCONCLUSIVE: 2 requests, but no fault affected any"),
+            ([1], #"crash = "c1""#, "INCONCLUSIVE: 1 request, but no fault affected any"),
+            ([1, 25], #"crash = "c1""#, "INCONCLUSIVE: 2 requests, but no fault affected any"),
+            ([1, 13], #"crash = "c1""#, "PASS: 2 requests, 2 succeeded, 1 affected by a fault; refused connections"),
+            ([7], resetRule("/v1/kv/a/*"), "INCONCLUSIVE: 1 request, but no fault affected any"),
+            ([7], resetRule("/v1/kv/b"), "INCONCLUSIVE: 1 request, but none succeeded"),
+            ([1, 7], resetRule("/v1/kv/b"), "PASS: 2 requests, 1 succeeded, 1 affected by a fault"),
         ] as [([Int], String, String)]
     )
-    func command_mustMeetAFault(seconds: [Int], fault: String, verdict: String) throws {
+    func command_mustBeAffectedByAFault(seconds: [Int], fault: String, verdict: String) throws {
         let run = try runCommand(requestingAt: seconds, in: Self.step(#"\#(fault)  for = "5s""#))
         expect(run.otherChecks.last?.verdict.description ?? "", hasPrefix: verdict)
         expectEqual(run.passed, verdict.hasPrefix("PASS"))
@@ -189,13 +189,15 @@ struct ScenarioVerdictTests {
 
     @Test(
         arguments: [
-            (step(#"pause = "c1"  for = "5s""#) + step(#"crash = "leader"  for = "5s""#, at: 15), false, "of step 2"),
             (
-                #"given { slow = "s1"  latency = "1ms" } "# + step(#"crash = "leader"  for = "5s""#, at: 15), false,
-                "of step 1"
+                step(#"pause = "c1"  for = "5s""#) + step(#"crash = "leader"  for = "5s""#, at: 15), false,
+                "during step 2"
             ),
-            (step(#"pause = "c2"  for = "5s""#), true, "it used none of the affected agents"),
-            (step(#"crash = "leader"  for = "50s""#), true, "its recovery is not tested"),
+            (
+                #"given { slow = "c1"  latency = "100ms" } "# + step(#"crash = "leader"  for = "5s""#, at: 15), false,
+                "during step 1"
+            ),
+            (step(#"slow = "c1"  latency = "100ms"  for = "50s""#), true, "its recovery is not tested"),
             (
                 #"expect { journal = { match = { method = "PUT" }  at_least = 1 } }"#, false,
                 "0 requests, expected at least"
@@ -228,7 +230,7 @@ struct ScenarioVerdictTests {
     }
 
     @Test func search_passes_onlyIfHalfOfTheSeedsHaveEvidence() throws {
-        let expectation = #"expect { that = "leader elected"  within = "40s" }"#
+        let expectation = #"expect { that = "leader elected"  within = "40s"  after = "no leader" }"#
         let scenario = try Self.scenario(Self.step(#"crash = "s1""#) + expectation)
         let runs = try (UInt64(1)...8).map { try scenario.run(seed: $0) }
         let passing = try require(runs.first(where: \.passed)).seed
@@ -241,6 +243,21 @@ struct ScenarioVerdictTests {
         }
 
         try expectEqual(scenario.run(seeds: [idle, idle, passing]).verdict.name, "inconclusive")
-        expectEqual(Verdict(passedSeeds: 99, of: 100, lacksData: true).name, "inconclusive")
+    }
+
+    @Test(arguments: [
+        (2, #"crash = "leader""#, #"that = "leader elected"  within = "30s""#, "failed"),
+        (3, #"crash = "leader""#, #"that = "leader elected"  within = "30s""#, "passed"),
+        (3, #"crash = "follower""#, #"that = "leader elected"  within = "20s""#, "passed"),
+        (3, #"crash = "servers""#, #"that = "outage of a < 40s""#, "failed"),
+        (3, #"pause = "clients""#, #"never = "outage of a > 40s""#, "failed"),
+        (3, #"crash = "leader""#, #"that = "outage of a < 40s""#, "passed"),
+        (3, #"crash = "servers""#, #"that = "leader elected""#, "inconclusive"),
+        (3, #"crash = "servers"  for = "10s""#, #"that = "leader elected""#, "passed"),
+    ])
+    func finalHealing_satisfiesNoExpectation(servers: Int, fault: String, expectation: String, verdict: String) throws {
+        let text = "servers = \(servers)  clients = 1  " + Self.writers + Self.step(fault) + "expect { \(expectation) }"
+        let run = try Scenario(parsing: text).run()
+        expectEqual(run.verdict.name, verdict, "\(run)")
     }
 }

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import asyncio
+import warnings
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any, Union
@@ -23,7 +24,7 @@ Group = Union[str, Sequence[str]]
 class Fault:
     """A fault that is active until `undo()`, the end of its `with` block, or its lifetime.
 
-    A `with` block raises `InconclusiveError` if the fault acts on requests but was applied to none,
+    A `with` block raises `InconclusiveError` if the fault is known to have touched nothing,
     unless it was injected with `allow_inconclusive`. It also does if asyncio tasks had no chance to
     run during the block. Without a `with` block, the pytest fixtures check at the end of the test.
     """
@@ -32,7 +33,8 @@ class Fault:
         self._control = control
         self._counts_requests = "applied" in response
         self._allow_inconclusive = allow_inconclusive
-        self._needs_check = self._counts_requests and not allow_inconclusive
+        self._needs_evidence = "verdict" in response or "warning" in response
+        self._needs_check = self._needs_evidence and not allow_inconclusive
         self._is_loop_blocked = False
         self.id: str = response["id"]
         self.kind: str = response["kind"]
@@ -64,7 +66,7 @@ class Fault:
         if error_type is not None or self._allow_inconclusive:
             return
 
-        if self._counts_requests:
+        if self._needs_evidence:
             if gap := self._gap():
                 raise InconclusiveError(inconclusive(gap))
         elif self._is_loop_blocked and running_loop() and len(asyncio.all_tasks()) > 1:
@@ -75,7 +77,9 @@ class Fault:
 
     def _gap(self) -> str | None:
         state = self._control.call("GET", f"/faults/{self.id}")
-        return None if state["verdict"] == "passed" else str(state["reason"])
+        if "warning" in state:
+            warnings.warn(state["warning"], stacklevel=3)
+        return str(state["reason"]) if state.get("verdict") == "inconclusive" else None
 
     def _loop_did_run(self) -> None:
         self._is_loop_blocked = False
@@ -480,7 +484,7 @@ class Faults:
         return self._injected[-1]
 
     def _first_gap(self) -> str | None:
-        """Returns the reason if a fault outside a `with` block has affected no request."""
+        """Returns the reason if a fault outside a `with` block has touched nothing."""
         for fault in self._injected:
             # The counts are gone if the test has stopped or reset the simulation.
             with suppress(FakeConsulError):

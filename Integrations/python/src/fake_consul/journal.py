@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import warnings
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
@@ -108,9 +109,9 @@ class Journal:
         """Raises `AssertionError` unless the matching requests meet the expectation.
 
         Returns the evidence, such as `12 requests, 0 matching`. Requests of `kv` and `register`
-        don't count. Raises `InconclusiveError` if no request matches, the journal has dropped some,
-        or a port that a client uses was closed; with `allow_inconclusive`, it returns that reason.
-        To pass an expectation of 0, a client must have sent some other request.
+        don't count. Raises `InconclusiveError` if no request matches, or the journal has dropped
+        some; with `allow_inconclusive`, it returns that reason. Warns if a port that a client uses
+        was closed. To pass an expectation of 0, a client must have sent a request at some time.
 
         Pass exactly one expectation:
 
@@ -140,6 +141,8 @@ class Journal:
             raise InconclusiveError(
                 f"INCONCLUSIVE: {reason}. To accept that, pass allow_inconclusive=True."
             )
+        if "warning" in result:
+            warnings.warn(result["warning"], stacklevel=2)
         return reason
 
     def clear(self) -> None:

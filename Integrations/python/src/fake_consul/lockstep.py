@@ -141,6 +141,9 @@ class Simulation(Cluster):
                 self._scheduler.end(site.failure(f'"{name}" was violated'))
 
         self._add_check(check)
+        self._run.invariants.append(
+            {"name": site.describe(f'"{name}"'), "since": self._scheduler.now}
+        )
 
     def sometimes(self, name: str, condition: Callable[[], object]) -> None:
         """Fails the test unless the condition is true at some moment, in at least one seed.

@@ -94,7 +94,7 @@ def test_sometimes_needs_one_seed():
         sim.sometimes("seed 2", lambda: sim.seed == 2)
 
     assert simulate(body, seeds=[1, 2, 3]).summary == "3 seeds, 3 requests, 0 faults"
-    assert "was true in no seed" in report(body, seeds=[1, 3])
+    assert "was never true" in report(body, seeds=[1, 3])
 
 
 @pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")

@@ -10,6 +10,16 @@ package struct Injection: Hashable, Sendable {
         self.fault = fault
         self.lifetime = lifetime
     }
+
+    /// Returns what is left of the lifetime or the downtime after some time; nil if the fault has ended by then.
+    package func remainder(after elapsed: Duration) -> Injection? {
+        if case .restart(let agents, let wipes, let moves, _, let down?) = fault, down > elapsed {
+            return Injection(.restart(agents, wipingData: wipes, atNewAddress: moves, down: down - elapsed))
+        }
+
+        guard let lifetime else { return fault.takesLifetime ? self : nil }
+        return lifetime > elapsed ? Injection(fault, lifetime: lifetime - elapsed) : nil
+    }
 }
 
 /// The JSON form: `{"kind":"crash","selector":"leader","for":"30s"}`.
@@ -87,6 +97,8 @@ final class FaultTable {
     var scheduleCount = 0
     /// The number of faults that these have started.
     var scheduledFaultCount = 0
+    /// True in a simulation test, which judges the random faults of all its seeds together.
+    var isPartOfRun = false
     /// The rules of the `wire` faults, with their counters.
     var rules = WireRuleTable()
     /// The pending restarts of agents and service instances, by number.
@@ -291,6 +303,8 @@ struct ActiveFault: Sendable {
     fileprivate(set) var queryCount = 0
     /// The requests that revert a named failure's changes to Consul, such as maintenance mode.
     var undoRequests: [Request] = []
+    /// What a named failure acts on, such as `session`, if there was none.
+    var missingTarget: String?
     /// The progress of an upgrade: see `FaultState`.
     var waitsFor: String?
     var advisories: [String] = []

@@ -5,9 +5,13 @@ extension Request {
     package static let helperUserAgent = "fake-consul-helper"
     /// The user agent recorded for requests that are forwarded through the simulation's API.
     static let forwardedUserAgent = "web UI"
+    static let healthCheckUserAgent = "Consul Health Check"
 
-    /// True if the request comes from a test helper, the web UI or the simulation itself.
-    var isOwn: Bool { userAgent == Self.helperUserAgent || userAgent == Self.forwardedUserAgent }
+    /// True if the request comes from a test helper, the web UI, a health check or the simulation itself.
+    var isOwn: Bool {
+        userAgent == Self.helperUserAgent || userAgent == Self.forwardedUserAgent
+            || userAgent == Self.healthCheckUserAgent
+    }
 
     /// Keeps the request out of the journal's checks.
     mutating func markAsOwn() {

@@ -21,8 +21,9 @@ final class Journal {
     /// True if the driver reports every refused connection, which it can't do with real sockets.
     var hasAllRefusals = false
     /// Unaffected by clearing the journal. It lacks the outcome of a request whose record was dropped before its end.
-    private(set) var clients = ClientCounts()
-    var clientRequestCount: Int { clients.requests }
+    let exposure = ExposureTracker()
+    /// False if a scenario's simulated clients only make load, next to the code under test.
+    var testsSimulatedClients = true
     /// True to keep what new HTTP requests write and read.
     var keepsDetails = false
     /// The requests whose log entries have not been committed.
@@ -44,7 +45,7 @@ final class Journal {
             coverage.recordSocketClient(of: agent)
         }
 
-        add(id, isOwn: isOwn, now: now) { number in
+        add(id, isOwn: isOwn, isSimulated: request.isSimulated, now: now) { number in
             JournalRecord(
                 number: number,
                 at: now,
@@ -78,7 +79,7 @@ final class Journal {
             coverage.recordSocketClient(of: agent)
         }
 
-        add(id, now: now) { number in
+        add(id, isSimulated: client == Request.inProcessAddress, now: now) { number in
             JournalRecord(
                 number: number,
                 at: now,
@@ -97,7 +98,7 @@ final class Journal {
     /// Records a failed attempt to connect to a service instance.
     func recordFailedConnection(_ reason: String, from client: String, at agent: Int, now: Instant) {
         let id = RequestID(.dns, serial: 0)
-        add(id, now: now) { number in
+        add(id, isSimulated: client == Request.inProcessAddress, now: now) { number in
             JournalRecord(
                 number: number,
                 at: now,
@@ -131,20 +132,39 @@ final class Journal {
     }
 
     func recordPort(of agent: Int, isClosed: Bool, now: Instant) {
+        if !isClosed, !hasAllRefusals, coverage.socketReceivers.contains(agent),
+            let start = coverage.closingTime(of: agent)
+        {
+            exposure.portReopened(of: agent, closedAt: start, now: now)
+        }
         coverage.recordPort(of: agent, isClosed: isClosed, now: now)
     }
 
-    private func add(_ id: RequestID, isOwn: Bool = false, now: Instant, _ make: (UInt64) -> JournalRecord) {
-        total += 1
-        clients.requests += isOwn ? 0 : 1
-        if capacity == 0 {
-            return coverage.recordEviction(ofRequestAt: now, isOwn: isOwn)
-        }
+    /// Records that a request has arrived while the clock was paused.
+    func recordPausedClock() {
+        coverage.wasClockPaused = true
+    }
 
+    private func add(
+        _ id: RequestID,
+        isOwn: Bool = false,
+        isSimulated: Bool,
+        now: Instant,
+        _ make: (UInt64) -> JournalRecord
+    ) {
+        total += 1
         var record = make(total)
         record.isOwn = isOwn
-        if record.hasFailed {
-            countFailure(of: record)
+        record.isUnderTest = !isOwn && (testsSimulatedClients || !isSimulated)
+        if record.isUnderTest {
+            exposure.requestStarted(&record)
+        }
+        if record.endedAt != nil {
+            countOutcome(of: &record)
+        }
+
+        if capacity == 0 {
+            return coverage.recordEviction(ofRequestAt: now, isOwn: isOwn)
         }
 
         if records.count < capacity {
@@ -167,6 +187,8 @@ final class Journal {
             record.endedAt = now
             record.bytes = response.body.count
             record.isTruncated = !isComplete
+            record.isFiltered =
+                response.body.count <= "[]\n".utf8.count && response.headers[.consulResultsFilteredByACLs] == "true"
             record.details?.record(response, to: record)
 
             if record.isError, isComplete {
@@ -235,6 +257,15 @@ final class Journal {
         update(id) { $0.rule = rule }
     }
 
+    /// Records the effect of a fault that the request's outcome may not show.
+    func recordFaultEffect(on id: RequestID, _ symptoms: Symptoms = .delay) {
+        update(id) { record in
+            if record.isUnderTest {
+                exposure.attribute(symptoms, of: &record)
+            }
+        }
+    }
+
     /// Records that a request has read the data of a server that has applied this index.
     func recordRead(_ id: RequestID, upTo index: UInt64, in datacenter: String, now: Instant) {
         guard let outdatedSince = indexes[datacenter]?.firstTime(above: index) else { return }
@@ -259,7 +290,7 @@ final class Journal {
     }
 
     func recordLostSessions(_ count: Int) {
-        clients.lostSessions += count
+        exposure.countLostSessions(count)
     }
 
     func recordIndex(_ index: UInt64, in datacenter: String, now: Instant) {
@@ -329,24 +360,20 @@ final class Journal {
         let position = position(of: number)
         guard records.indices.contains(position), records[position].number == number else { return }
 
-        let hadFailed = records[position].hasFailed
+        let wasOpen = records[position].endedAt == nil
         change(&records[position])
 
-        if !hadFailed, records[position].hasFailed {
-            countFailure(of: records[position])
+        if wasOpen, records[position].endedAt != nil {
+            countOutcome(of: &records[position])
         }
     }
 
-    private func countFailure(of record: JournalRecord) {
-        failures[record.agent, default: 0] += 1
-        guard !record.isOwn else { return }
-
-        if record.isRefused {
-            clients.refusals += 1
-        } else if record.isError {
-            clients.errors += 1
-        } else {
-            clients.disconnects += 1
+    private func countOutcome(of record: inout JournalRecord) {
+        if record.hasFailed {
+            failures[record.agent, default: 0] += 1
+        }
+        if record.isUnderTest {
+            exposure.requestEnded(&record)
         }
     }
 

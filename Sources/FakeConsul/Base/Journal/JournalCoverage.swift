@@ -7,6 +7,8 @@ struct JournalCoverage {
     private(set) var evicted: (count: Int, until: Instant)?
     /// The agents and service instances that a client has reached over a socket.
     private(set) var socketReceivers: Set<Int> = []
+    /// True if requests have arrived while the clock was paused, so that the time between them is missing.
+    var wasClockPaused = false
     /// The periods in which each receiver's port was closed, oldest first.
     private var closures: [Int: [Closure]] = [:]
 
@@ -47,6 +49,11 @@ struct JournalCoverage {
         closures[receiver] = periods
     }
 
+    /// Returns the time since which a port has been closed; nil if it is open.
+    func closingTime(of receiver: Int) -> Instant? {
+        closures[receiver]?.last.flatMap { $0.end == .latest ? $0.start : nil }
+    }
+
     /// Returns the receivers whose port was closed at some time in a period, in order.
     func closedPorts(since: Instant?, until: Instant?) -> [Int] {
         func overlaps(_ closure: Closure) -> Bool {
@@ -62,6 +69,7 @@ struct JournalCoverage {
 
     mutating func clear() {
         evicted = nil
+        wasClockPaused = false
         closures = closures.mapValues { periods in periods.filter { $0.end == Instant.latest } }
     }
 }

@@ -48,6 +48,8 @@ public struct JournalEntry: Sendable, Hashable {
     public let duration: Duration?
     /// The ID of the wire rule that applied to the request.
     public let rule: String?
+    /// True if `Exposure` counts the request as affected by a fault.
+    package let isAffected: Bool
 
     /// The consistency mode and blocking parameters of a request.
     public struct Options: Sendable, Hashable {
@@ -96,6 +98,7 @@ public struct JournalEntry: Sendable, Hashable {
         bytes = record.bytes
         duration = record.endedAt.map { $0 - record.at }
         rule = record.rule.isEmpty ? nil : record.rule
+        isAffected = record.isAffected
     }
 }
 

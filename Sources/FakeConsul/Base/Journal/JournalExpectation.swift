@@ -22,6 +22,8 @@ public struct JournalVerdict: Sendable, Hashable, CustomStringConvertible, JSONW
     public let count: Int
     /// The first 100 requests that violate the expectation. If there are too few requests, all of them are listed.
     public let violations: [JournalEntry]
+    /// What the check could not see, such as connections to a closed port. The verdict's reason includes it.
+    public internal(set) var warning: String?
 
     /// The verdict with its reason, without the requests.
     public var description: String { verdict.description }
@@ -113,6 +115,9 @@ extension JournalVerdict {
             json.member("count", count)
             json.member("reason", verdict.reason)
             json.member("violations", violations)
+            if let warning {
+                json.member("warning", warning)
+            }
         }
     }
 }

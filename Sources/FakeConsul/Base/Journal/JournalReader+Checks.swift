@@ -16,6 +16,7 @@ extension JournalReader {
         let eviction = evictionGap(in: check.match)
         var gaps = eviction.map { [$0] } ?? []
         var notes = self.notes(on: matching, for: check.match)
+        var warning: String?
 
         switch check.expectation {
         case .atLeast:
@@ -24,11 +25,11 @@ extension JournalReader {
         case .atMost, .exactly, .atMostPerSecond, .noIndexOlderThan:
             let (used, unused) = closedPorts(in: check.match)
             if !used.isEmpty {
-                gaps.append(
+                let text =
                     "can't see refused connections to \(abbreviated(used, to: 5, name: name(of:))), whose port was "
-                        + "closed: reset connections with the failure connection-reset instead, or clear the journal "
-                        + "after the outage"
-                )
+                    + "closed: to count those attempts, use the failure connection-reset instead"
+                notes += "; warning: " + text
+                warning = text
             } else if !unused.isEmpty {
                 notes += "; can't see refused connections to \(abbreviated(unused, to: 5, name: name(of:)))"
             }
@@ -51,16 +52,13 @@ extension JournalReader {
                 otherwise: absence + notes
             ),
             count: matching.count,
-            violations: (isViolated && isTooFew ? matching : excess).prefix(JournalVerdict.maxViolations).map(entry)
+            violations: (isViolated && isTooFew ? matching : excess).prefix(JournalVerdict.maxViolations).map(entry),
+            warning: warning
         )
     }
 
-    func isChecked(_ record: JournalRecord) -> Bool {
-        !record.isOwn && !(ignoresInProcessClients && record.client == Request.inProcessAddress)
-    }
-
     private func clientRecords(_ match: JournalMatch) -> [JournalRecord] {
-        records(match).filter(isChecked)
+        records(match).filter { $0.isUnderTest }
     }
 
     /// Returns the measurement in words, and the requests that are above the limit.
@@ -76,7 +74,12 @@ extension JournalReader {
             return ("\(count), expected exactly \(number)", Array(matching.dropFirst(number)))
         case .atMostPerSecond(let most):
             let (worst, over) = Self.busiestSecond(matching, limit: most)
-            return ("\(counted(worst, "request")) in the busiest second, expected at most \(most)", over)
+            var message = "\(counted(worst, "request")) in the busiest second, expected at most \(most)"
+            if !over.isEmpty, journal.coverage.wasClockPaused {
+                message +=
+                    "; the clock was paused, and rates are in virtual time: resume it, or advance it between requests"
+            }
+            return (message, over)
         case .noIndexOlderThan(let limit):
             let (oldest, late) = outdatedRequests(matching, limit: limit)
             let message = "the oldest index was outdated for \(GoDuration.format(oldest))"
@@ -117,6 +120,18 @@ extension JournalReader {
             }
             if match.statuses == nil, match.dnsStatus == nil, match.rule == nil {
                 scope.request = RequestMatch(client: match.request.client)
+
+                // A client that has used the cluster before may be silent on purpose, as a cache is.
+                let earlier = Verdict.Evidence(
+                    journal.exposure.total.requests,
+                    "earlier request",
+                    detail: detail + notes
+                )
+                if let earlier, (match.since ?? now) <= now, match.until == nil,
+                    clientRecords(JournalMatch(RequestMatch(), since: match.since, until: match.until)).isEmpty
+                {
+                    return (earlier, "")
+                }
             }
         case .atMostPerSecond:
             detail = measured
@@ -125,10 +140,10 @@ extension JournalReader {
         }
 
         let advice = check.expectation.isAbsence ? "correct it" : "correct it, or expect exactly 0"
-        let total = journal.records.count(where: isChecked)
+        let total = journal.records.count { $0.isUnderTest }
         return (
             Verdict.Evidence(clientRecords(scope).count, "request", detail: detail + notes),
-            total == 0
+            journal.exposure.total.requests == 0
                 ? "no client has sent a request: check that it runs, and uses this simulation"
                 : "the filter matches none of \(counted(total, "request")): \(advice)"
         )
@@ -138,7 +153,7 @@ extension JournalReader {
     private func unusedAgent(in match: RequestMatch) -> String? {
         let anyRequest = RequestMatch(agent: match.agent, client: match.client)
         guard match != anyRequest, agents.contains(where: { match.appliesTo($0.name) }) else { return nil }
-        return clientRecords(JournalMatch(anyRequest)).isEmpty ? match.agent : nil
+        return journal.exposure.receivers.contains { match.appliesTo(name(of: $0)) } ? nil : match.agent
     }
 
     private func evictionGap(in match: JournalMatch) -> String? {

@@ -13,8 +13,7 @@ struct JournalReader {
     var instances: [String] = []
     /// The paths of Consul's routes. One that ends with a slash is a prefix.
     let routes: [String]
-    /// True if checks leave out the clients in this process.
-    var ignoresInProcessClients = false
+    var now = Instant.latest
     static let firstInstance = 1 << 20
 
     /// Throws an error if no request can match, as with an agent that does not exist.

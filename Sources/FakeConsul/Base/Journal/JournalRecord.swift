@@ -56,6 +56,12 @@ struct JournalRecord {
     var endedAt: Instant?
     /// True for a request of the simulation or of a test helper, which says nothing about the client under test.
     var isOwn = false
+    /// True for a request of the code under test.
+    var isUnderTest = false
+    /// True if a fault has affected such a request.
+    var isAffected = false
+    /// True if ACLs have removed all elements of the response.
+    var isFiltered = false
     /// True if the port was closed, so that the request never arrived.
     var isRefused = false
     /// Nil unless the journal keeps details.

@@ -33,6 +33,8 @@ struct WireRuleTable {
         let plan: WirePlan
         var cachedResponse: Response?
         var cacheKey: String?
+        /// False if the rule's actions leave this request alone.
+        var hasEffect = true
     }
 
     private(set) var entries: [Entry] = []
@@ -141,7 +143,10 @@ struct WireRuleTable {
             let blocks = request.blockingIndex != nil || request.query.has("hash")
             let onlyInterrupts = plan.interrupt != nil && entries[index].rule.actions.count == 1
             entries[index].applied += 1
-            entries[index].affected += request.isOwn || onlyInterrupts && !blocks ? 0 : 1
+            match.hasEffect = blocks || !onlyInterrupts
+            entries[index].affected += match.hasEffect && !request.isOwn ? 1 : 0
+        } else {
+            match.hasEffect = false
         }
 
         return match

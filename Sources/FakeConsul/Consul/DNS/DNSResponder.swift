@@ -71,6 +71,7 @@ final class DNSResponder {
 
             if let failureMode = agent.faults.dns {
                 cluster.faults.countDNSQuery(at: agent.number)
+                cluster.journal.recordFaultEffect(on: id, .interception)
                 return respond(to: pending, failingWith: failureMode)
             }
             if let gray = agent.faults.gray {

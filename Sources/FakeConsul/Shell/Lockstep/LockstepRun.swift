@@ -32,7 +32,6 @@ final class LockstepRun {
         network = VirtualNetwork(on: driver, evidence: log.evidence)
         probes = VirtualProbes(on: driver, network: network, evidence: log.evidence)
 
-        cluster.journal.hasAllRefusals = true
         cluster.addObserver { [weak self] in self?.observe($1) }
         driver.onEffect = { [weak self] in self?.perform($0) }
         driver.perform()
@@ -308,16 +307,25 @@ final class LockstepRun {
         let gaps = try fields.texts("gaps", upTo: 10_000) ?? []
         let declared = try fields.texts("sometimes", upTo: 10_000) ?? []
         let reached = try fields.texts("reached", upTo: 10_000) ?? []
+        var invariants: [(name: String, since: Instant)] = []
+        for (path, value) in try fields.list("invariants", upTo: 10_000) ?? [] {
+            var invariant = try StrictObject(value, at: path)
+            let name = try invariant.requiredText("name")
+            let since = try invariant.integer("since", in: 0...Self.maxTime)
+            invariants.append((name, .simulationStart + .nanoseconds(try invariant.required("since", since))))
+            try invariant.finish()
+        }
         try fields.finish()
 
         for gap in gaps {
             log.evidence.openGap(gap)
         }
+        invariants.forEach(log.evidence.addInvariant)
         declared.map(RunSummary.Goal.sometimes).forEach(log.evidence.declare)
         reached.map(RunSummary.Goal.sometimes).forEach(log.evidence.reach)
 
         close()
-        var outcome = log.finish(invariantCount: 0)
+        var outcome = log.finish()
         outcome.failure = failure
         return outcome
     }

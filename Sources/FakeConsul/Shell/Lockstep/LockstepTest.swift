@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Decides which runs a test in another process needs, and gives its verdict.
+/// Decides which runs a test in another process needs.
 struct LockstepTest {
     enum Next {
         case run(seed: UInt64, RunSettings)
@@ -10,11 +10,10 @@ struct LockstepTest {
 
     private let test: Diagnosis.Test
     private let allowsInconclusive: Bool
-    private let hasAllSeeds: Bool
     private let settings: RunSettings
     /// The current seed, and those after it.
     private var seeds: ArraySlice<UInt64>
-    private var summary = RunSummary()
+    private var search: SeedSearch
     private var diagnosis: Diagnosis?
 
     private static let maxSeeds = 1_000_000
@@ -31,7 +30,7 @@ struct LockstepTest {
 
         let selected = try variables.seed().map { [$0] } ?? all
         seeds = selected[...]
-        hasAllSeeds = selected == all
+        search = SeedSearch(hasAllSeeds: selected == all)
         settings = RunSettings(faults: try variables.faults(of: selected[0]))
         allowsInconclusive = try fields.bool("allow_inconclusive") ?? false
         test = Diagnosis.Test(
@@ -48,10 +47,10 @@ struct LockstepTest {
             return .run(seed: seed, settings)
         }
 
-        let verdict = summary.verdictOfTest(hasAllSeeds: hasAllSeeds)
+        let verdict = search.verdict
         switch verdict {
-        case .passed: return .result(verdict, message: summary.text)
-        case .failed(let reason): return .result(verdict, message: "\(reason). \(RunSummary.missedGoalAdvice)")
+        case .passed: return .result(verdict, message: search.text)
+        case .failed(let reason): return .result(verdict, message: reason)
         case .inconclusive(let reason): return .result(verdict, message: "The test is inconclusive: \(reason).")
         }
     }
@@ -72,13 +71,13 @@ struct LockstepTest {
             return .result(.failed(report), message: report, isRepeatable: diagnosis.isRepeatable)
         }
 
-        // Other seeds can make up for missing requests, faults and conditions, but not for a check that wasn't made.
+        // The remaining seeds could not make the test pass.
         guard outcome.gaps.isEmpty || allowsInconclusive else {
             let reason = outcome.gaps.joined(separator: "; ")
             return .result(.inconclusive(reason), message: "Seed \(seed) is inconclusive: \(reason).")
         }
 
-        summary.add(outcome.summary)
+        search.record(outcome)
         seeds.removeFirst()
         return nextSeed
     }

@@ -36,6 +36,10 @@ extension Host: HTTPService {
             return
         }
 
+        if clock.virtual.isPaused {
+            world.cluster.journal.recordPausedClock()
+        }
+
         lastTraffic = loop.now
         clock.requestDidBegin(id)
         audit?.recordRequest(request, id: id, at: ownAgent(listener.agent), time: now)

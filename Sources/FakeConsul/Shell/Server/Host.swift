@@ -55,7 +55,9 @@ package final class Host {
     /// False if time must only pass from event to event, and not run ahead to complete a request.
     var completesRequestsEarly = true
     private(set) var resetCount = 0
-    private var requestsBeforeReset = 0
+    private var exposureBeforeReset = Exposure()
+    /// Lets the command that has started the simulation keep its setup when a client resets the world.
+    package weak var resetDelegate: (any ResetDelegate)?
 
     /// Starts a world. Clients can reach it after `listen`, once the loop runs.
     ///
@@ -137,8 +139,12 @@ package final class Host {
 
     // MARK: Reset and shutdown
 
-    /// The number of requests that clients have sent to agents, also before a reset.
-    package var clientRequestCount: Int { requestsBeforeReset + world.clientRequestCount }
+    /// The counts of the requests of the code under test, also before a reset.
+    package var exposure: Exposure {
+        var sum = exposureBeforeReset
+        sum.add(world.cluster.journal.exposure.total)
+        return sum
+    }
 
     /// Recreates the world from its plan and deletes all stored data. Only the time is kept, because it never goes
     /// back.
@@ -148,9 +154,9 @@ package final class Host {
         listeners.closeInstances()
         wipeStorage()
 
-        requestsBeforeReset = clientRequestCount
+        exposureBeforeReset = exposure
         var plan = plan
-        plan.recording?.requestsBeforeReset = requestsBeforeReset
+        plan.recording?.requestsBeforeReset = exposureBeforeReset.requests
         replaceWorld(with: World(plan, now: now))
         readDataFiles()
         listeners.reopenAll()

@@ -422,7 +422,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         jobsLeft = Self.maxJobsToStop * (1 + tasks.count + waits.count) + (failure == nil ? Self.maxJobsPerInstant : 0)
         tasksOutside = tasksWithoutWait
 
-        outcome = log.finish(invariantCount: invariants.count + evidence.asyncInvariantCount)
+        outcome = log.finish()
 
         host.onApplicationChange = nil
         for process in processes.takeAll() {

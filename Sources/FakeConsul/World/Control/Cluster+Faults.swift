@@ -103,7 +103,7 @@ extension Cluster {
         fault.links = target.links
         fault.wholeMachines = Set(target.wholeMachines).intersection(target.agents)
 
-        record(.fault(fault, isOver: false))
+        recordStart(of: fault)
         var state = self.state(of: fault)
         apply(fault)
         state.waitsFor = faults[fault.id]?.waitsFor
@@ -114,8 +114,17 @@ extension Cluster {
     /// Adds a fault to the table that the world has applied.
     func register(_ fault: ActiveFault) -> FaultState {
         faults.insert(fault)
-        record(.fault(fault, isOver: false))
+        recordStart(of: fault)
         return state(of: fault)
+    }
+
+    private func recordStart(of fault: ActiveFault) {
+        record(.fault(fault, isOver: false))
+        journal.exposure.faultStarted(
+            fault,
+            servers: fault.agents.count { $0 < agents.count && agents[$0].identity.isServer },
+            stopping: fault.fault.isAppliedByCluster ? fault.agents.compactMap { applications[$0]?.name } : []
+        )
     }
 
     /// Removes a fault from the table, and ends its effects on the cluster. Does nothing if it is not active.
@@ -155,11 +164,32 @@ extension Cluster {
             }
         }
 
+        state.missingTarget = fault.missingTarget
+        addExposure(to: &state)
+
         if case .deploy = fault.fault, faults[fault.id] != nil {
             state.waitsFor = fault.agents.lazy.compactMap { [self] in instances[$0]?.deploymentBlocker }.first
         }
 
         return state
+    }
+
+    /// Updates the counts of a fault that is defined by what clients see, although it acts on the cluster.
+    func addExposure(to state: inout FaultState) {
+        guard state.id.owner == nil, state.applied == nil else { return }
+
+        switch state.fault {
+        case .fail(let failure) where !failure.changesData:
+            state.exposure = journal.exposure.exposure(to: state.id)
+        case .gray where state.agents.allSatisfy({ instances.named($0) == nil }):
+            state.exposure = journal.exposure.exposure(to: state.id)
+        case .randomFaults where !faults.isPartOfRun:
+            var exposure = journal.exposure.total
+            exposure.affected = journal.exposure.exposure(to: state.id).affected
+            state.scheduleVerdict = exposure.verdict
+        default:
+            break
+        }
     }
 
     private func addRequestCounts(of fault: ActiveFault, to state: inout FaultState) {
@@ -170,7 +200,7 @@ extension Cluster {
             state.add(matched: fault.queryCount, applied: fault.queryCount, affected: fault.queryCount)
         } else if let entry = faults.rules.entries.first(where: { $0.serial == fault.ruleSerial }) {
             state.add(matched: entry.matched, applied: entry.applied, affected: entry.affected)
-            state.closesPorts = state.closesPorts || entry.refuses
+            state.hidesRefusals = state.hidesRefusals || entry.refuses && !journal.hasAllRefusals
         }
     }
 
@@ -300,6 +330,7 @@ extension Cluster {
 
         if !fault.isArmed {
             record(.fault(fault, isOver: true))
+            journal.exposure.faultEnded(fault.id, now: now)
         }
         guard let changed = fault.links else { return }
 

@@ -262,25 +262,57 @@ public struct FaultState: Hashable, Sendable, JSONConvertible, JSONWritable {
     public var applied: Int?
     /// The number of requests of the code under test on which the fault had an effect.
     var affected = 0
-    /// True if a rule of the fault refuses connections.
-    package var closesPorts = false
+    /// True if a rule of the fault closes a real port, whose refused connections the simulation can't count.
+    package var hidesRefusals = false
+    /// What the fault acts on, such as `session`, if there was none.
+    var missingTarget: String?
+    /// The requests during a fault that reaches clients through the cluster; nil for other faults.
+    var exposure: FaultExposure?
+    /// The verdict of random faults, unless a simulation test gives it.
+    var scheduleVerdict: Verdict?
 
-    /// Passed if the fault was applied to a client's request, and otherwise inconclusive. Nil if ``applied`` is.
+    /// Passed if the fault has affected a client's request, and inconclusive if it is known to have touched nothing.
+    ///
+    /// It is nil if neither is known, and for faults such as a crash, which always change the cluster.
     public var verdict: Verdict? {
-        guard let matched, let applied else { return nil }
+        if let scheduleVerdict {
+            return scheduleVerdict.isPass
+                ? scheduleVerdict : .inconclusive("\(id) (\(summary)): \(scheduleVerdict.reason)")
+        }
+        if let evidence = Verdict.Evidence(exposure?.affected ?? affected, "affected request") {
+            return .passed(evidence)
+        }
+        return lackOfEffect.map { .inconclusive("\(id) (\(summary)) \($0)") }
+    }
 
-        let absence =
-            if closesPorts {
-                "can't see refused connections over real sockets: reset connections instead of refusing them"
-            } else if applied > 0 {
-                "affected no client: it was only applied to test helpers, or it needs a blocking query"
-            } else if matched > 0 {
-                "was never applied: it matched \(counted(matched, "request")), but let all through; send more"
-            } else {
-                "was never applied: no request matched; check its filter, and that the client sends one meanwhile"
-            }
-        let evidence = Verdict.Evidence(affected, "affected request")
-        return Verdict(violation: nil, evidence: evidence, otherwise: "\(id) (\(summary)) \(absence)")
+    /// The reason why it is unknown whether the fault has affected a client, if that was its purpose.
+    public var warning: String? {
+        guard needsEvidence, verdict == nil else { return nil }
+
+        let reason =
+            hidesRefusals ? "connections that a real port refuses are not visible" : "no request failed or was delayed"
+        return "\(id) (\(summary)) may have affected no client: \(reason)"
+    }
+
+    /// True if the fault has a verdict or a warning.
+    var needsEvidence: Bool { applied != nil || exposure != nil || missingTarget != nil || scheduleVerdict != nil }
+
+    private var lackOfEffect: String? {
+        if let missingTarget {
+            return "changed nothing, because there was no \(missingTarget): inject it later"
+        }
+        if exposure?.concurrent == 0 {
+            return "affected no client: none sent a request meanwhile"
+        }
+        guard let matched, let applied, !hidesRefusals else { return nil }
+
+        return if applied > 0 {
+            "affected no client: it was only applied to test helpers, or it needs a blocking query"
+        } else if matched > 0 {
+            "was never applied: it matched \(counted(matched, "request")), but let all through; send more"
+        } else {
+            "was never applied: no request matched; check its filter, and that the client sends one meanwhile"
+        }
     }
 
     mutating func add(matched: Int, applied: Int, affected: Int) {
@@ -319,9 +351,14 @@ public struct FaultState: Hashable, Sendable, JSONConvertible, JSONWritable {
         if !advisories.isEmpty {
             members.append(("advisories", advisories.document))
         }
-        if let matched, let applied, let verdict {
+        if let matched, let applied {
             members.append(("matched", matched.document))
             members.append(("applied", applied.document))
+        }
+        if let warning {
+            members.append(("warning", .string(warning)))
+        }
+        if let verdict {
             members.append(("verdict", .string(verdict.name)))
             members.append(("reason", .string(verdict.reason)))
         }

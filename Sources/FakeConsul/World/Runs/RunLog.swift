@@ -26,6 +26,9 @@ package final class RunLog {
         evidence = SimulationEvidence(driver.world.cluster)
         commits = CommitTracker(driver.world.cluster)
         timeline = settings.recordsTimeline ? TimelineRecorder(driver.world, commits: commits) : nil
+
+        cluster.faults.isPartOfRun = true
+        cluster.journal.hasAllRefusals = true
     }
 
     /// Numbers the next fault. Returns nil if this run leaves it out.
@@ -72,18 +75,28 @@ package final class RunLog {
     }
 
     /// Returns the outcome of the run up to now, unless it has failed.
-    func finish(invariantCount: Int) -> SimulationOutcome {
+    func finish() -> SimulationOutcome {
         var hash = requestHash
         hash.add(cluster.trace.hash.utf8)
-        let (summary, gaps) = evidence.finish(in: driver.world, at: cluster.now)
+        let (summary, observed, gaps) = evidence.finish(in: driver.world, hasAllFaults: admittedFaults == nil)
+
+        // A missed condition is no failure, because another seed may reach it.
+        let reasons =
+            gaps + (observed.isPass ? [] : [observed.reason]) + summary.missedConditions.map { "\($0) was never true" }
         let report = SimulationReport(
-            verdict: summary.verdictOfRun(gaps: gaps, invariantCount: invariantCount),
+            verdict: reasons.isEmpty ? observed : .inconclusive(reasons.joined(separator: "; ")),
             seed: cluster.random.seed,
             duration: elapsed,
             faults: faults,
             traceHash: hexadecimal(hash.value)
         )
-        return SimulationOutcome(report: report, summary: summary, gaps: gaps, details: timeline?.details)
+        return SimulationOutcome(
+            report: report,
+            summary: summary,
+            evidence: observed,
+            gaps: gaps,
+            details: timeline?.details
+        )
     }
 }
 

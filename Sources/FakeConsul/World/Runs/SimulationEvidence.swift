@@ -53,16 +53,23 @@ package final class SimulationEvidence {
     private var openGaps: [Int: String] = [:]
     private var lastGap = 0
     private var scheduleCount = 0
+    private var invariants: [(name: String, since: Instant)] = []
+    /// True if a scenario injects faults, which must then affect the code under test.
+    package var hasScenarioFaults = false
 
     init(_ cluster: Cluster) {
         summary.runs = 1
         cluster.addObserver { [weak self] in self?.summary.count($1) }
     }
 
-    var asyncInvariantCount: Int { asyncInvariants.count }
     var awaitsFinalEvaluation: Bool { asyncConditionCount > 0 || asyncInvariants.contains { !$0.hasFinalEvaluation } }
 
+    func addInvariant(_ name: String, at now: Instant) {
+        invariants.append((name, now))
+    }
+
     func addAsyncInvariant(_ name: String, at now: Instant) -> AsyncInvariant {
+        addInvariant(name, at: now)
         let invariant = AsyncInvariant(name, start: now)
         asyncInvariants.append(invariant)
         return invariant
@@ -119,14 +126,49 @@ package final class SimulationEvidence {
         }
     }
 
-    /// Returns what the run has observed, and the reasons why it could have missed a violation.
-    func finish(in world: World, at now: Instant) -> (summary: RunSummary, gaps: [String]) {
+    /// Returns what the run has observed, whether that is enough, and the reasons why it could have missed a violation.
+    ///
+    /// - Parameter hasAllFaults: false if faults were left out to reproduce a failure. The rest may have no effect.
+    func finish(in world: World, hasAllFaults: Bool) -> (summary: RunSummary, evidence: Verdict, gaps: [String]) {
+        let cluster = world.cluster
+        let faults = world.takeFaultEvidence()
         conditions = []
-        summary.clients = world.cluster.journal.clients
-        summary.faults = world.cluster.faults.injectedCount
+        summary.exposure = cluster.journal.exposure.total
+        summary.faults = cluster.faults.injectedCount
+        summary.warnings += faults.warnings
 
-        var gaps = asyncInvariants.compactMap { $0.gap(at: now) }
+        var missing = summary.faultGaps
+        if missing.isEmpty, hasAllFaults, hasScenarioFaults || cluster.faults.scheduleCount > 0 {
+            let verdict = (hasScenarioFaults ? summary.exposure : summary.exposure.toRandomFaults).verdict
+            missing =
+                verdict.isPass
+                ? checkInvariants(wereActiveAt: cluster.journal.exposure.lastAffectedAt) : [verdict.reason]
+        } else if summary.exposure.firstRejection != nil, let complaint = summary.exposure.lackOfSuccess {
+            summary.warnings.append(complaint)
+        }
+
+        let detail = "\(counted(summary.faults, "fault")), \(counted(invariants.count, "invariant"))"
+        let evidence = Verdict(
+            violation: nil,
+            gaps: missing,
+            evidence: Verdict.Evidence(summary.requests, "request", detail: detail),
+            otherwise: Exposure.noRequest
+        )
+
+        var gaps = asyncInvariants.compactMap { $0.gap(at: cluster.now) }
         gaps += openGaps.keys.sorted().compactMap { openGaps[$0] }.unique
-        return (summary, gaps + world.takeFaultGaps())
+        return (summary, evidence, gaps + faults.gaps)
+    }
+
+    /// Returns the complaints if all invariants were added later. Next to an earlier one, a late invariant may be meant
+    /// for the time after the faults, and only gets a warning.
+    private func checkInvariants(wereActiveAt time: Instant?) -> [String] {
+        let complaints = invariants.filter { $0.since > time ?? .latest }.map {
+            "\($0.name) was not active while a fault affected a request: declare it before the faults"
+        }
+        guard complaints.count < invariants.count else { return complaints }
+
+        summary.warnings += complaints
+        return []
     }
 }

@@ -4,6 +4,8 @@
 struct SimulationOutcome: Sendable {
     var report: SimulationReport
     var summary: RunSummary
+    /// Passed if the run has tested the code. Otherwise, other seeds can make up for it.
+    let evidence: Verdict
     /// The reasons why the run could have missed a violation.
     let gaps: [String]
     /// Nil unless the run has recorded its timeline.

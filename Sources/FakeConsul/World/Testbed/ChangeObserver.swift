@@ -24,6 +24,11 @@ package final class ChangeObserver {
 
     package init(_ testbed: Testbed) {
         driver = testbed.driver
+        observeCluster()
+    }
+
+    /// Starts to observe the driver's current cluster. Call it again after a reset.
+    package func observeCluster() {
         cluster.addObserver { [weak self] _, observation in
             switch observation {
             case .process(let agent, _):

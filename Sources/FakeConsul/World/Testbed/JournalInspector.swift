@@ -5,16 +5,9 @@ package final class JournalInspector {
     private let driver: any WorldDriver
     /// The number of requests to each path, and the record of the journal up to which they were counted.
     private var counts: [String: (upTo: UInt64, count: Int)] = [:]
-    /// True to leave simulated clients out of checks and counts, because another process is under test.
-    package var ignoresInProcessClients = false
 
     private var cluster: Cluster { driver.world.cluster }
-
-    private var reader: JournalReader {
-        var reader = driver.world.journalReader
-        reader.ignoresInProcessClients = ignoresInProcessClients
-        return reader
-    }
+    private var reader: JournalReader { driver.world.journalReader }
 
     init(_ driver: any WorldDriver) {
         self.driver = driver
@@ -22,6 +15,30 @@ package final class JournalInspector {
 
     package func setCapacity(_ count: Int) {
         cluster.journal.resize(to: count)
+    }
+
+    /// Leaves simulated clients out of checks and counts from now on, because other code is under test.
+    package func excludeSimulatedClients() {
+        cluster.journal.testsSimulatedClients = false
+    }
+
+    /// Declares that no client uses a real socket, so that the journal has all refused connections.
+    package func assumeNoSockets() {
+        cluster.journal.hasAllRefusals = true
+    }
+
+    /// The counts of the requests of the code under test, since the last reset.
+    package var exposure: Exposure { cluster.journal.exposure.total }
+
+    package func exposure(to fault: FaultID) -> FaultExposure {
+        cluster.journal.exposure.exposure(to: fault)
+    }
+
+    /// True if a real port was closed that the code under test has used.
+    package var mayLackRefusals: Bool {
+        let journal = cluster.journal
+        return !journal.hasAllRefusals
+            && !journal.exposure.receivers.isDisjoint(with: journal.coverage.closedPorts(since: nil, until: nil))
     }
 
     package var newestRequest: UInt64 { cluster.journal.total }
@@ -52,10 +69,7 @@ package final class JournalInspector {
         var seen = counts[path] ?? (upTo: 0, count: 0)
         let match = JournalMatch(RequestMatch(path: PathPattern(path)))
         let matching = cluster.journal.after(seen.upTo).filter { !$0.isRefused && match.matches($0, agent: "") }
-        if !matching.isEmpty {
-            seen.count += matching.count(where: reader.isChecked)
-        }
-
+        seen.count += matching.count { $0.isUnderTest }
         seen.upTo = cluster.journal.total
         counts[path] = seen
         return seen.count

@@ -28,6 +28,7 @@ extension Testbed {
         } else {
             request.headers.add(.userAgent, client)
             request.userAgent = client
+            request.isSimulated = true
         }
 
         driver.send(request, to: agent, within: limit, completion: completion)

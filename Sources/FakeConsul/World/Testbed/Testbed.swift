@@ -61,7 +61,7 @@ package class Testbed {
         return try driver.world.perform(operation)
     }
 
-    /// Returns the state of an active fault, or the final state of one that counted requests.
+    /// Returns the state of an active fault, or the final state of one that needs evidence.
     package func faultState(_ id: FaultID) -> FaultState? {
         driver.world.faultState(id)
     }

@@ -107,7 +107,7 @@ struct JournalEvidenceTests {
         try expectEqual(verdict(noDelete, in: world).name, "passed")
     }
 
-    @Test func closedPort_isInconclusive_onlyIfAClientUsesIt() throws {
+    @Test func closedPort_isAWarning_onlyIfAClientUsesIt() throws {
         let world = try TestWorld(servers: 3, clients: 0)
         let check = #"{"at_most_per_second":5}"#
         _ = world.send("GET", "/v1/agent/services")
@@ -118,10 +118,8 @@ struct JournalEvidenceTests {
 
         try world.inject(.crash("s1"))
         world.advance(by: .seconds(1))
-        try expect(
-            verdict(check, in: world).description,
-            hasPrefix: "INCONCLUSIVE: can't see refused connections to s1"
-        )
+        try expectEqual(verdict(check, in: world).name, "passed")
+        try expect(verdict(check, in: world).reason, contains: "warning: can't see refused connections to s1")
     }
 
     @Test(arguments: [Fault.crash("c1"), .fail(.connectionRefused)])

@@ -66,6 +66,25 @@ struct RandomFaultsCommandTests {
         expect(failed.errors, contains: "dc1=3+0 -- fake-consul sim random-faults -for 2m0s -seed 7 -print")
 
         let early = try await BuiltCommand.run(run + ["true"])
-        expect(early.errors, contains: "the command exited before the first random fault")
+        expectEqual(early.status, 3)
+        expect(early.errors, contains: "INCONCLUSIVE: the code under test sent no request")
+    }
+
+    @Test func reset_keepsTheDataAndFaultsOfAScenario() async throws {
+        let text = """
+            servers = 1
+            given { put = "color"  value = "blue" }
+            given { wire = { match = { path = "/v1/kv/broken" }  action = "reset" } }
+            load "shop" { watchers = 1  service = "web" }
+            step { at = "0s"  register = "web"  instances = 1 }
+            expect { that = "outdated of shop = 0"  within = "5s" }
+            duration = "24h"
+            """
+        let script = """
+            "$0" kv put own 1 && "$0" sim reset && "$0" kv get color && ! "$0" kv get own && ! "$0" kv put broken 1
+            """
+        let outcome = try await runScenario(text, "--", "sh", "-c", script, BuiltCommand.path)
+        expectEqual(outcome.status, 0, "\(outcome)")
+        expect(outcome.output + outcome.errors, contains: "it reset the cluster, so these are not checked: outdated")
     }
 }

@@ -58,7 +58,7 @@ struct LockstepTestTests {
         (#"{"op": "end"}"#, true, "passed: 1 seed, 1 request"),
         (#"{"op": "end"}"#, false, "inconclusive: The test is inconclusive: the code under test sent no request"),
         (#"{"op": "end", "gaps": ["a"]}"#, true, "inconclusive: Seed 1 is inconclusive: a."),
-        (#"{"op": "end", "sometimes": ["a", "b"], "reached": ["a"]}"#, true, "failed: b was true in no seed"),
+        (#"{"op": "end", "sometimes": ["a", "b"], "reached": ["a"]}"#, true, "failed: b was never true"),
         (#"{"op": "end", "failure": {"message": "a"}}"#, true, "failed: The run cannot be repeated, because a"),
     ])
     func verdict_followsTheEvidence(_ end: String, sendsRequest: Bool, _ expected: String) throws {

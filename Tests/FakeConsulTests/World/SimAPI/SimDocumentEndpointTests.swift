@@ -253,6 +253,7 @@ struct SimDocumentEndpointTests {
             ("GET", "/v1/kv/x?token=t", ""),
             ("GET", "/sim/v1/journal", ""),
             ("GET", "/sim/v1/journal/summary", ""),
+            ("POST", "/sim/v1/faults", #"{"kind":"fail","name":"connection-refused"}"#),
             ("POST", "/sim/v1/journal/verify", #"{"at_most":0}"#),
             ("DELETE", "/sim/v1/journal", ""),
             ("POST", "/sim/v1/faults", #"{"kind":"fail","name":"index-zero"}"#),
@@ -320,6 +321,12 @@ private enum FaultSchemas {
                 "Inconclusive if the fault has affected no client, or else passed."
             ),
             .init("reason", .text(), optional: true, "The evidence, or why the verdict is inconclusive."),
+            .init(
+                "warning",
+                .text(),
+                optional: true,
+                "Why it is unknown whether the fault has affected a client. There is no verdict then."
+            ),
             .init("waits_for", .text(), optional: true, "What a deployment or an upgrade is waiting for."),
             .init(
                 "advisories",

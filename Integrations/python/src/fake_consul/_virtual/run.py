@@ -59,6 +59,7 @@ class Run(Control):
         self.test = self.incarnation(None, description["default_agent"])
         self.on_process: dict[str, Callable[[str], None]] = {}
         self.gaps: list[str] = []
+        self.invariants: list[Json] = []
         self.goals: dict[str, bool] = {}
         self._simulator = simulator
         self._on_time = on_time
@@ -117,6 +118,7 @@ class Run(Control):
             "end",
             failure=failure and {"message": failure.message, "identity": failure.identity},
             gaps=self.gaps,
+            invariants=self.invariants,
             sometimes=list(self.goals),
             reached=[goal for goal, is_reached in self.goals.items() if is_reached],
         )

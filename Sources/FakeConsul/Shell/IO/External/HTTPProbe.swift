@@ -124,7 +124,7 @@ struct HTTPProbeRequest {
     ///   - proxyLines: the header lines for that proxy.
     func bytes(origin: String = "", proxyLines: String = "") -> [UInt8] {
         var lines = ["\(method) \(origin)\(url.requestTarget) HTTP/1.1", "Host: \(host)"]
-        lines.append("User-Agent: \(value("User-Agent") ?? "Consul Health Check")")
+        lines.append("User-Agent: \(value("User-Agent") ?? Request.healthCheckUserAgent)")
 
         if !body.isEmpty || ["POST", "PUT", "PATCH"].contains(method) {
             lines.append("Content-Length: \(body.count)")

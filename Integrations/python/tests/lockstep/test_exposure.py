@@ -1,0 +1,44 @@
+# SPDX-License-Identifier: MIT
+"""A simulation test passes only if its code and its invariants were active during the faults."""
+
+import asyncio
+from contextlib import nullcontext, suppress
+
+import httpx
+import pytest
+
+from fake_consul import InconclusiveError, simulate
+
+
+async def poll(count):
+    async with httpx.AsyncClient(verify=False) as client:
+        for _ in range(count):
+            with suppress(httpx.HTTPError):
+                await client.put("http://localhost:8500/v1/kv/a")
+            await asyncio.sleep(2)
+
+
+@pytest.mark.parametrize(
+    "order, complaint",
+    [
+        ("spawn always faults", None),
+        ("always faults spawn", "no fault affected any"),
+        ("await always faults", "no fault affected any"),
+        ("spawn faults always", "declare it before the faults"),
+    ],
+)
+def test_the_order_of_the_steps_matters(order, complaint):
+    async def body(sim):
+        for step in order.split():
+            if step == "spawn":
+                sim.spawn(poll(100))
+            elif step == "await":
+                await poll(2)
+            elif step == "always":
+                sim.always("true", lambda: True)
+            else:
+                await sim.random_faults(seconds=60)
+        await asyncio.sleep(40)
+
+    with pytest.raises(InconclusiveError, match=complaint) if complaint else nullcontext():
+        simulate(body, servers=3, clients=1, seeds=range(3))

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: MIT
+
+/// What has happened to the requests of the code under test. Every tool takes its evidence from these counts.
+package struct Exposure: Equatable, Sendable {
+    package var requests = 0
+    /// The number of requests that Consul or a service has served. A missing key counts, an unknown path doesn't.
+    package var succeeded = 0
+    /// The number of requests that a fault has failed, delayed or given other data. An overlap in time is not enough.
+    package var affected = 0
+    /// The number of those that a schedule of random faults has affected.
+    var affectedByRandomFaults = 0
+    /// The number of requests that got an error response, or whose connection broke.
+    var errors = 0
+    /// The number of requests that found the port closed.
+    var refusals = 0
+    /// The number of requests whose client didn't wait for the response.
+    var disconnects = 0
+    /// The number of sessions that have ended because of their TTL, their node or a health check.
+    var lostSessions = 0
+    /// The first request that failed without a fault, such as `PUT /v1/kv/a got 403`.
+    var firstRejection: String?
+
+    package init() {}
+
+    package mutating func add(_ other: Self) {
+        requests += other.requests
+        succeeded += other.succeeded
+        affected += other.affected
+        affectedByRandomFaults += other.affectedByRandomFaults
+        errors += other.errors
+        refusals += other.refusals
+        disconnects += other.disconnects
+        lostSessions += other.lostSessions
+        firstRejection = firstRejection ?? other.firstRejection
+    }
+
+    /// The same counts, without the effects of faults that the user has injected.
+    package var toRandomFaults: Self {
+        var exposure = self
+        exposure.affected = affectedByRandomFaults
+        return exposure
+    }
+
+    /// The rule for faults that fake-consul has chosen: a request must have succeeded, and one must have been affected.
+    package var verdict: Verdict {
+        let unaffected =
+            "\(counted(requests, "request")), but no fault affected any: keep the code under test running during the faults"
+        let gap = lackOfSuccess ?? (requests > 0 && affected == 0 ? unaffected : nil)
+        return Verdict(
+            violation: nil,
+            gaps: gap.map { [$0] } ?? [],
+            evidence: Verdict.Evidence(
+                requests,
+                "request",
+                detail: "\(succeeded) succeeded, \(affected) affected by a fault"
+            ),
+            otherwise: Self.noRequest
+        )
+    }
+
+    /// The complaint if there were requests, and none has succeeded.
+    package var lackOfSuccess: String? {
+        guard requests > 0, succeeded == 0 else { return nil }
+
+        let cure =
+            firstRejection.map { "\($0); check its token and its URL" } ?? "let it also run before or after the faults"
+        return "\(counted(requests, "request")), but none succeeded: \(cure)"
+    }
+
+    package static let noRequest =
+        "the code under test sent no request: check that it runs, and that it connects to an agent of this cluster"
+}
+
+/// The requests of the code under test during one fault, including the faults that it owns.
+package struct FaultExposure: Hashable, Sendable {
+    /// The number of requests that were in flight while the fault was active, or later if it was instantaneous.
+    package var concurrent = 0
+    package var affected = 0
+}
