@@ -247,7 +247,8 @@ extension Cluster {
                 countPeers(of: server)
             }
 
-            server.lastApplied = index
+            // A single server commits at once, so the callback above may have applied further entries.
+            server.lastApplied = max(server.lastApplied, index)
             record(.applied(agent: agent.number, index: index, term: entry.term))
             guard let completion = server.proposals.removeValue(forKey: index) else { continue }
             callbacks.append { [result] cluster in completion(cluster, .success(result)) }
