@@ -284,13 +284,16 @@ def test_named_failures(consul_agent):
     with pytest.raises(FakeConsulError, match='unknown failure "bad-weather"'):
         consul_agent.faults.fail("bad-weather")
     with pytest.raises(FakeConsulError, match="<f. fail session-gone> does not act on single"):
-        consul_agent.faults.fail("session-gone").applied()
+        consul_agent.faults.fail("session-gone", allow_inconclusive=True).applied()
 
 
 @pytest.mark.parametrize(
     "inject, summary",
     [
-        (partial(Faults.gray, selector="leader", error="boom"), "gray leader (s1), error boom"),
+        (
+            partial(Faults.gray, selector="leader", error="boom", allow_inconclusive=True),
+            "gray leader (s1), error boom",
+        ),
         (partial(Faults.fail, name="wrapped-error", allow_inconclusive=True), "fail wrapped-error"),
         (
             lambda faults, **rest: faults.wire(
@@ -326,6 +329,7 @@ def test_trigger_fails_a_write_that_takes_effect(consul_agent):
 
 def test_random_faults_end_with_their_schedule(consul_agent):
     faults = consul_agent.faults
+    assert send(consul_agent, "GET", "/v1/kv/color") == 404
     with faults.random_faults("rate-limit", seed=7, lifetime="10m") as schedule:
         assert schedule.summary == "random_faults seed 7"
         while len(faults.active()) == 1:

@@ -268,6 +268,7 @@ class Faults:
         error: str | None = None,
         stall: Duration | None = None,
         lifetime: Duration | None = None,
+        allow_inconclusive: bool = False,
     ) -> Fault:
         """Injects a gray failure: agents look healthy to the cluster, but fail requests.
 
@@ -275,7 +276,12 @@ class Faults:
         agent never responds.
         """
         return self._inject(
-            "gray", selector=selector, error=error, stall=duration_text(stall), lifetime=lifetime
+            "gray",
+            selector=selector,
+            error=error,
+            stall=duration_text(stall),
+            lifetime=lifetime,
+            allow_inconclusive=allow_inconclusive,
         )
 
     def dns(
@@ -445,7 +451,11 @@ class Faults:
         )
 
     def random_faults(
-        self, *kinds: str | Json, seed: int | None = None, lifetime: Duration
+        self,
+        *kinds: str | Json,
+        seed: int | None = None,
+        lifetime: Duration,
+        allow_inconclusive: bool = False,
     ) -> Fault:
         """Injects faults that a seed picks, for at most 24 hours. Returns immediately.
 
@@ -456,7 +466,11 @@ class Faults:
         them too.
         """
         return self._inject(
-            "random_faults", kinds=kinds or ["defaults"], seed=seed, lifetime=lifetime
+            "random_faults",
+            kinds=kinds or ["defaults"],
+            seed=seed,
+            lifetime=lifetime,
+            allow_inconclusive=allow_inconclusive,
         )
 
     def failures(self) -> dict[str, str]:
