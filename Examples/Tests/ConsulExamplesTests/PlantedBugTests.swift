@@ -62,7 +62,7 @@ struct PlantedBugTests {
 
         printTraceHash(of: "\(bug)", report)
         #expect(error.reason.contains(reason))
-        #expect(error.reason.contains("Repeat it with"))
+        #expect(error.reason.contains("Reproduce it with"))
         #expect(report.faults.count <= 3)
     }
 }

@@ -35,5 +35,5 @@ def test_bug_is_found(bug, client):
 
     report = str(failure.value)
     print(report)
-    assert "Repeat it with" in report
+    assert "Reproduce it with" in report
     simulate([int(re.match(r"Seed (\d+)", report)[1])], with_faults=False)

@@ -29,7 +29,7 @@ extension FakeConsul {
     /// - Parameters:
     ///   - timeLimit: the virtual time after which a body that hasn't returned fails.
     ///   - allowsInconclusive: true to return the report of a run that lacks evidence, instead of throwing.
-    ///   - function: the test's name for the command that repeats a failed run, unless the simulation knows it.
+    ///   - function: the test's name for the command that reproduces a failed run, unless the simulation knows it.
     ///   - fileID: the caller's file, for error messages.
     ///   - line: the caller's line, for error messages.
     ///   - body: the test.

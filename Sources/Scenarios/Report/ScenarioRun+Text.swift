@@ -23,7 +23,7 @@ extension ScenarioRun: CustomStringConvertible {
         } else {
             lines += ["  " + statistics] + randomFaultLines + ["  Events before the failure:"]
             lines += events(before: violations.first?.at ?? duration).map { "    \(Self.time($0.at))  \($0.text)" }
-            lines.append("  To reproduce: " + command)
+            lines.append("  Reproduce it with: " + command)
         }
 
         return lines.joined(separator: "\n")

@@ -33,7 +33,7 @@ struct RunMonitorTests {
         let environment = ["TRAP_IN_SIMULATION": "1", "SWIFT_BACKTRACE": "enable=no"]
         let outcome = try await TestProcess(command, environment: environment).wait()
         expectNotEqual(outcome.status, 0)
-        expect(outcome.errors, contains: "seed 3 crashed. Repeat it with FAKE_CONSUL_SEED=3")
+        expect(outcome.errors, contains: "seed 3 crashed. Reproduce it with FAKE_CONSUL_SEED=3")
         expect(!outcome.errors.contains("seed 4 crashed"))
     }
 

@@ -24,8 +24,8 @@ struct SimulationReportTests {
         }
 
         expect(error.reason, contains: "threw Planted")
-        // The command is only offered if the run with a timeline has the same trace as the one without.
-        expect(error.reason, contains: "Repeat it with")
+        // The run with a timeline has the same trace as the one without.
+        expect(!error.reason.contains("different course"))
         return error.reason
     }
 

@@ -319,13 +319,14 @@ struct SimulationTests {
 
     @Test func failureThatDoesNotRepeat_saysSo() async throws {
         let log = Log()
-        let error = try await simulationError { sim in
+        let error = try await simulationError { _ in
             await log.append(1)
-            try await sim.clock.sleep(for: .seconds(await log.numbers.count))
-            throw Planted()
+            if await log.numbers.count == 1 {
+                throw Planted()
+            }
         }
-        expect(error.reason, contains: "took a different course")
-        expect(!error.reason.contains("Repeat it with"))
+        expect(error.reason, contains: "took a different course. 0 of 10 reruns failed")
+        expect(!error.reason.contains("Reproduce it with"))
     }
 
     @Test func randomFaults_areAllUndoneAtTheEnd() async throws {

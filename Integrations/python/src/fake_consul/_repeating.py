@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Checks that the command in a report repeats the failure.
+"""Checks that the command in a report reproduces the failure.
 
 The reruns of a seed share one interpreter. So they can't reveal that a failure depends on a cache
 that an earlier seed has filled, or on the hashes of strings.
@@ -13,6 +13,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Callable
 
+from ._control import Json
 from ._virtual.failures import Failure
 
 Launcher = Callable[[Mapping[str, str]], None]
@@ -23,7 +24,6 @@ ADVICE = (
     "code that depends on id() or on the order of a set."
 )
 
-_HEADING = "Repeat it with: "
 _RESULT_FILE = "_FAKE_CONSUL_RESULT_FILE"
 _HASH_SEEDS = ["0", "1", "2"]
 
@@ -35,21 +35,33 @@ def hand_in(failure: Failure | None) -> bool:
     return bool(path)
 
 
-def confirmed(report: str, failure: Failure, launch: Launcher | None) -> str:
-    """Returns the report with a command that has been tried, or else with a warning."""
-    body, _, command = report.rpartition(_HEADING)
-    words = [word for word in command.split()[:2] if word.startswith("FAKE_CONSUL_")]
-    variables = dict(word.split("=") for word in words)
+def confirmed(found: Json, failure: Failure, command: str, launch: Launcher | None) -> str:
+    """Returns the report with a command that has been tried, or else with a warning.
+
+    `found` is the member `failure` of the simulator's result.
+    """
+    variables = {"FAKE_CONSUL_SEED": found["seed"]}
+    if found["faults"] is not None:
+        variables["FAKE_CONSUL_FAULTS"] = ",".join(map(str, found["faults"])) or "none"
+
+    def report(variables: Mapping[str, str]) -> str:
+        assignments = " ".join(f"{name}={value}" for name, value in variables.items())
+        return f"{found['report']}\nReproduce it with: {assignments} {command}"
+
     fixed = os.environ.get("PYTHONHASHSEED", "")
-
     for hash_seed in [fixed] if fixed.isdigit() else _HASH_SEEDS:
-        identity = launch and _run(launch, {**variables, "PYTHONHASHSEED": hash_seed})
+        tried = {"PYTHONHASHSEED": hash_seed, **variables}
+        identity = launch and _run(launch, tried)
         if identity is None:
-            return f"{report}\nThe failure has repeated in this process. That command is untested."
+            warning = "The failure has repeated in this process. That command is untested."
+            return f"{report(variables)}\n{warning}"
         if identity == failure.identity:
-            return f"{body}{_HEADING}PYTHONHASHSEED={hash_seed} {command}"
+            return report(tried)
 
-    return f"{body}The seed does not repeat this failure in a new process. {ADVICE}"
+    if found["failed_reruns"] < found["reruns"]:
+        return f"{report(variables)}\nThat command has not failed yet, so run it several times."
+    warning = "The seed does not reproduce this failure in a new process."
+    return f"{found['report']}\n{warning} {ADVICE}"
 
 
 def _run(launch: Launcher, variables: Mapping[str, str]) -> str | None:

@@ -150,7 +150,9 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
 
 
 def _describe(simulation: FakeConsul, test: str) -> str:
-    lines = [f"Seed {simulation.seed}. To reproduce: pytest '{test}' --sim-seed={simulation.seed}"]
+    lines = [
+        f"Seed {simulation.seed}. Reproduce it with: pytest '{test}' --sim-seed={simulation.seed}"
+    ]
     try:
         lines += [f"Fault: {fault!r}" for fault in simulation.faults.active()]
         requests = [f"  {request}" for request in simulation.journal.requests(limit=10)]

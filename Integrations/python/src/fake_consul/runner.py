@@ -101,7 +101,7 @@ def simulate(
     flags = cluster_flags("-", servers, clients, datacenters, from_, instances, consul_version, hcl)
     travel = _time_machine().travel
     traces: dict[int, str] = {}
-    first = last = None
+    failure: Failure | None = None
 
     with closing(Simulator([*flags, *options], framework.environment)) as simulator:
         response = simulator.call(
@@ -122,7 +122,13 @@ def simulate(
                     return SimulationReport("", {})
                 gc.collect()
 
-                first = first or last
+                if (
+                    not failure
+                    or description["final"]
+                    and last
+                    and last.identity == failure.identity
+                ):
+                    failure = last
                 traces[int(description["seed"])] = response["trace"]
                 if last and isinstance(last.error, framework.outcomes):
                     raise last.error
@@ -130,11 +136,12 @@ def simulate(
     result = response["result"]
     message = result["message"].rstrip()
     if result["verdict"] == "failed":
-        failure = last if result["repeats"] else first
         if failure is None:
             raise SimulationFailed(message)
         if result["repeats"]:
-            message = _repeating.confirmed(message, failure, framework.launch)
+            message = _repeating.confirmed(
+                result["failure"], failure, framework.command, framework.launch
+            )
         cause = failure.error and failure.error.__cause__
         raise SimulationFailed(message).with_traceback(failure.traceback) from cause
     if result["verdict"] == "inconclusive" and not allow_inconclusive:

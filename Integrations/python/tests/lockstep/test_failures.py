@@ -287,7 +287,7 @@ def test_leaving_the_simulation_is_reported_even_if_the_error_is_caught(leave, t
             pass
 
     message = report(body)
-    assert message.startswith("The run cannot be repeated, because the code at test_failures.py:")
+    assert message.startswith("The run cannot be reproduced, because the code at test_failures.py:")
     assert text in message
 
 
@@ -336,16 +336,18 @@ async def test_a_task_that_ignores_the_end_does_not_hang(sim, sleep):
     assert consul.Consul().kv.put("k", "v")
 
 
-def test_a_failure_that_depends_on_outside_state_gets_no_command():
+def test_a_failure_that_depends_on_outside_state_says_how_often_it_repeats():
     counter = itertools.count()
 
     async def body(sim):
-        consul.Consul().kv.put("k", str(next(counter)))
-        raise ValueError
+        assert consul.Consul().kv.put("k", "v")
+        if next(counter) % 3 == 0:
+            raise ValueError
 
     message = report(body)
     assert "took a different course" in message
-    assert "Repeat it with" not in message
+    assert "3 of 10 reruns failed" in message
+    assert "Reproduce it with: FAKE_CONSUL_SEED=1 " in message
 
 
 def test_the_test_ends_when_the_simulator_dies():

@@ -68,11 +68,11 @@ def test_a_failure_has_a_traceback_a_timeline_and_a_command_that_repeats_it(pyte
     pytester.makepyfile(FRAGILE)
     first = pytester.runpytest_subprocess()
     first.stdout.fnmatch_lines(["*Consul().kv.put*", "E *Seed * failed after*", "E *Timeline:"])
-    first.stdout.fnmatch_lines(["E *Repeat it with: PYTHONHASHSEED=*"])
+    first.stdout.fnmatch_lines(["E *Reproduce it with: PYTHONHASHSEED=*"])
     assert len(re.findall(r"output of seed \d", first.stdout.str())) == 1
 
     variables, arguments = re.search(
-        r"Repeat it with: (.*) pytest (.*)", first.stdout.str()
+        r"Reproduce it with: (.*) pytest (.*)", first.stdout.str()
     ).groups()
     for assignment in variables.split():
         monkeypatch.setenv(*assignment.split("="))
@@ -84,8 +84,8 @@ def test_a_failure_has_a_traceback_a_timeline_and_a_command_that_repeats_it(pyte
 def test_a_failure_that_needs_an_earlier_seed_has_no_command(pytester):
     pytester.makepyfile(CACHED)
     output = pytester.runpytest_subprocess().stdout
-    output.fnmatch_lines(["E *does not repeat this failure in a new process*"])
-    output.no_fnmatch_line("*Repeat it with*")
+    output.fnmatch_lines(["E *does not reproduce this failure in a new process*"])
+    output.no_fnmatch_line("*Reproduce it with*")
 
 
 def test_a_shared_fixture_is_not_set_up_twice(pytester):

@@ -112,8 +112,12 @@ package final class LockstepServer {
             let run = LockstepRun(configuration, seed: seed, settings)
             current = (test, run)
             return ("run", run.description)
-        case .result(let verdict, let message, let isRepeatable):
-            return ("result", .object(merging: ["verdict": verdict.name, "message": message, "repeats": isRepeatable]))
+        case .result(let verdict, let message, let failure):
+            let repeats = failure["failed_reruns"].map { $0.text != "0" } ?? false
+            let fields: JSONMembers = [
+                "verdict": verdict.name, "message": message, "repeats": repeats, "failure": failure,
+            ]
+            return ("result", fields.document)
         }
     }
 }

@@ -4,8 +4,7 @@
 struct LockstepTest {
     enum Next {
         case run(seed: UInt64, RunSettings)
-        /// `isRepeatable` is true if the report has a command that repeats the last run.
-        case result(Verdict, message: String, isRepeatable: Bool = false)
+        case result(Verdict, message: String, failure: JSONValue = .null)
     }
 
     private let test: Diagnosis.Test
@@ -67,8 +66,8 @@ struct LockstepTest {
                 return .run(seed: seed, settings)
             }
 
-            let report = diagnosis.report(for: test).reason
-            return .result(.failed(report), message: report, isRepeatable: diagnosis.isRepeatable)
+            let (message, failure) = diagnosis.result(for: test)
+            return .result(.failed(message), message: message, failure: failure)
         }
 
         // The remaining seeds could not make the test pass.

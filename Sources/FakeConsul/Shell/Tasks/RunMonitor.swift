@@ -25,7 +25,7 @@ final class RunMonitor: @unchecked Sendable {
 
     init(seed: UInt64) {
         self.seed = seed
-        crashMessage = Array("\nfake-consul: seed \(seed) crashed. Repeat it with FAKE_CONSUL_SEED=\(seed)\n".utf8)
+        crashMessage = Array("\nfake-consul: seed \(seed) crashed. Reproduce it with FAKE_CONSUL_SEED=\(seed)\n".utf8)
     }
 
     /// Monitors the calling thread until it calls `stop`.
@@ -62,7 +62,7 @@ final class RunMonitor: @unchecked Sendable {
             return """
                 fake-consul: seed \(seed) has made no progress for \(Self.secondsUntilWarning) seconds\
                 \(progress.task.map { ", in " + $0.name } ?? ""). Look for a blocking call, or a loop that doesn't \
-                suspend, perhaps since its task was cancelled. Repeat it with FAKE_CONSUL_SEED=\(seed)
+                suspend, perhaps since its task was cancelled. Reproduce it with FAKE_CONSUL_SEED=\(seed)
 
                 """
         }

@@ -1,35 +1,36 @@
 // SPDX-License-Identifier: MIT
 
-/// Checks that a failure repeats, shrinks its faults, and reports it. The caller performs the runs:
+/// Checks that a failure repeats, and shrinks its faults. The caller performs the runs:
 ///
 ///     while let settings = diagnosis.nextRun {
 ///         diagnosis.record(run(settings))
 ///     }
+///
+/// If the runs of a seed differ, each step takes several of them.
 struct Diagnosis {
-    /// The parts of a report that depend on the test and its language.
-    struct Test {
-        let name: String
-        /// The command that runs the test.
-        let command: String
-        /// The advice for a failure that doesn't repeat.
-        let advice: String
-        /// The directory for the HTML report; nil for the default, and empty for none.
-        var reportDirectory: String?
-    }
-
     private enum Phase {
         case confirming, shrinking, describing
-        case repeated(SimulationOutcome)
-        case notRepeatable
     }
 
-    private let first: SimulationOutcome
-    private let originalFaults: Set<Int>?
-    private var shortest: SimulationOutcome
-    private var shrinker: Shrinker
-    private var phase = Phase.confirming
+    let first: SimulationOutcome
     /// Nil once the diagnosis is complete.
     private(set) var nextRun: RunSettings?
+    /// False once two runs with the same faults have differed.
+    private(set) var isDeterministic = true
+    /// The number of reruns with the current faults, and of those that failed in the same way as the first run.
+    private(set) var reruns = (total: 0, failed: 0)
+
+    private let originalFaults: Set<Int>?
+    private var shortest: SimulationOutcome
+    /// The failed rerun with a timeline.
+    private var described: SimulationOutcome?
+    private var shrinker: Shrinker
+    private var shrinkRunsLeft = Shrinker.maxCandidates
+    private var phase = Phase.confirming
+
+    /// The number of reruns that show how reliably a failure repeats.
+    private static let sampleSize = 10
+    private static let attemptsPerCandidate = 3
 
     init(of first: SimulationOutcome, _ settings: RunSettings) {
         self.first = first
@@ -37,81 +38,80 @@ struct Diagnosis {
         shortest = first
         shrinker = Shrinker(first.report.faults.map(\.number))
 
-        if first.failure?.kind == .escape {
-            phase = .notRepeatable
-        } else if first.report.faults.isEmpty {
-            shrink()
-        } else {
-            nextRun = RunSettings(faults: originalFaults, isRerun: true)
+        if first.failure?.kind != .escape {
+            begin(first.report.faults.isEmpty ? .describing : .confirming, with: originalFaults)
         }
     }
 
-    private var shortestFaults: Set<Int>? {
+    /// The numbers of the faults that reproduce the failure; nil for all.
+    var faults: Set<Int>? {
         shortest.report.faults == first.report.faults ? originalFaults : Set(shortest.report.faults.map(\.number))
     }
 
+    var isRepeatable: Bool { described != nil }
+
+    var failureReport: FailureReport {
+        guard let described else { return FailureReport(run: first.report) }
+        return FailureReport(run: described.report, faultCount: first.report.faults.count, details: described.details)
+    }
+
     mutating func record(_ outcome: SimulationOutcome) {
-        nextRun = nil
+        let hasFailed = outcome.failure?.kind == first.failure?.kind
+        reruns.total += 1
+        reruns.failed += hasFailed ? 1 : 0
+        if phase != .shrinking, !outcome.repeats(shortest) {
+            isDeterministic = false
+        }
+
         switch phase {
-        case .confirming where outcome.repeats(first):
-            shrink()
+        case .confirming:
+            if hasFailed {
+                shrink()
+            } else if reruns.total == Self.sampleSize {
+                nextRun = nil
+            }
         case .shrinking:
-            if outcome.failure?.kind == first.failure?.kind {
+            shrinkRunsLeft -= 1
+            if hasFailed {
                 shortest = outcome
                 shrinker.accept(outcome.report.faults.map(\.number))
             }
-            shrink()
-        case .describing where outcome.repeats(shortest):
-            phase = .repeated(outcome)
-        default:
-            phase = .notRepeatable
+            if hasFailed || isDeterministic || reruns.total == Self.attemptsPerCandidate {
+                shrink()
+            }
+        case .describing:
+            if hasFailed, described == nil {
+                described = outcome
+                nextRun?.recordsTimeline = false
+            }
+            if isDeterministic || reruns.total == Self.sampleSize {
+                finish()
+            }
         }
+    }
+
+    private mutating func begin(_ phase: Phase, with faults: Set<Int>?) {
+        self.phase = phase
+        reruns = (0, 0)
+        nextRun = RunSettings(faults: faults, isRerun: true, recordsTimeline: phase == .describing)
     }
 
     private mutating func shrink() {
-        if let candidate = shrinker.nextCandidate() {
-            phase = .shrinking
-            nextRun = RunSettings(faults: Set(candidate), isRerun: true)
+        if shrinkRunsLeft > 0, let candidate = shrinker.nextCandidate() {
+            begin(.shrinking, with: Set(candidate))
         } else {
-            // This is exactly the run that the command repeats. It also leaves its cluster and its recording behind.
-            phase = .describing
-            nextRun = RunSettings(faults: shortestFaults, isRerun: true, recordsTimeline: true)
+            // This is the run that the command reproduces. It also leaves its cluster and its recording behind.
+            begin(.describing, with: faults)
         }
     }
 
-    var isRepeatable: Bool {
-        if case .repeated = phase { true } else { false }
-    }
+    private mutating func finish() {
+        nextRun = nil
 
-    /// Writes the HTML report, and returns the error that describes the failure.
-    func report(for test: Test) -> FakeConsulError {
-        if let failure = first.failure, failure.kind == .escape {
-            return FakeConsulError(.outsideSimulation, "The run cannot be repeated, because \(failure.message)")
-        }
-        guard case .repeated(let last) = phase else {
-            let warning = "Another run with the same seed took a different course, so the seed may not reproduce this"
-            let text = "\(FailureReport(run: first.report).text)\n\(warning) failure. \(test.advice)"
-            return FakeConsulError(.simulationFailed, text, report: first.report)
-        }
-
-        let command = RepeatVariables.assignments(seed: first.report.seed, faults: shortestFaults) + " " + test.command
-        let report = FailureReport(run: last.report, faultCount: first.report.faults.count, details: last.details)
-        let lines = [report.text, save(report, of: test, command: command), "Repeat it with: " + command]
-
-        // The final line break keeps XCTest's closing quote out of the command.
-        let text = lines.compactMap { $0 }.map { $0 + "\n" }.joined()
-        return FakeConsulError(.simulationFailed, text, report: last.report)
-    }
-
-    /// Writes the HTML report, if any, and returns the line that says where it is.
-    private func save(_ report: FailureReport, of test: Test, command: String) -> String? {
-        let directory = test.reportDirectory ?? ReportFile.defaultDirectory
-        guard !directory.isEmpty, let html = report.html(title: test.name, command: command) else { return nil }
-
-        do {
-            return try "HTML timeline: " + ReportFile.write(html, of: report.run, test: test.name, to: directory)
-        } catch {
-            return "Cannot write the HTML timeline: " + error.message
+        // The shorter list has failed only by chance.
+        if described == nil, faults != originalFaults {
+            shortest = first
+            begin(.describing, with: originalFaults)
         }
     }
 }

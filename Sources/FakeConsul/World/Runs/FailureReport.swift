@@ -37,7 +37,7 @@ struct FailureReport {
 
     /// Returns the HTML report; nil if there is nothing to show.
     ///
-    /// - Parameter command: the command that repeats the run.
+    /// - Parameter command: the command that reproduces the run.
     func html(title: String, command: String) -> String? {
         guard let details, !details.timeline.rows.isEmpty else { return nil }
 

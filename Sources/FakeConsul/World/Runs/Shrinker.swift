@@ -20,14 +20,15 @@ package struct Shrinker {
 
     static let maxCandidates = 300
     private static let maxSuffixLength = 3
+    private static let maxPartsToPair = 8
 
     package init(_ parts: [Int]) {
         self.parts = parts
     }
 
-    /// Returns the next list to try, or nil if no single part can be removed or the limit is reached.
+    /// Returns the next list to try, or nil if none is left or the limit is reached.
     package mutating func nextCandidate() -> [Int]? {
-        while tried.count < Self.maxCandidates, let candidate = advance() {
+        while tried.count < Self.maxCandidates, let candidate = advance() ?? smallSubset() {
             if tried.insert(candidate).inserted {
                 return candidate
             }
@@ -42,6 +43,14 @@ package struct Shrinker {
         parts = used
         // The following parts have moved into the gap.
         gap = gap.map { ($0.start - $0.size, $0.size) }
+    }
+
+    /// Returns a single part or a pair that has not been tried. In a race, each part can seem necessary because it
+    /// shifts the timing, although the cause also fails without all the others.
+    private func smallSubset() -> [Int]? {
+        let last = parts.suffix(Self.maxPartsToPair)
+        let pairs = last.indices.flatMap { second in last[..<second].map { [$0, last[second]] } }
+        return (pairs + last.map { [$0] }).last { $0.count < parts.count && !tried.contains($0) }
     }
 
     private mutating func advance() -> [Int]? {

@@ -36,12 +36,15 @@ struct LockstepTestTests {
         expect(first.text("message"), contains: "Faults that cause it (1 of ")
 
         let command = try require(first.text("message").firstMatch(of: /SEED=(\d+) FAKE_CONSUL_FAULTS=(\d+) run-it/))
+        expectEqual(first["failure"]?["seed"], .string("\(command.1)"))
+        expectEqual(first["failure"]?["faults"]?.orderedJSON, "[\(command.2)]")
+
         let second = try fragileResult(["FAKE_CONSUL_SEED": "\(command.1)", "FAKE_CONSUL_FAULTS": "\(command.2)"])
         let timelines = try [first, second].map { try require($0.text("message").cut(at: "Timeline:")).1 }
         expectEqual(timelines[1], timelines[0])
     }
 
-    @Test func failure_hasNoCommand_whenTheRerunSendsOtherBytes() throws {
+    @Test func failure_hasAWarning_whenTheRerunSendsOtherBytes() throws {
         let driver = try LockstepDriver()
         var count = 0
         let result = try result(of: driver) {
@@ -50,7 +53,7 @@ struct LockstepTestTests {
             return ["failure": failure]
         }
 
-        expectEqual(result["repeats"], .bool(false))
+        expectEqual(result["failure"]?["failed_reruns"], .number("10"))
         expect(result.text("message"), contains: "took a different course")
     }
 
@@ -59,7 +62,7 @@ struct LockstepTestTests {
         (#"{"op": "end"}"#, false, "inconclusive: The test is inconclusive: the code under test sent no request"),
         (#"{"op": "end", "gaps": ["a"]}"#, true, "inconclusive: Seed 1 is inconclusive: a."),
         (#"{"op": "end", "sometimes": ["a", "b"], "reached": ["a"]}"#, true, "failed: b was never true"),
-        (#"{"op": "end", "failure": {"message": "a"}}"#, true, "failed: The run cannot be repeated, because a"),
+        (#"{"op": "end", "failure": {"message": "a"}}"#, true, "failed: The run cannot be reproduced, because a"),
     ])
     func verdict_followsTheEvidence(_ end: String, sendsRequest: Bool, _ expected: String) throws {
         let driver = try LockstepDriver()

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: MIT
+
+/// Reports a complete diagnosis to the user.
+extension Diagnosis {
+    /// The parts of a report that depend on the test and its language.
+    struct Test {
+        let name: String
+        /// The command that runs the test.
+        let command: String
+        /// The advice for a seed whose runs differ.
+        let advice: String
+        /// The directory for the HTML report; nil for the default, and empty for none.
+        var reportDirectory: String?
+    }
+
+    /// Writes the HTML report, and returns the error that describes the failure.
+    func report(for test: Test) -> FakeConsulError {
+        let text = explain(test) + commandLine(of: test)
+        guard first.failure?.kind != .escape else { return FakeConsulError(.outsideSimulation, text) }
+        return FakeConsulError(.simulationFailed, text, report: failureReport.run)
+    }
+
+    /// Writes the HTML report, and returns the message and the member `failure` of a lockstep result.
+    func result(for test: Test) -> (message: String, failure: JSONValue) {
+        let explanation = explain(test)
+        let fields: JSONMembers = [
+            "seed": String(first.report.seed),
+            "faults": faults.map { JSONValue.array($0.sorted().map { .number("\($0)") }) } ?? JSONValue.null,
+            "reruns": reruns.total,
+            "failed_reruns": reruns.failed,
+            "report": explanation,
+        ]
+        return (explanation + commandLine(of: test), fields.document)
+    }
+
+    private func explain(_ test: Test) -> String {
+        if let failure = first.failure, failure.kind == .escape {
+            return "The run cannot be reproduced, because \(failure.message)"
+        }
+
+        let warning = """
+            Another run with the same seed took a different course. \(reruns.failed) of \(reruns.total) reruns \
+            failed in the same way. \(test.advice)
+            """
+        let lines = [failureReport.text, saveHTML(of: test), isDeterministic ? nil : warning]
+        return lines.compactMap { $0 }.joined(separator: "\n")
+    }
+
+    private func command(of test: Test) -> String {
+        RepeatVariables.assignments(seed: first.report.seed, faults: faults) + " " + test.command
+    }
+
+    /// The final line break keeps XCTest's closing quote out of the command.
+    private func commandLine(of test: Test) -> String {
+        isRepeatable ? "\nReproduce it with: \(command(of: test))\n" : ""
+    }
+
+    /// Writes the HTML report, if any, and returns the line that says where it is.
+    private func saveHTML(of test: Test) -> String? {
+        let report = failureReport
+        let directory = test.reportDirectory ?? ReportFile.defaultDirectory
+        guard !directory.isEmpty, let html = report.html(title: test.name, command: command(of: test)) else {
+            return nil
+        }
+
+        do {
+            return try "HTML timeline: " + ReportFile.write(html, of: report.run, test: test.name, to: directory)
+        } catch {
+            return "Cannot write the HTML timeline: " + error.message
+        }
+    }
+}

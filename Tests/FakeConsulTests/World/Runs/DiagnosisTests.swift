@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulTestSupport
+import Testing
+
+@testable import FakeConsul
+
+struct DiagnosisTests {
+    /// Diagnoses a run with eight faults. The closure gets the faults and the number of each rerun.
+    private func diagnose(hasOneTrace: Bool = false, fails: (Set<Int>, Int) -> Bool) throws -> Diagnosis {
+        let world = EmbeddedWorld(WorldPlan(try .development(""), seed: 1), now: .simulationStart)
+        var outcome = RunLog(on: world, RunSettings()).finish(invariantCount: 0)
+        var count = 0
+
+        func run(_ settings: RunSettings) -> SimulationOutcome {
+            let faults = settings.faults ?? Set(1...8)
+            outcome.report = SimulationReport(
+                verdict: outcome.report.verdict,
+                seed: 1,
+                duration: .zero,
+                faults: faults.sorted().map { .init(number: $0, time: .zero) { "" } },
+                traceHash: hasOneTrace ? "" : "\(count)"
+            )
+            outcome.failure = count == 0 || fails(faults, count) ? .check("broken", at: "here") : nil
+            count += 1
+            return outcome
+        }
+
+        var diagnosis = Diagnosis(of: run(RunSettings()), RunSettings())
+        while let settings = diagnosis.nextRun {
+            diagnosis.record(run(settings))
+        }
+        return diagnosis
+    }
+
+    @Test(arguments: [1, 2])
+    func failure_isShrunk_whenItsTraceDiffers(period: Int) throws {
+        let diagnosis = try diagnose { $0.contains(3) && $1 % period == 0 }
+        expectEqual(diagnosis.faults, [3])
+        expectEqual(diagnosis.reruns.failed, 10 / period)
+        expect(!diagnosis.isDeterministic)
+    }
+
+    @Test func allFaults_areKept_whenFewerFailedOnlyByChance() throws {
+        let diagnosis = try diagnose { $0.count == 8 || $1 == 2 }
+        expectNil(diagnosis.faults)
+        expect(diagnosis.isRepeatable)
+    }
+
+    @Test func failure_isNotRepeatable_whenNoRerunFails() throws {
+        let diagnosis = try diagnose { _, _ in false }
+        expect(!diagnosis.isRepeatable)
+        expectEqual(diagnosis.reruns.total, 10)
+    }
+
+    @Test(arguments: [[3], [3, 6]] as [Set<Int>])
+    func faultsThatOnlyShiftTheTiming_areRemovedTogether(cause: Set<Int>) throws {
+        let diagnosis = try diagnose(hasOneTrace: true) { faults, _ in faults.count == 8 || faults == cause }
+        expectEqual(diagnosis.faults, cause)
+        expectEqual(diagnosis.reruns.total, 1)
+    }
+}
