@@ -18,7 +18,7 @@ extension FakeConsul {
         public let httpsAddress: String?
         /// The address of the agent's DNS server over UDP and TCP, as `host:port`; nil if `ports.dns` is -1.
         public let dnsAddress: String?
-        /// The agent's simulated address within the cluster, as in `/v1/agent/members`. You cannot connect to it.
+        /// The agent's first simulated address, as in `/v1/agent/members`. Only a transport can connect to it.
         public let clusterAddress: String
 
         init(_ number: Int, of host: Host) {

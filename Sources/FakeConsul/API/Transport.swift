@@ -9,6 +9,7 @@ extension FakeConsul {
     /// ```
     ///
     /// Faults and wire rules apply to its requests, and the journal lists them, just like requests over a socket.
+    /// A process of a simulation sends from its own machine, so partitions can separate it from other agents.
     public struct Transport: Sendable {
         let consul: FakeConsul
         /// The agent's number; nil for any agent that is alive.
@@ -123,8 +124,8 @@ extension ConsulAPI {
     ///   - fileID: the caller's file, for error messages.
     ///   - line: the caller's line, for error messages.
     /// - Returns: the response, whatever its status. For an endless stream, such as the agent's log, only its head.
-    /// - Throws: ``FakeConsulError`` with the code `connectionRefused` or `connectionReset` if there is no complete
-    ///   response, or `CancellationError`.
+    /// - Throws: ``FakeConsulError`` with the code `connectionRefused`, `connectionReset` or `timedOut` if there is no
+    ///   complete response, or `CancellationError`.
     @discardableResult
     public func send(
         _ method: String,

@@ -44,9 +44,10 @@ final class EmbeddedWorld: WorldDriver {
         clientTimers.cancel(timer)
     }
 
-    /// Cancels all client timers, which releases whatever their closures capture.
+    /// Discards the timers and requests of all clients, which releases whatever their closures capture.
     func cancelAll() {
         clientTimers = EventQueue()
+        requests.removeAll()
     }
 
     func advance(by duration: Duration) {

@@ -36,37 +36,42 @@ extension World {
         }
     }
 
-    /// Returns false if an instance refuses connections. A machine without power is silent instead.
-    func isPortOpen(of instance: Instance) -> Bool {
-        let hasExited = cluster.links[instance.machine] == .dead && cluster.links.hasPower(instance.machine)
-        return !hasExited && !refusingAgents.contains(instance.number)
-    }
-
     /// Delivers a request to an instance.
     func call(_ instance: Instance, _ request: Request, id: RequestID) {
         cluster.requests.accept(id)
         instance.calls.add(at: cluster.now)
         cluster.record(.receivedRequest(agent: instance.number))
-        proceed(with: request, id: id, to: instance)
+        if request.isRouted {
+            serve(id, at: instance)
+        } else {
+            transmit(id, to: instance)
+        }
     }
 
-    private func proceed(with request: Request, id: RequestID, to instance: Instance) {
-        let machine = instance.machine
-        let links = cluster.links
-        if links.rejects(.other, from: .outside, to: machine) {
-            return cluster.requests.drop(id)
+    /// Applies the faults of the link to a call that has arrived over a real socket.
+    private func transmit(_ id: RequestID, to instance: Instance, losses: Int = 0) {
+        let link = LinkEnds(source: .outside, target: instance.machine)
+        switch ClientNetwork.transmit(over: link, in: cluster.links, using: &cluster.machines.random) {
+        case .delivered(let there, let back?):
+            serve(id, at: instance, roundTrip: there + back)
+        case .rejected:
+            cluster.requests.drop(id)
+        case .lost, .delivered:
+            guard let pause = cluster.links.backoff(on: link, losses: losses + 1) else {
+                return cluster.requests.drop(id)
+            }
+            scheduleCall(pause, id, at: instance) { $0.transmit(id, to: instance, losses: losses + 1) }
         }
-        if !links.passesBothWays(.other, between: .outside, and: machine) {
-            // Like TCP, the caller retries until it times out.
-            return scheduleCall(.seconds(1), id, at: instance) { $0.proceed(with: request, id: id, to: instance) }
-        }
+    }
 
-        switch links[machine] {
+    private func serve(_ id: RequestID, at instance: Instance, roundTrip: Duration = .zero) {
+        let machine = instance.machine
+        switch cluster.links[machine] {
         case .dead:
             return cluster.requests.drop(id)
         case .frozen:
             return cluster.hold(on: machine, owner: self) { world in
-                world.proceed(with: request, id: id, to: instance)
+                world.serve(id, at: instance, roundTrip: roundTrip)
             } dropped: { world in
                 world.cluster.requests.drop(id)
             }
@@ -75,17 +80,12 @@ extension World {
         }
 
         var response = instance.response
-        var delay = instance.settings.delay
+        var delay = instance.settings.delay + roundTrip
         switch instance.faults.gray {
         case .error(let text)?: response = Response(status: .internalServerError, body: Array(text.utf8))
         case .stall(nil)?: return scheduleCall(nil, id, at: instance) { _ in }
         case .stall(let time?)?: delay += time
         case nil: break
-        }
-
-        if !links.isUniform {
-            delay += cluster.machines.travelTime(from: .outside, to: machine)
-            delay += cluster.machines.travelTime(from: machine, to: .outside)
         }
 
         if delay > .zero {

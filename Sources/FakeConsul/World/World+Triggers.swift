@@ -31,6 +31,12 @@ extension World {
         }
     }
 
+    /// Returns true if `half_open` has broken the request's connection.
+    func isHalfOpen(_ id: RequestID) -> Bool {
+        guard let match = wire.interceptions[id]?.matches.first else { return false }
+        return match.serial == 0 && match.rule == Fault.TriggerAction.halfOpen.rawValue
+    }
+
     /// Fires the oldest trigger that waits for this request. Returns what happens to the request itself, if anything.
     private func fireTrigger(
         for request: Request,

@@ -131,6 +131,12 @@ extension World {
     /// The numbers of all agents and service instances.
     private var receivers: [Int] { Array(cluster.agents.indices) + cluster.instances.all.map(\.number) }
 
+    /// Returns true if a wire rule has closed the port for all clients. A firewall closes it only for some.
+    func isPortClosedByRule(_ receiver: Int) -> Bool {
+        refusingAgents.contains(receiver)
+            && cluster.faults.rules.refuses(cluster.name(of: receiver), isInstance: receiver >= Instance.first)
+    }
+
     /// Notifies the shell of the agents whose listeners must close or open.
     func updateListeners() {
         for agent in receivers {

@@ -13,6 +13,8 @@ package final class World {
     var gossipFlap: GossipFlap?
     /// The serial of the last request that the simulation itself sent to an agent.
     var lastInternalRequest: UInt64 = 0
+    /// The agents that have asked the shell to stop them.
+    private(set) var stoppedAgents: Set<Int> = []
     /// The agents whose listeners are closed by a rule.
     var refusingAgents: Set<Int> = []
     /// The final states of the latest faults that need evidence and have ended, oldest first.
@@ -272,7 +274,7 @@ package final class World {
             return cluster.effects.append(.drop(id))
         }
 
-        if refusingAgents.contains(agent) {
+        if request.isRouted ? isPortClosedByRule(agent) : refusingAgents.contains(agent) {
             // Only requests without a socket get here, because the listener is closed.
             recordRefusal(of: request, at: agent)
             return cluster.effects.append(.hangUp(id, .reset, Response()))
@@ -516,6 +518,11 @@ package final class World {
             // The current state decides, because a port that reopens in the same turn refuses no connection.
             let isClosed = cluster.links[MachineID(agent)] == .dead || refusingAgents.contains(agent)
             cluster.journal.recordPort(of: agent, isClosed: isClosed, now: cluster.now)
+            if case .acceptConnections = effect {
+                stoppedAgents.remove(agent)
+            }
+        case .stop(let agent, _):
+            stoppedAgents.insert(agent)
         default:
             break
         }

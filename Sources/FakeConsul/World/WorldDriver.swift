@@ -189,6 +189,10 @@ package final class DirectRequests {
         waiting.removeValue(forKey: id) != nil
     }
 
+    func removeAll() {
+        waiting = [:]
+    }
+
     /// Adds a DNS query and returns its ID. The completion receives nil if there is no response.
     func addQuestion(completion: @escaping ([UInt8]?) -> Void) -> RequestID {
         lastQuestion += 1

@@ -22,6 +22,8 @@ package struct Request: Sendable {
     package var bodyError: BodyError?
     /// True if a wire rule hides nodes, services, keys and so on from the request's token.
     package var hidesData = false
+    /// True if the request has come over the simulated network, which has applied the faults of its link.
+    package var isRouted = false
     /// The application process that has sent the request; nil for all other clients.
     package var sender: Sender?
     /// True if one of a scenario's simulated clients has sent the request.

@@ -28,6 +28,7 @@ package struct LinkEnds: FastHashable, Comparable, Sendable {
         self.target = target
     }
 
+    package var reversed: LinkEnds { LinkEnds(source: target, target: source) }
     package var digest: UInt64 { source.digest << 32 ^ target.digest }
 
     package static func < (a: LinkEnds, b: LinkEnds) -> Bool {
@@ -79,7 +80,7 @@ public enum BlockedTraffic: String, CaseIterable, Hashable, Sendable {
 /// The kinds of packets that a firewall can tell apart.
 package enum Traffic: CaseIterable, Sendable {
     case rpc, gossipTCP, gossipUDP
-    /// TCP to any other port, such as that of a service instance or of peerings.
+    /// TCP to any other port, such as that of the HTTP API, a service instance or peerings.
     case other
 }
 
@@ -116,6 +117,9 @@ package final class Links {
     private var changes: [Change] = []
     private var cuts: [Cut] = []
     private var withoutPower: Set<MachineID> = []
+    private var powerLosses: [MachineID: Int] = [:]
+    /// The machine of each service instance's agent.
+    private var hosts: [MachineID: MachineID] = [:]
     private var conditions: [MachineID: MachineCondition] = [:]
 
     init(defaultQuality: LinkQuality = .local) {
@@ -124,10 +128,30 @@ package final class Links {
 
     package func quality(from source: MachineID, to target: MachineID) -> LinkQuality {
         var quality = defaultQuality
-        for change in changes where change.links.contains(source, target) {
-            change.apply(&quality)
+        for change in changes where applies(change.links, from: source, to: target) {
+            // A change of a whole machine's links spares the traffic within it.
+            let host = hosts[source] == target ? target : hosts[target] == source ? source : nil
+            if host.map({ change.links.contains($0, .outside) }) != true {
+                change.apply(&quality)
+            }
         }
         return quality
+    }
+
+    /// Puts a service instance on the machine of an agent.
+    package func place(_ instance: MachineID, on host: MachineID) {
+        hosts[instance] = host
+    }
+
+    /// Within the cluster, an instance shares the links of its agent, unless the set names the instance itself.
+    private func applies(_ links: LinkSet, from source: MachineID, to target: MachineID) -> Bool {
+        guard !hosts.isEmpty, source != .outside, target != .outside else { return links.contains(source, target) }
+
+        func end(_ machine: MachineID) -> MachineID {
+            guard let host = hosts[machine], !links.names(machine) else { return machine }
+            return host
+        }
+        return links.contains(end(source), end(target))
     }
 
     /// Changes the quality of some links, on top of all earlier changes.
@@ -184,7 +208,13 @@ package final class Links {
             withoutPower.remove(machine)
         } else {
             withoutPower.insert(machine)
+            powerLosses[machine, default: 0] += 1
         }
+    }
+
+    /// Returns how often the machine has lost power, and with it all its connections.
+    package func powerLossCount(of machine: MachineID) -> Int {
+        powerLosses[machine] ?? 0
     }
 
     /// Decides what happens to a packet between two kernels. The state of their processes doesn't matter.
@@ -249,7 +279,21 @@ package final class Links {
     /// Linux's `TCP_RTO_MAX`.
     private static let maxRetransmissionTimeout = Duration.seconds(120)
     /// Linux's `tcp_retries2`.
-    package static let maxRetransmissions = 15
+    private static let maxRetransmissions = 15
+    /// The number of pauses before a connection times out, after about 15 minutes. The tail loss probe and the wait for
+    /// the last retransmission add one each.
+    package static let maxLosses = maxRetransmissions + 2
+    /// The same limit after the process has closed its socket (Linux's `tcp_orphan_retries`).
+    private static let maxOrphanLosses = 8
+    /// The pause after each SYN (Linux 6.5: `TCP_TIMEOUT_INIT`, `tcp_syn_linear_timeouts`, `tcp_syn_retries`). After
+    /// the last one, `connect` times out.
+    package static let synPauses: [Duration] = [1, 1, 1, 1, 1, 2, 4, 8, 16, 32, 64].map { .seconds($0) }
+
+    /// Returns the pause before a socket's next retransmission, or nil if its kernel gives up.
+    package func backoff(on link: LinkEnds, losses: Int, isOrphan: Bool = false) -> Duration? {
+        guard losses <= (isOrphan ? Self.maxOrphanLosses : Self.maxLosses) else { return nil }
+        return retransmissionTimeout(from: link.source, to: link.target, losses: losses)
+    }
 
     /// Returns TCP's pause after consecutive losses. The first retransmission is a tail loss probe (RFC 8985), so the
     /// pause only doubles from the third loss on.
@@ -289,7 +333,7 @@ package final class Links {
 
     /// Returns the oldest cut that applies, like the first matching rule of a firewall.
     private func cut(of traffic: Traffic, from source: MachineID, to target: MachineID) -> Cut? {
-        cuts.first { $0.only?.includes(traffic) != false && $0.links.contains(source, target) }
+        cuts.first { $0.only?.includes(traffic) != false && applies($0.links, from: source, to: target) }
     }
 
     package func cut(_ links: LinkSet, only: BlockedTraffic? = nil, rejects: Bool = false) {
@@ -349,6 +393,15 @@ package struct LinkSet: Equatable, Sendable {
                     sources.contains(source) && targets.contains(target)
                 }
             }
+    }
+
+    fileprivate func names(_ machine: MachineID) -> Bool {
+        bundles.contains { bundle in
+            switch bundle {
+            case .between(let groups): groups[machine] != nil
+            case .oneWay(let sources, let targets): sources.contains(machine) || targets.contains(machine)
+            }
+        }
     }
 
     /// Returns a signature that is equal for machines that this set treats identically.

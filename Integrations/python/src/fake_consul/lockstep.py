@@ -80,6 +80,8 @@ class Simulation(Cluster):
         self.servers = [agent for agent in agents if agent.is_server]
         self.clients = [agent for agent in agents if not agent.is_server]
         self.committed = CommittedData(run.committed)
+        # Processes and the test keep their agents, which must follow a machine to its new address.
+        run.on_address = lambda name, address: vars(self.agents[name]).update(address=address)
 
     def __repr__(self) -> str:
         return f"<simulation with seed {self.seed}>"

@@ -11,7 +11,7 @@ import secrets
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any, Callable, TypeVar
 
@@ -44,7 +44,7 @@ class Agent:
     """The name that faults use: `s1`, `c1`."""
     datacenter: str
     is_server: bool
-    address: str
+    address: str = field(hash=False)
     """Host and port of its HTTP API."""
     dns: str | None
     """Host and port of its DNS interface."""

@@ -35,7 +35,7 @@ public struct FakeConsulError: Error, Hashable, Sendable, CustomStringConvertibl
         public static let errorResponse = Code(kind: .errorResponse)
         /// A response doesn't have the expected format, for example because a wire rule has corrupted it.
         public static let invalidResponse = Code(kind: .invalidResponse)
-        /// A condition was not met in time.
+        /// A condition was not met in time, or an attempt to connect got no answer.
         public static let timedOut = Code(kind: .timedOut)
         /// The code inside `simulate` violated an invariant, threw an error or got stuck. See
         /// ``FakeConsulError/report``.

@@ -11,6 +11,8 @@ final class Journal {
     private var base: UInt64 = 1
     /// The record numbers of the requests that are in flight.
     private var open: [RequestID: UInt64] = [:]
+    /// The record that the next request takes over, during `continuing`.
+    private var continued: JournalRecord?
     private var lastToken: (secret: String, fingerprint: TokenFingerprint) = ("", .none)
     /// The number of requests to each agent or service instance that got an error or no response, including those whose
     /// records have been evicted.
@@ -131,6 +133,49 @@ final class Journal {
         recordEnd(id, .none, now: now)
     }
 
+    /// Records a request that a fault holds up on its way to an agent or an instance. Returns the record's number.
+    func recordStalledRequest(_ request: Request, at agent: Int, now: Instant) -> UInt64 {
+        let id = RequestID(.driver, serial: 0)
+        recordStart(request, id: id, at: agent, now: now)
+        open[id] = nil
+        recordNetworkError("stuck in the network", of: total, endedAt: nil)
+        return total
+    }
+
+    /// Calls a closure that records a request, and returns the number of its record.
+    ///
+    /// - Parameter stalled: the result of `recordStalledRequest` for the same request, which keeps its number and time.
+    func continuing(_ stalled: UInt64?, _ recordRequest: () -> Void) -> UInt64? {
+        continued = stalled.flatMap(record)
+        let number = continued?.number ?? total + 1
+        recordRequest()
+        continued = nil
+        return number <= total ? number : nil
+    }
+
+    /// Records why a request's client has no response, even if one was sent.
+    ///
+    /// - Parameters:
+    ///   - error: nil if the response has arrived after all.
+    ///   - end: the end of the client's wait; nil if it still waits.
+    func recordNetworkError(_ error: String?, of number: UInt64, endedAt end: Instant?) {
+        if end != nil, !hasEnded(number), let id = open.first(where: { $0.value == number })?.key {
+            open[id] = nil
+        }
+
+        update(number) { record in
+            record.networkError = error
+            record.endedAt = end ?? record.endedAt
+            if record.isUnderTest {
+                exposure.attribute(.delay, of: &record)
+            }
+        }
+    }
+
+    func hasEnded(_ number: UInt64) -> Bool {
+        number <= dropped || number < base || records[position(of: number)].endedAt != nil
+    }
+
     func recordPort(of agent: Int, isClosed: Bool, now: Instant) {
         if !isClosed, !hasAllRefusals, coverage.socketReceivers.contains(agent),
             let start = coverage.closingTime(of: agent)
@@ -152,6 +197,17 @@ final class Journal {
         now: Instant,
         _ make: (UInt64) -> JournalRecord
     ) {
+        if let stalled = continued.take() {
+            var record = make(stalled.number)
+            record.at = stalled.at
+            record.isOwn = isOwn
+            record.isUnderTest = stalled.isUnderTest
+            record.isAffected = stalled.isAffected
+            records[position(of: stalled.number)] = record
+            open[id] = stalled.number
+            return
+        }
+
         total += 1
         var record = make(total)
         record.isOwn = isOwn

@@ -92,7 +92,7 @@ public struct JournalEntry: Sendable, Hashable {
         outdatedFor = record.outdatedFor
         explanation = record.explanation
         isError = record.isError
-        status = record.status == 0 ? nil : record.status
+        status = record.status == 0 || record.networkError != nil ? nil : record.status
         dnsStatus = record.dnsCode.map(DNSResponseCode.name)
         responseIndex = record.responseIndex == 0 ? nil : record.responseIndex
         bytes = record.bytes

@@ -23,7 +23,7 @@ public enum JournalWakeReason: String, Hashable, Sendable, CaseIterable {
 /// A request as the journal stores it. It shares the request's own strings.
 struct JournalRecord {
     let number: UInt64
-    let at: Instant
+    var at: Instant
     let agent: Int
     let method: HTTPMethod
     let path: String
@@ -64,6 +64,8 @@ struct JournalRecord {
     var isFiltered = false
     /// True if the port was closed, so that the request never arrived.
     var isRefused = false
+    /// The reason why the request has not reached its receiver, or the response has not reached the client.
+    var networkError: String?
     /// Nil unless the journal keeps details.
     var details: RequestDetails?
 }
@@ -84,6 +86,9 @@ extension JournalRecord {
 
     /// True if the request failed. A missing key or name is not a failure, and neither is a client that disconnects.
     var isError: Bool {
+        if networkError != nil {
+            return endedAt != nil
+        }
         if let dnsCode {
             return ![DNSResponseCode.noError, .nameError].map(\.rawValue).contains(dnsCode)
         }
@@ -101,6 +106,7 @@ extension JournalRecord {
     var isOutdated: Bool { outdatedFor >= .seconds(1) }
 
     var explanation: String {
+        let message = networkError ?? message
         var reasons = message.isEmpty ? [] : [message]
         if !rule.isEmpty {
             reasons.append("wire rule \(rule)")

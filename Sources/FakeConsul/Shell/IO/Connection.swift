@@ -2,19 +2,8 @@
 
 import FakeConsulLibC
 
-/// One HTTP client connection. The core gets one request at a time, so responses to pipelined requests are in order.
+/// The real socket of an `HTTPServerConnection`, with its TLS session and back-pressure.
 final class Connection: ReadinessHandler {
-    /// The way to close the connection once all output has been sent.
-    private enum CloseMode {
-        case none
-        case close
-        /// Half-close, and close a little later. If the client is still sending, closing immediately would cause a
-        /// reset, and the client could lose the response (Go's `closeWriteAndWait`).
-        case linger
-        /// Reset after a short delay. A reset discards data that the client's system has not received yet.
-        case reset
-    }
-
     private enum State {
         case open, lingering
         /// The socket is broken and closed, but the request continues. The connection still counts toward the client's
@@ -29,16 +18,11 @@ final class Connection: ReadinessHandler {
     var isActive = false
 
     /// The serial number of the request that the core is handling, or 0.
-    private(set) var outstanding: UInt64 = 0 {
-        didSet {
-            if outstanding == 0 {
-                request = nil
-            }
-        }
-    }
+    var outstanding: UInt64 { http.isHandlingRequest ? serial : 0 }
+    var request: Request? { http.request }
 
-    private(set) var request: Request?
-
+    private let http: HTTPServerConnection
+    private var serial: UInt64 = 0
     private let descriptor: Int32
     private let client: String
     /// Nil if the client is over the limit, so that this connection is not counted.
@@ -49,26 +33,13 @@ final class Connection: ReadinessHandler {
     private var hasReceivedBytes = false
     /// The next check of the read timeouts.
     private var readTimer: EventID?
-    /// The time since which the server has been waiting for the rest of a request, or for the next request.
-    private var waitingSince: Instant
-    private var isBetweenRequests = false
     private let server: HTTPServer
-    private var parser: RequestParser
-    private var framing = MessageFraming()
-    private var output: [UInt8] = []
     private var sent = 0
     private var canRead = false
     /// True once the system has reported the end of the input. There may still be data to read before it.
     private var isEOFReported = false
-    private var inputHasEnded = false
     /// True while requests wait for the output to drain.
     private var isBackpressured = false
-    /// True if the core knows that the client has hung up, and will still respond.
-    private var respondsAfterHangUp = false
-    private var streamIsOpen = false
-    private var streamHasLength = false
-    private var keepsAliveAfterStream = false
-    private var closeMode = CloseMode.none
     private var state = State.open
 
     /// No new request starts while this much output is unsent.
@@ -79,6 +50,7 @@ final class Connection: ReadinessHandler {
     private static let readAhead = 64 << 10
     /// The number of bytes that one connection may read per loop iteration.
     private static let readBudget = 512 << 10
+    /// A reset discards data that the client's system has not received yet, so it comes a little after the output.
     private static let resetDelay = Duration.milliseconds(10)
     /// The handshake timeout for a client over the connection limit. Without a handshake, it cannot get the error
     /// (Consul's 10 ms).
@@ -102,8 +74,7 @@ final class Connection: ReadinessHandler {
         client = address.host
         limiter = isAdmitted ? options.limiter : nil
         tlsSession = options.tls?.accept()
-        parser = RequestParser(remoteAddress: address.text, maxHeadBytes: options.maxHeadBytes)
-        waitingSince = server.loop.now
+        http = HTTPServerConnection(client: address.text, maxHeadBytes: options.maxHeadBytes, now: server.loop.now)
 
         if let timeouts = server.service.readTimeouts(at: listener) {
             enforce(timeouts)
@@ -117,12 +88,12 @@ final class Connection: ReadinessHandler {
 
     var id: RequestID { RequestID(slot: slot, serial: outstanding) }
 
-    var hasResponseStarted: Bool { streamIsOpen }
+    var hasResponseStarted: Bool { http.isStreaming }
 
     /// True if the connection only has to send the rest of its last response.
-    var isEnding: Bool { state == .open && outstanding == 0 && closeMode != .none && unsent > 0 }
+    var isEnding: Bool { state == .open && outstanding == 0 && http.closeMode != .none && unsent > 0 }
 
-    private var unsent: Int { output.count - sent + (tlsSession?.unsent ?? 0) }
+    private var unsent: Int { http.output.count - sent + (tlsSession?.unsent ?? 0) }
 
     // MARK: Reading
 
@@ -139,7 +110,7 @@ final class Connection: ReadinessHandler {
 
         guard readiness.isReadable || readiness.hasInputEnded else { return }
 
-        canRead = !inputHasEnded
+        canRead = !http.hasInputEnded
         isEOFReported = isEOFReported || readiness.hasInputEnded
         read()
 
@@ -172,7 +143,7 @@ final class Connection: ReadinessHandler {
     }
 
     private var wantsInput: Bool {
-        if state == .lingering || parser.bufferedCount < Self.readAhead {
+        if state == .lingering || http.bufferedCount < Self.readAhead {
             return true
         }
         return outstanding == 0 && !isBackpressured
@@ -200,12 +171,7 @@ final class Connection: ReadinessHandler {
     }
 
     private func consume(_ bytes: UnsafeRawBufferPointer) {
-        if isBetweenRequests {
-            isBetweenRequests = false
-            waitingSince = server.loop.now
-        }
-
-        guard let tlsSession else { return parser.feed(bytes) }
+        guard let tlsSession else { return http.receive(bytes, now: server.loop.now) }
 
         if !hasReceivedBytes, let response = TLSAcceptor.responseToPlainHTTP(bytes) {
             hasReceivedBytes = true
@@ -214,15 +180,14 @@ final class Connection: ReadinessHandler {
         }
 
         hasReceivedBytes = true
-        switch tlsSession.receive(bytes, { parser.feed($0) }) {
+        switch tlsSession.receive(bytes, { http.receive($0, now: server.loop.now) }) {
         case .inProgress: break
         case .ended: endInput()
         case .failed(let reason): return fail(reason)
         }
 
-        if limiter == nil && tlsSession.isEstablished && closeMode == .none {
-            output += ConnectionLimiter.limitExceededResponse
-            closeMode = .close
+        if limiter == nil && tlsSession.isEstablished && http.closeMode == .none {
+            http.close(.close, after: ConnectionLimiter.limitExceededResponse)
         }
     }
 
@@ -231,12 +196,9 @@ final class Connection: ReadinessHandler {
         if tlsSession?.isEstablished == false {
             server.service.handshakeFailed(with: client, reason, at: listener)
         }
-        if outstanding != 0 {
-            _ = server.service.clientHungUp(id)
-        }
 
-        outstanding = 0
-        closeMode = .linger
+        reportHangUp()
+        http.close(.linger)
         server.activate(self)
     }
 
@@ -253,9 +215,8 @@ final class Connection: ReadinessHandler {
     /// request.
     private func enforce(_ timeouts: ReadTimeouts) {
         var delay = min(timeouts.head, timeouts.request, timeouts.idle)
-        if outstanding == 0 && unsent == 0 {
-            let limit = isBetweenRequests ? timeouts.idle : parser.isReadingHead ? timeouts.head : timeouts.request
-            delay = min(delay, limit - (server.loop.now - waitingSince))
+        if unsent == 0, let deadline = http.readDeadline(timeouts) {
+            delay = min(delay, deadline - server.loop.now)
         }
 
         guard delay > .zero else { return close() }
@@ -264,13 +225,12 @@ final class Connection: ReadinessHandler {
 
     private func endInput() {
         canRead = false
-        inputHasEnded = true
+        http.endInput()
 
         if state == .lingering {
             return close()
         }
 
-        parser.end()
         dispatchRequests()
     }
 
@@ -279,43 +239,27 @@ final class Connection: ReadinessHandler {
     /// Passes the next request to the core, and further ones as long as the core responds immediately.
     private func dispatchRequests() {
         isBackpressured = false
-        while outstanding == 0, state == .open, closeMode == .none {
+        while state == .open, http.acceptsRequest {
             isBackpressured = unsent >= Self.outputHighWater
-            if isBackpressured {
+            guard !isBackpressured,
+                let request = http.nextRequest(bodyLimit: { server.service.bodyLimit(for: $0, at: listener) })
+            else {
                 return
             }
-
-            switch parser.next(bodyLimit: { server.service.bodyLimit(for: $0, at: listener) }) {
-            case .needsMore:
-                if inputHasEnded {
-                    closeMode = .close
-                }
-                return
-            case .sendContinue:
-                output.append("HTTP/1.1 100 Continue\r\n\r\n")
-            case .rejected(let error):
-                output += error.bytes
-                closeMode = .linger
-            case .request(let request, let framing):
-                begin(request, framing)
-            }
+            begin(request)
         }
     }
 
-    private func begin(_ request: Request, _ framing: MessageFraming) {
-        self.framing = framing
-        respondsAfterHangUp = false
-
+    private func begin(_ request: Request) {
         if let timer = handshakeTimer.take() {
             server.loop.cancel(timer)
         }
 
-        outstanding = server.nextSerial()
+        serial = server.nextSerial()
         if let response = request.asteriskFormResponse {
             return respond(response)
         }
 
-        self.request = request
         server.service.received(request, id: id, at: listener)
     }
 
@@ -328,84 +272,58 @@ final class Connection: ReadinessHandler {
             read()
         }
 
-        if (inputHasEnded || isEOFReported) && outstanding != 0 && !respondsAfterHangUp {
-            reportHangUp()
-        }
-    }
+        // The core has run by now, so a client that half-closes still gets any response that is ready.
+        guard http.hasInputEnded || isEOFReported, http.isHandlingRequest else { return }
 
-    /// Reports a hang-up only after the core has run, so a client that half-closes still gets any response that is
-    /// ready.
-    private func reportHangUp() {
-        respondsAfterHangUp = server.service.clientHungUp(id)
-        if !respondsAfterHangUp {
-            outstanding = 0
+        reportHangUp()
+        if !http.isHandlingRequest {
             close()
         }
     }
 
-    // MARK: Responding
-
-    private var writer: ResponseWriter { ResponseWriter(framing: framing, date: server.date) }
-
-    func respond(_ response: Response) {
-        finish(keepAlive: writer.write(response, into: &output))
+    private func reportHangUp() {
+        http.clientHungUp { server.service.clientHungUp(id) }
     }
 
-    /// Sends the head of a streamed response. The body follows in chunks.
+    // MARK: Responding
+
+    func respond(_ response: Response) {
+        http.respond(response, date: server.date, now: server.loop.now)
+        didWrite()
+    }
+
     func beginStream(_ response: Response) {
-        if state == .abandoned {
-            return close()
-        }
-
-        guard !streamIsOpen else { return }
-
-        streamIsOpen = true
-        streamHasLength = response.headers[.contentLength] != nil
-        keepsAliveAfterStream = writer.begin(response, into: &output)
-        server.activate(self)
+        http.beginStream(response, date: server.date)
+        didWrite()
     }
 
     /// Returns false if the chunk was dropped because the client reads too slowly.
     @discardableResult
     func sendChunk(_ bytes: [UInt8]) -> Bool {
-        guard streamIsOpen, unsent < Self.streamHighWater else { return false }
-        writer.writePiece(bytes, hasLength: streamHasLength, into: &output)
-        server.activate(self)
+        guard http.isStreaming, unsent < Self.streamHighWater else { return false }
+        http.sendChunk(bytes)
+        didWrite()
         return true
     }
 
     func endStream() {
-        guard streamIsOpen else { return }
-        streamIsOpen = false
-        writer.end(hasLength: streamHasLength, into: &output)
-        finish(keepAlive: keepsAliveAfterStream)
+        http.endStream(now: server.loop.now)
+        didWrite()
     }
 
-    /// Ends a request with a hang-up instead of a normal response. Some modes still send all or part of the response.
     func hangUp(_ mode: HangUp, _ response: Response = Response()) {
         guard mode != .reset else { return reset() }
 
-        writer.write(response, before: mode, into: &output)
-        finish(keepAlive: false)
-        if case .resetWithin = mode {
-            closeMode = .reset
-        }
+        http.hangUp(mode, response, date: server.date, now: server.loop.now)
+        didWrite()
     }
 
-    private func finish(keepAlive: Bool) {
-        outstanding = 0
+    private func didWrite() {
         if state == .abandoned {
-            return close()
+            close()
+        } else {
+            server.activate(self)
         }
-
-        isBetweenRequests = parser.isIdle
-        waitingSince = server.loop.now
-
-        if !keepAlive {
-            closeMode = framing.mustClose ? .linger : .close
-        }
-
-        server.activate(self)
     }
 
     // MARK: Sending and closing
@@ -423,10 +341,10 @@ final class Connection: ReadinessHandler {
             return
         }
 
-        if output.capacity > 2048 {
-            output = []
+        if http.output.capacity > 2048 {
+            http.output = []
         } else {
-            output.removeAll(keepingCapacity: true)
+            http.output.removeAll(keepingCapacity: true)
         }
 
         end()
@@ -438,16 +356,16 @@ final class Connection: ReadinessHandler {
     /// Returns true if everything has been sent.
     private func sendOutput() throws(SystemError) -> Bool {
         if let tlsSession {
-            tlsSession.send(output)
-            output.removeAll(keepingCapacity: true)
-            if closeMode == .close || closeMode == .linger {
+            tlsSession.send(http.output)
+            http.output.removeAll(keepingCapacity: true)
+            if http.closeMode == .close || http.closeMode == .linger {
                 tlsSession.sendCloseNotify()
             }
             return try tlsSession.flush(to: descriptor)
         }
 
-        while sent < output.count {
-            sent += try Sockets.send(descriptor, output, from: sent)
+        while sent < http.output.count {
+            sent += try Sockets.send(descriptor, http.output, from: sent)
         }
 
         sent = 0
@@ -463,13 +381,13 @@ final class Connection: ReadinessHandler {
     }
 
     private func end() {
-        switch closeMode {
+        switch http.closeMode {
         case .none:
             return
         case .close:
             close()
         case .linger:
-            if inputHasEnded {
+            if http.hasInputEnded {
                 return close()
             }
             Sockets.endOutput(descriptor)
@@ -483,13 +401,13 @@ final class Connection: ReadinessHandler {
 
     /// Closes a broken connection, and reports the hang-up.
     private func handleBrokenSocket() {
-        if outstanding != 0, respondsAfterHangUp || server.service.clientHungUp(id), !streamIsOpen {
+        reportHangUp()
+        if http.isHandlingRequest, !http.isStreaming {
             state = .abandoned
             server.loop.close(descriptor)
             return
         }
 
-        outstanding = 0
         close()
     }
 
@@ -499,7 +417,6 @@ final class Connection: ReadinessHandler {
             return
         }
 
-        outstanding = 0
         if state != .abandoned {
             Sockets.resetOnClose(descriptor)
         }
@@ -516,6 +433,7 @@ final class Connection: ReadinessHandler {
         }
 
         state = .closed
+        http.close(.close)
         if let timer = handshakeTimer {
             server.loop.cancel(timer)
         }
@@ -525,17 +443,5 @@ final class Connection: ReadinessHandler {
 
         limiter?.release(client)
         server.remove(self)
-    }
-}
-
-extension ResponseWriter {
-    /// Writes the bytes that a client gets before its connection ends.
-    func write(_ response: Response, before hangUp: HangUp, into output: inout [UInt8]) {
-        switch hangUp {
-        case .reset, .emptyReply: break
-        case .respondAndClose: _ = write(response, into: &output)
-        case .garbage(let bytes): output += bytes
-        case .truncated(let count), .resetWithin(let count): _ = write(response, cutAfter: max(0, count), into: &output)
-        }
     }
 }

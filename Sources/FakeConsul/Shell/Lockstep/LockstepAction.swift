@@ -4,6 +4,7 @@
 struct LockstepAction {
     enum Kind: String, CaseIterable {
         case connect, listen, send, shutdown, close
+        case keepAlive = "keep_alive"
     }
 
     let kind: Kind
@@ -13,6 +14,7 @@ struct LockstepAction {
     private(set) var address = VirtualAddress(host: "", port: 0)
     private(set) var process: String?
     private(set) var bytes: [UInt8] = []
+    private(set) var keepAlive: VirtualSocket.KeepAlive?
 
     var opensSocket: Bool { kind == .connect || kind == .listen }
 
@@ -37,6 +39,20 @@ struct LockstepAction {
             bytes = decoded
         }
 
+        if kind == .connect || kind == .keepAlive, var settings = try fields.object("keep_alive") {
+            keepAlive = try Self.keepAlive(from: &settings)
+        }
+
         try fields.finish()
+    }
+
+    /// Reads the socket options, with Linux's units and limits.
+    private static func keepAlive(from fields: inout StrictObject) throws(FakeConsulError) -> VirtualSocket.KeepAlive {
+        var result = VirtualSocket.KeepAlive()
+        result.idle = try fields.integer("idle", in: 1...32_767).map { .seconds($0) } ?? result.idle
+        result.interval = try fields.integer("interval", in: 1...32_767).map { .seconds($0) } ?? result.interval
+        result.count = try fields.integer("count", in: 1...127) ?? result.count
+        try fields.finish()
+        return result
     }
 }

@@ -7,7 +7,7 @@ final class LockstepRun {
     private let driver: EmbeddedWorld
     private let settings: RunSettings
     private let log: RunLog
-    private let network: VirtualNetwork
+    private let network: ClientNetwork
     private let probes: VirtualProbes
 
     /// The sockets that the user's code has not closed; nil for a listener. Accepted connections have negative numbers.
@@ -29,8 +29,14 @@ final class LockstepRun {
         self.settings = settings
         driver = EmbeddedWorld(WorldPlan(configuration, seed: seed), now: .simulationStart, keepsHistory: false)
         log = RunLog(on: driver, settings)
-        network = VirtualNetwork(on: driver, evidence: log.evidence)
-        probes = VirtualProbes(on: driver, network: network, evidence: log.evidence)
+        network = ClientNetwork(on: driver, hasLatency: true)
+        let cure = "start that server in the test, at localhost or at its agent's address"
+        probes = VirtualProbes(on: network, evidence: log.evidence, cure: cure)
+        network.http.onRequest = { [world = driver.world, evidence = log.evidence] request in
+            if world.lacksTelemetry(for: request) {
+                evidence.openGap("\(request.rawPath) has no data without the option simulates_telemetry")
+            }
+        }
 
         cluster.addObserver { [weak self] in self?.observe($1) }
         driver.onEffect = { [weak self] in self?.perform($0) }
@@ -107,7 +113,7 @@ final class LockstepRun {
                 problem = number <= 0 ? "must be positive" : isOpen ? "is already open" : nil
             } else if !isOpen {
                 problem = "is not open"
-            } else if action.kind != .close, !isConnected {
+            } else if action.kind == .send || action.kind == .shutdown, !isConnected {
                 problem = "is not connected"
             }
             if let problem {
@@ -133,7 +139,12 @@ final class LockstepRun {
         case .connect where process?.state == .dead, .listen where process?.state == .dead:
             sockets[number] = .some(nil)
         case .connect:
-            sockets[number] = network.connect(to: action.address, as: owner) { [self] in emit($0, of: number) }
+            sockets[number] = network.connect(to: action.address, as: owner) { [self] in
+                emit($0, of: number, to: action.address)
+            }
+            fallthrough
+        case .keepAlive:
+            sockets[number]??.keepAlive = action.keepAlive
         case .listen:
             sockets[number] = .some(nil)
             network.add(.init(id: number, address: action.address, owner: owner) { [self] in accept($0, $1, number) })
@@ -148,7 +159,7 @@ final class LockstepRun {
     }
 
     private func accept(_ socket: VirtualSocket, _ client: VirtualAddress, _ listener: Int) {
-        guard sockets.count < Self.maxSockets else { return socket.close(with: .reset) }
+        guard sockets.count < Self.maxSockets else { return socket.close(with: .failed(.reset)) }
 
         acceptedCount += 1
         let number = -acceptedCount
@@ -157,13 +168,16 @@ final class LockstepRun {
         emit("accepted", ["socket": listener, "connection": number, "host": client.host, "port": client.port])
     }
 
-    private func emit(_ event: VirtualSocket.Event, of socket: Int) {
+    private func emit(_ event: VirtualSocket.Event, of socket: Int, to address: VirtualAddress? = nil) {
         switch event {
         case .connected(let local): emit("connected", ["socket": socket, "host": local.host, "port": local.port])
-        case .refused(let isOutside): emit("refused", ["socket": socket, "outside": isOutside])
         case .data(let bytes): emit("data", ["socket": socket, "data": Base64.standard.encode(bytes)])
         case .eof: emit("eof", ["socket": socket])
-        case .reset: emit("reset", ["socket": socket])
+        case .failed(let failure) where sockets[socket]??.hasConnected == true:
+            emit("reset", ["socket": socket, "timed_out": failure == .timedOut])
+        case .failed(let failure):
+            let isOutside = address.map { !network.isInside($0.asDestination) } ?? false
+            emit("refused", ["socket": socket, "outside": isOutside, "timed_out": failure == .timedOut])
         }
     }
 
@@ -173,17 +187,18 @@ final class LockstepRun {
 
     private func perform(_ effect: Effect) {
         switch effect {
-        case .probe(let id, let request):
-            probes.start(request, as: id)
-        case .cancelProbe(let id):
-            probes.cancel(id)
+        case .acceptConnections(let number) where number < Instance.first:
+            let agent = cluster.agents[number]
+            if !agent.formerAddresses.isEmpty {
+                emit("address", ["name": agent.name, "host": agent.identity.address])
+            }
         case .adjustApplication(let process):
             emit("process", ["name": process.name, "state": "\(process.state)"])
             if process.state == .dead {
                 closeSockets { $0.sender == process.sender }
             }
         default:
-            if !driver.world.performIsolated(effect) {
+            if !probes.perform(effect), !driver.world.performIsolated(effect) {
                 network.http.perform(effect)
             }
         }
@@ -324,7 +339,10 @@ final class LockstepRun {
         declared.map(RunSummary.Goal.sometimes).forEach(log.evidence.declare)
         reached.map(RunSummary.Goal.sometimes).forEach(log.evidence.reach)
 
-        close()
+        // The journal must not take the end of the run for clients that give up.
+        probes.close()
+        defer { close() }
+
         var outcome = log.finish()
         outcome.failure = failure
         return outcome
@@ -334,7 +352,7 @@ final class LockstepRun {
     func close() {
         probes.close()
         closeSockets { _ in true }
-        network.http.resetConnections()
+        network.http.closeAll()
         driver.cancelAll()
     }
 }

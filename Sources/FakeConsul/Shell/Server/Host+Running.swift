@@ -157,7 +157,7 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
         }
 
         notifyClock(of: effect)
-        if requests.perform(effect, of: world) || isIsolated && world.performIsolated(effect) {
+        if requests.perform(effect, of: world) || isIsolated && performIsolated(effect) {
             return
         }
         if tunnels.perform(effect) {
@@ -247,6 +247,19 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
         case .stop(let agent, let status):
             stop(agent, status)
         }
+    }
+
+    private func performIsolated(_ effect: Effect) -> Bool {
+        if let performOnNetwork {
+            return performOnNetwork(effect) || world.performIsolated(effect)
+        }
+
+        switch effect {
+        case .probe(let id, let request): waitingProbes[id] = request
+        case .cancelProbe(let id): waitingProbes[id] = nil
+        default: break
+        }
+        return world.performIsolated(effect)
     }
 
     private func drop(_ id: RequestID) {

@@ -46,6 +46,10 @@ package final class Host {
     package var onReload: ((Int) -> String?)?
     /// Receives every change of an application process, in order.
     var onApplicationChange: ((ApplicationProcess) -> Void)?
+    /// Performs the probes of an isolated world, and the effects on their connections. Returns false for other effects.
+    var performOnNetwork: ((Effect) -> Bool)?
+    /// The probes that an isolated world has requested without that closure, and still waits for.
+    var waitingProbes: [ProbeID: ProbeRequest] = [:]
     /// Called with an exit status when the only agent has left its cluster or failed to join one, so the process exits.
     package var onStop: ((Int32) -> Void)?
     /// Called with the new world after a reset, and with nil when the host stops.
@@ -235,7 +239,7 @@ package final class Host {
 
     // MARK: In-process requests
 
-    /// Sends an in-process request to an agent or a service instance.
+    /// Sends an in-process request to an agent.
     ///
     /// - Parameter completion: called once. The response is nil if the connection broke, for example because the
     ///   agent's process died.
@@ -246,11 +250,7 @@ package final class Host {
             completion(nil)
             return nil
         }
-        return deliver(request, to: agent, completion: completion)
-    }
 
-    /// Like `send`, for a caller that has just checked `acceptsConnections`.
-    func deliver(_ request: Request, to agent: Int, completion: @escaping (Response?) -> Void) -> RequestID {
         let id = requests.add(to: agent) { [weak self] _, response in
             self?.flushStorage()
             completion(self?.failure == nil ? response : nil)
@@ -262,11 +262,11 @@ package final class Host {
         return id
     }
 
-    /// Brings the world up to date, and returns false if an agent or a service instance refuses connections.
-    func acceptsConnections(to number: Int) -> Bool {
+    /// Brings the world up to date, and returns false if an agent refuses connections.
+    private func acceptsConnections(to number: Int) -> Bool {
         guard failure == nil else { return false }
 
         run()
-        return world.cluster.instances[number].map(world.isPortOpen) ?? !listeners.refusesConnections(to: number)
+        return !listeners.refusesConnections(to: number)
     }
 }

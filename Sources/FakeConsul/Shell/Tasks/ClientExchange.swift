@@ -25,12 +25,12 @@ struct ClientRequest: Sendable {
     }
 }
 
-/// Delivers a `ClientRequest`, and reports its outcome as an HTTP client would.
+/// Sends a `ClientRequest` over the `ClientNetwork`, and reports its outcome as an HTTP client would.
 final class ClientExchange {
     private let request: ClientRequest
     private let host: Host
     private var completion: ((Result<ConsulResponse, any Error>) -> Void)?
-    private var timer: EventID?
+    private var routed: RoutedRequest?
     private var sent: RequestID?
 
     init(_ request: ClientRequest, on host: Host, completion: @escaping (Result<ConsulResponse, any Error>) -> Void) {
@@ -41,10 +41,12 @@ final class ClientExchange {
 
     /// Sends the request, and returns the closure that closes its connection.
     func start() throws(FakeConsulError) -> () -> Void {
-        let (address, path) = splitTarget()
+        let network = host.loop.simulation?.network ?? ClientNetwork(on: host, hasLatency: false)
+        let (target, path) = splitTarget()
+        let isForAgent = network.isAgent(target)
         var headers = request.headers
         let tokenHeader = HTTPHeader.consulToken.name
-        if address == nil, !request.token.isEmpty,
+        if isForAgent, !request.token.isEmpty,
             !headers.contains(where: { $0.name.equalsIgnoringASCIICase(tokenHeader) })
         {
             headers.append((tokenHeader, request.token))
@@ -58,7 +60,7 @@ final class ClientExchange {
         }
 
         parsed.sender = request.sender
-        if address == nil {
+        if isForAgent {
             try checkTelemetry(for: parsed)
         }
         if request.isOwn {
@@ -76,8 +78,25 @@ final class ClientExchange {
         }
 
         host.autoAdvanceCount += request.advancesClock ? 1 : 0
-        afterLatency { self.connect(to: address, parsed) }
+        runHost()
+
+        let routed = RoutedRequest(parsed, on: network) { self.received($0, from: target) }
+        self.routed = routed
+        routed.onArrival = { id in
+            self.sent = id
+            self.host.clock.requestDidBegin(id)
+        }
+
+        routed.start(to: target)
+        runHost()
         return cancel
+    }
+
+    /// Brings the world up to date, unless a simulation does that.
+    private func runHost() {
+        if host.loop.simulation == nil {
+            host.run()
+        }
     }
 
     /// Rejects a request for logs or metrics that the agents have not collected. It also fails the run, because the
@@ -90,104 +109,69 @@ final class ClientExchange {
         throw FakeConsulError(message)
     }
 
-    /// Returns the `host:port` of the target unless it is the client's agent, and the path with the query.
-    private func splitTarget() -> (address: String?, path: String) {
+    /// Returns where the request goes, and its path with the query.
+    private func splitTarget() -> (target: ClientNetwork.Target, path: String) {
         guard !request.target.hasPrefix("/"),
             let scheme = ["http://", "https://"].first(where: request.target.hasPrefix)
         else {
-            return (nil, request.target)
+            return (request.agent.map { .receiver($0) } ?? .anyAgent, request.target)
         }
 
         let rest = request.target.dropFirst(scheme.count)
         let address = String(rest.prefix { $0 != "/" && $0 != "?" })
-        let path = rest.dropFirst(address.count)
+        let suffix = rest.dropFirst(address.count)
+        let path = suffix.hasPrefix("/") ? String(suffix) : "/" + suffix
         let agentAddresses = ["localhost:8500", "127.0.0.1:8500"] + host.listeners.addresses(of: request.agent ?? 0)
-        return (agentAddresses.contains(address) ? nil : address, path.hasPrefix("/") ? String(path) : "/" + path)
-    }
-
-    /// Inside a simulation, every exchange takes some time. Otherwise a client that retries without a delay would keep
-    /// the clock from moving, and concurrent responses would never overtake each other.
-    private func afterLatency(_ work: @escaping () -> Void) {
-        guard let run = host.loop.simulation else { return work() }
-        timer = host.clock.schedule(at: host.now + run.nextLatency(), work)
-    }
-
-    private func connect(to address: String?, _ parsed: Request) {
-        guard let number = acceptor(at: address) else {
-            if let address {
-                host.world.recordMissedCall(address, by: Request.inProcessAddress, request: parsed)
-            } else {
-                host.world.recordRefusal(of: parsed, at: request.agent ?? 0)
-            }
-
-            let name = address ?? request.agent.map { host.plan.agents[$0].name } ?? "any agent"
-            return respond(
-                .failure(FakeConsulError(.connectionRefused, "cannot connect to \(name): connection refused"))
-            )
+        guard agentAddresses.contains(address) else {
+            return (.address(VirtualAddress(address, defaultPort: scheme == "http://" ? 80 : 443).asDestination), path)
         }
 
-        let name = host.world.cluster.name(of: number)
-        sent = host.deliver(parsed, to: number) { self.received($0, from: name) }
+        let agent = request.agent ?? request.sender.flatMap { host.world.cluster.applications.named($0.process)?.agent }
+        return (agent.map { .receiver($0) } ?? .anyAgent, path)
     }
 
-    /// Returns the number of the agent or instance that accepts the connection, if any.
-    private func acceptor(at address: String?) -> Int? {
-        let cluster = host.world.cluster
-        if let address {
-            guard let instance = cluster.instances.instance(at: address), instance.location == address else {
-                return nil
-            }
-            return host.acceptsConnections(to: instance.number) ? instance.number : nil
-        }
+    private var name: String { routed?.receiver.map(host.world.cluster.name) ?? "any agent" }
 
-        if let agent = request.agent {
-            return host.acceptsConnections(to: agent) ? agent : nil
-        }
-
-        let datacenter = cluster.agents[0].identity.datacenter
-        return cluster.agents.first {
-            $0.identity.datacenter == datacenter && host.acceptsConnections(to: $0.number)
-                && cluster.links[$0.machine] == .running
-        }?.number
-    }
-
-    private func received(_ response: Response?, from name: String) {
+    private func received(_ outcome: RoutedRequest.Outcome, from target: ClientNetwork.Target) {
         guard host.loop.core != nil else { return finish(.failure(FakeConsulError.stopped)) }
-        guard var response else {
-            return respond(
-                .failure(FakeConsulError(.connectionReset, "\(name) closed the connection without a response"))
-            )
-        }
 
+        switch outcome {
+        case .success(let response):
+            received(response)
+        case .failure(.reset):
+            finish(.failure(FakeConsulError(.connectionReset, "\(name) closed the connection without a response")))
+        case .failure(let failure):
+            let name = if case .address(let address) = target { address.text } else { name }
+            let reason = "cannot connect to \(name): \(failure.rawValue)"
+            finish(.failure(FakeConsulError(failure == .refused ? .connectionRefused : .timedOut, reason)))
+        }
+    }
+
+    private func received(_ response: Response) {
+        var response = response
         if request.method != "HEAD", let length = response.headers[.contentLength].flatMap({ Int($0) }), length >= 0 {
             guard response.body.count >= length else {
                 let reason = "\(name) closed the connection after \(response.body.count) of \(length) bytes"
-                return respond(.failure(FakeConsulError(.connectionReset, reason)))
+                return finish(.failure(FakeConsulError(.connectionReset, reason)))
             }
             response.body.removeLast(response.body.count - length)
         }
 
-        respond(.success(ConsulResponse(response)))
-    }
-
-    private func respond(_ result: Result<ConsulResponse, any Error>) {
-        afterLatency { self.finish(result) }
+        finish(.success(ConsulResponse(response)))
     }
 
     private func finish(_ result: Result<ConsulResponse, any Error>) {
         guard let completion = completion.take() else { return }
         host.autoAdvanceCount -= request.advancesClock ? 1 : 0
+        routed = nil
         completion(result)
     }
 
     private func cancel() {
+        routed?.cancel()
         finish(.failure(CancellationError()))
-        if let timer {
-            host.clock.cancel(timer)
-        }
         if let sent {
             host.clock.requestDidEnd(sent, hasResponse: false)
-            host.hangUp(sent)
             host.run()
         }
     }

@@ -22,6 +22,8 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
 
     let host: Host
     let scheduler: TaskScheduler
+    let network: ClientNetwork
+    private let probes: VirtualProbes
     package let log: RunLog
     package var evidence: SimulationEvidence { log.evidence }
     let settings: RunSettings
@@ -59,9 +61,8 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     private var invariants: [(failure: SimulationFailure, holds: () -> Bool)] = []
     private var jobsLeft = SimulationRun.maxJobsPerInstant
 
-    /// Both streams restart at every instant, so that a change at one instant doesn't shift all later choices.
+    /// The stream restarts at every instant, so that a change at one instant doesn't shift all later choices.
     private var orderRandom: SeededRandom
-    private var latencyRandom: SeededRandom
     private var streamCount = 0
 
     /// The number of jobs that may run while the clock stands still, before the run fails as a busy loop.
@@ -85,7 +86,9 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         start = host.now
         log = RunLog(on: host, settings)
         orderRandom = SeededRandom(seed: host.plan.seed, name: "task order")
-        latencyRandom = SeededRandom(seed: host.plan.seed, name: "client latency")
+        network = ClientNetwork(on: host, hasLatency: true)
+        let cure = "your tasks can't listen, so use a TTL check or the address of a service instance"
+        probes = VirtualProbes(on: network, evidence: log.evidence, cure: cure)
     }
 
     /// Starts the run, and calls `completion` when it has ended.
@@ -103,6 +106,11 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
             self.processes.first { $0.name == change.name }?.follow(change, in: self)
         }
         loop.scheduler { $0 = self }
+
+        host.performOnNetwork = { [probes, http = network.http] in probes.perform($0) || http.perform($0) }
+        for (id, request) in host.waitingProbes.sorted(by: { $0.key.number < $1.key.number }) {
+            host.perform(.probe(id, request))
+        }
 
         spawn("the body at \(callSite)", as: .body) {
             try await body()
@@ -291,10 +299,6 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         return SeededRandom(seed: host.plan.seed, name: "simulation \(streamCount)")
     }
 
-    func nextLatency() -> Duration {
-        latencyRandom.duration(in: RunLog.clientLatency)
-    }
-
     // MARK: Running
 
     private func scheduleSlice() {
@@ -392,7 +396,6 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
 
             let key = host.plan.seed &+ UInt64(truncatingIfNeeded: now.nanoseconds)
             orderRandom = SeededRandom(seed: key)
-            latencyRandom = SeededRandom(seed: ~key)
             jobsLeft = Self.maxJobsPerInstant
         }
 
@@ -421,6 +424,10 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         phase = .ending
         jobsLeft = Self.maxJobsToStop * (1 + tasks.count + waits.count) + (failure == nil ? Self.maxJobsPerInstant : 0)
         tasksOutside = tasksWithoutWait
+
+        probes.close()
+        network.http.closeAll()
+        host.performOnNetwork = nil
 
         outcome = log.finish()
 

@@ -45,6 +45,7 @@ extension Cluster {
             return runApplication(number)
         }
         if restart.hasNewAddress {
+            agents[number].formerAddresses.insert(agents[number].identity.address)
             agents[number].identity.changeAddress()
         }
 

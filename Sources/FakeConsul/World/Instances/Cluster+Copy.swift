@@ -89,6 +89,7 @@ extension Cluster {
                     preferring: hosts[service.address],
                     now: now
                 )
+                links.place(instance.machine, on: MachineID(instance.agent))
 
                 if addresses.port == 0, hosts[service.address] == nil {
                     hosts[service.address] = instance.address

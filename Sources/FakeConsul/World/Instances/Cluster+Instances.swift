@@ -47,6 +47,7 @@ extension Cluster {
         let instance = instances.add(settings, name: name, serviceID: name, agent: agent, now: now)
         instance.tags = instances.deployedTags[group(of: instance)]
         instance.source = model?.replica(id: name)
+        links.place(instance.machine, on: MachineID(agent))
         links[instance.machine] = .dead
 
         if isRunning {

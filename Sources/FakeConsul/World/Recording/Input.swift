@@ -70,7 +70,7 @@ extension Input: BinaryCodable {
     package func write(to writer: inout BinaryWriter) {
         switch self {
         case .request(let request, let id, let agent):
-            writer.enumCase(0, request, id, agent)
+            writer.enumCase(request.isRouted ? 31 : 0, request, id, agent)
         case .dns(let packet, let id, let agent, let isTCP, let client):
             writer.enumCase(1, packet, id, agent, isTCP, client)
         case .resolverAnswer(let number, let answer):
@@ -132,6 +132,10 @@ extension Input: BinaryCodable {
         switch try reader.byte() {
         case 0:
             self = .request(try reader.value(), try reader.value(), agent: try reader.value())
+        case 31:
+            var request = try reader.value(Request.self)
+            request.isRouted = true
+            self = .request(request, try reader.value(), agent: try reader.value())
         case 1:
             self = .dns(
                 try reader.value(),

@@ -85,6 +85,9 @@ struct RequestRows {
     }
 
     private func outcome(of record: JournalRecord) -> (text: String, relevance: RunTimeline.Relevance) {
+        if let error = record.networkError {
+            return (error, .error)
+        }
         if record.isRefused {
             return ("connection refused", .error)
         }

@@ -16,9 +16,6 @@ package final class RunLog {
     private var cluster: Cluster { driver.world.cluster }
     private var elapsed: Duration { cluster.now - start }
 
-    /// The time that a request or a response takes between a client and its agent.
-    static let clientLatency = Duration.microseconds(50)..<Duration.milliseconds(1)
-
     init(on driver: any WorldDriver, _ settings: RunSettings) {
         self.driver = driver
         admittedFaults = settings.faults

@@ -23,15 +23,29 @@ extension Testbed {
             return completion(ConsulResponse(.text("invalid request \(method) \(target)", .badRequest)))
         }
 
-        if client.isEmpty {
-            request.markAsOwn()
-        } else {
-            request.headers.add(.userAgent, client)
-            request.userAgent = client
-            request.isSimulated = true
+        if let agent, !client.isEmpty {
+            return send(request, by: client, to: .receiver(agent), within: limit, completion: completion)
         }
 
+        request.markAsOwn()
         driver.send(request, to: agent, within: limit, completion: completion)
+    }
+
+    private func send(
+        _ request: Request,
+        by client: String,
+        to target: ClientNetwork.Target,
+        within limit: Duration,
+        completion: @escaping (ConsulResponse) -> Void
+    ) {
+        var request = request
+        request.headers.add(.userAgent, client)
+        request.userAgent = client
+        request.isSimulated = true
+
+        driver.perform()
+        let exchange = RoutedRequest(request, on: network) { completion(ConsulResponse(try? $0.get())) }
+        exchange.start(to: target, within: limit)
     }
 
     private func request(
@@ -72,18 +86,10 @@ extension Testbed {
         within limit: Duration,
         completion: @escaping (ConsulResponse) -> Void
     ) {
-        let port = { [cluster] in
-            cluster.instances.of(service).first?.port ?? 0
-        }
-        let location = address.contains(":") ? address : "\(address):\(port())"
-        guard let instance = cluster.instances.instance(at: location),
-            instance.location == location
-        else {
-            driver.world.recordMissedCall(location, by: Request.inProcessAddress)
-            return completion(ConsulResponse(nil))
-        }
+        guard let request = request("GET", "/", [], "") else { return completion(ConsulResponse(nil)) }
 
-        send("GET", "/", by: client, to: instance.number, within: limit, completion: completion)
+        let address = VirtualAddress(address, defaultPort: cluster.instances.of(service).first?.port ?? 0)
+        send(request, by: client, to: .address(address), within: limit, completion: completion)
     }
 
     /// Queries an agent's DNS server for the addresses of a name, such as `web.service.consul`.

@@ -27,12 +27,14 @@ package class Testbed {
     }
 
     let driver: any WorldDriver
+    let network: ClientNetwork
     /// Parsed requests, without body and token. They are cached because simulated clients repeat the same requests.
     var parsed: [String: Request] = [:]
     var cluster: Cluster { driver.world.cluster }
 
     package init(_ driver: any WorldDriver) {
         self.driver = driver
+        network = ClientNetwork(on: driver, hasLatency: false)
         driver.world.history.enable(in: driver.world.cluster)
         state = ClusterInspector(driver: driver)
         journal = JournalInspector(driver)

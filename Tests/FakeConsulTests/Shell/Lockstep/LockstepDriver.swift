@@ -11,9 +11,15 @@ final class LockstepDriver {
     /// The events that `next` has not returned yet.
     private var pending: [JSONValue] = []
     private var lastSocket = 0
+    private var agents: [JSONValue] = []
 
-    init(_ settings: String = "", seeds: [Int] = [1], environment: [String: String] = [:]) throws {
-        server = LockstepServer(try .development("simulation { servers = 3  clients = 2 }\n" + settings))
+    init(
+        _ settings: String = "",
+        simulation: String = "",
+        seeds: [Int] = [1],
+        environment: [String: String] = [:]
+    ) throws {
+        server = LockstepServer(try .development("simulation { servers = 3  clients = 2  \(simulation) }\n" + settings))
         server.variables.environment = { $0 == "FAKE_CONSUL_REPORTS" ? "" : environment[$0] }
         try call("begin", ["version": 1, "seeds": seeds, "name": "example", "command": "run-it"])
     }
@@ -28,10 +34,16 @@ final class LockstepDriver {
         if response["error"] != nil {
             throw FakeConsulError(response.text("error"))
         }
-        if response["run"] != nil {
+        if let run = response["run"] {
+            agents = run.list("agents")
             (now, pending, lastSocket) = (.zero, [], 0)
         }
         return response
+    }
+
+    /// Returns an agent's address at the start of the run.
+    func host(_ agent: String) -> String {
+        agents.first { $0.text("name") == agent }?.text("host") ?? ""
     }
 
     func inject(_ fault: String) throws {
@@ -62,15 +74,22 @@ final class LockstepDriver {
     }
 
     @discardableResult
-    func open(_ action: String, _ host: String = "127.0.0.1", port: Int = 8500, process: String? = nil) throws -> Int {
+    func open(
+        _ action: String,
+        _ host: String = "127.0.0.1",
+        port: Int = 8500,
+        process: String? = nil,
+        keepAlive: JSONValue = .null
+    ) throws -> Int {
         lastSocket += 1
         let fields: JSONMembers = ["socket": lastSocket, "host": host, "port": port, "process": process]
-        try step([.object(merging: ["action": action], fields)])
+        let options: JSONMembers = keepAlive == .null ? [:] : ["keep_alive": keepAlive]
+        try step([.object(merging: ["action": action], fields, options)])
         return lastSocket
     }
 
-    func connect(process: String? = nil) throws -> Int {
-        let socket = try open("connect", process: process)
+    func connect(to host: String = "127.0.0.1", process: String? = nil, keepAlive: JSONValue = .null) throws -> Int {
+        let socket = try open("connect", host, process: process, keepAlive: keepAlive)
         expectEqual(try read(), "connected")
         return socket
     }

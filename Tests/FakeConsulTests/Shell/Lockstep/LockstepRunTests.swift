@@ -43,7 +43,7 @@ struct LockstepRunTests {
 
         let start = driver.now
         try driver.open("connect")
-        expectEqual(try driver.next().orderedJSON, #"{"event":"refused","socket":2,"outside":false}"#)
+        expectEqual(try driver.next().orderedJSON, #"{"event":"refused","socket":2,"outside":false,"timed_out":false}"#)
         expectAtLeast(driver.now - start, .microseconds(100))
 
         try driver.open("connect", port: 6379)
@@ -122,6 +122,7 @@ struct LockstepRunTests {
             (step(#"{"action": "send", "socket": 1, "data": "?"}"#), "must be Base64"),
             (step(#"{"action": "listen", "socket": -1, "host": "", "port": 1}"#), "must be positive"),
             (step(#"{"action": "listen", "socket": 2, "host": "", "port": 1, "process": "p"}"#), "unknown process"),
+            (step(#"{"action": "keep_alive", "socket": 1, "keep_alive": {"idle": 0}}"#), "idle: must be"),
             (#"{"op": "control", "method": "POST", "target": "/sim/v1/clock/advance"}"#, "target: must be"),
             (#"{"op": "random_faults", "fault": {"kind": "crash", "selector": "c1"}}"#, "must be random_faults"),
             (#"{"op": "process", "name": "p", "agent": "c9"}"#, "unknown agent"),

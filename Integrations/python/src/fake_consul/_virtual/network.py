@@ -11,7 +11,7 @@ import socket
 import weakref
 from base64 import b64decode, b64encode
 from collections import deque
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from selectors import EVENT_READ, EVENT_WRITE
 from typing import Any
@@ -50,7 +50,7 @@ class Endpoint:
         self.number = number
         self.process = process
         self.state = "new"
-        """`new`, `listening`, `connecting`, `connected`, or `closed` after a refusal or reset."""
+        """`new`, `listening`, `connecting`, `connected`, or `closed` after an error."""
         self.local: Address = (ANY_HOST, 0)
         self.peer: Address | None = None
         self.input = bytearray()
@@ -103,6 +103,12 @@ class Network:
         """Returns the first connection to an address at which the test never started a server."""
         return next(iter(self._outside.values()), None)
 
+    def move(self, names: Iterable[str], host: str) -> None:
+        self._hosts.update(dict.fromkeys(names, host))
+
+    def host_of(self, process: Incarnation) -> str:
+        return self._hosts[process.agent]
+
     def resolve(self, host: str | bytes) -> str:
         name = host.decode() if isinstance(host, bytes) else host
         try:
@@ -138,7 +144,7 @@ class Network:
         host, port = endpoint.local
         if port == self._agent_port or any(
             other.process.state != "dead"
-            and other.process.host == endpoint.process.host
+            and other.process.agent == endpoint.process.agent
             and (other.local[0] == host or ANY_HOST in (host, other.local[0]))
             for other in self._listeners(port)
         ):
@@ -152,13 +158,13 @@ class Network:
             for host in (endpoint.local[0], LOCALHOST, ANY_HOST):
                 self._outside.pop((host, endpoint.local[1]), None)
 
-    def connect(self, endpoint: Endpoint, host: str, port: int) -> None:
+    def connect(self, endpoint: Endpoint, host: str, port: int, keep_alive: Json | None) -> None:
         endpoint.peer = (self.resolve(host), port)
         endpoint.state = "connecting"
         failure = escape(f"connected to {host}:{port}, which is outside the simulation", CURE)
         # A traceback would keep the caller's variables alive, including its sockets.
         endpoint.if_outside = replace(failure, traceback=None)
-        self._begin("connect", endpoint, endpoint.peer)
+        self._begin("connect", endpoint, endpoint.peer, keep_alive=keep_alive)
         self._limit_retries()
 
     def send(self, endpoint: Endpoint, data: bytes) -> None:
@@ -180,6 +186,10 @@ class Network:
                 "Make it back off."
             )
             self.scheduler.end(Failure(message, "retry storm"))
+
+    def set_keep_alive(self, endpoint: Endpoint, keep_alive: Json | None) -> None:
+        if endpoint.state in ("connecting", "connected"):
+            self._act("keep_alive", endpoint, keep_alive=keep_alive)
 
     def end_input(self, endpoint: Endpoint) -> None:
         endpoint.has_input_ended = True
@@ -205,8 +215,9 @@ class Network:
             if sock := endpoint.owner and endpoint.owner():
                 sock.close()
 
-    def _begin(self, action: str, endpoint: Endpoint, address: Address) -> None:
-        self._act(action, endpoint, host=address[0], port=address[1], process=endpoint.process.name)
+    def _begin(self, action: str, endpoint: Endpoint, address: Address, **fields: Any) -> None:
+        host, port = address
+        self._act(action, endpoint, host=host, port=port, process=endpoint.process.name, **fields)
 
     def _act(self, action: str, endpoint: Endpoint, **fields: Any) -> None:
         self._actions.append({"action": action, "socket": endpoint.number, **fields})
@@ -226,6 +237,8 @@ class Network:
             endpoint.state, endpoint.local = "connected", (event["host"], event["port"])
         elif kind == "eof":
             endpoint.has_input_ended = True
+        elif event.get("timed_out"):
+            endpoint.fail(errno.ETIMEDOUT)
         elif kind == "reset":
             endpoint.fail(errno.ECONNRESET)
         elif kind == "refused":
@@ -246,7 +259,7 @@ class Network:
     def _accept(self, listener: Endpoint, number: int, client: Address) -> None:
         host, port = listener.local
         if host == ANY_HOST:
-            host = LOCALHOST if client[0] == LOCALHOST else listener.process.host
+            host = LOCALHOST if client[0] == LOCALHOST else self.host_of(listener.process)
 
         accepted = self._endpoints[number] = Endpoint(number, listener.process)
         accepted.state, accepted.local, accepted.peer = "connected", (host, port), client

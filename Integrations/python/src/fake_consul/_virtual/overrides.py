@@ -196,7 +196,7 @@ _FUNCTIONS: dict[tuple[Any, str], Callable[..., Any]] = {
     (concurrent.futures, "as_completed"): _jobs_as_completed,
     (queue, "SimpleQueue"): queue.Queue,
     (platform, "node"): lambda: current_process().node,
-    (uuid, "getnode"): lambda: int.from_bytes(socket.inet_aton(current_process().host), "big"),
+    (uuid, "getnode"): lambda: int.from_bytes(socket.inet_aton(sockets.own_host()), "big"),
     (os, "kill"): _signal,
     (os, "_exit"): sys.exit,
     (signal, "raise_signal"): _signal,

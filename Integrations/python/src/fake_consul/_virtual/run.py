@@ -58,6 +58,7 @@ class Run(Control):
         self.tracker = Tracker(self.scheduler)
         self.test = self.incarnation(None, description["default_agent"])
         self.on_process: dict[str, Callable[[str], None]] = {}
+        self.on_address: Callable[[str, str], None] = lambda name, address: None
         self.gaps: list[str] = []
         self.invariants: list[Json] = []
         self.goals: dict[str, bool] = {}
@@ -71,7 +72,7 @@ class Run(Control):
         self._reads: dict[str, Json] = {}
 
     def incarnation(self, name: str | None, agent: str) -> Incarnation:
-        return Incarnation(name, self.agents[agent]["node"], self.agents[agent]["host"])
+        return Incarnation(name, self.agents[agent]["node"], agent)
 
     def execute(self, body: Callable[[], Awaitable[object]], time_limit: float) -> Json:
         """Runs the body, and returns the simulator's response to the end of the run."""
@@ -217,6 +218,10 @@ class Run(Control):
         for event in response["events"]:
             if event["event"] == "process":
                 self.on_process[event["name"]](event["state"])
+            elif event["event"] == "address":
+                agent = self.agents[event["name"]]
+                self.network.move((agent["name"], agent["node"]), event["host"])
+                self.on_address(agent["name"], f"{event['host']}:{agent['port']}")
             elif event["event"] == "changed":
                 self._committed.clear()
             else:

@@ -57,7 +57,7 @@ class Incarnation:
 
     name: str | None
     node: str
-    host: str
+    agent: str
     state: str = "running"
     _changed_at: int = 0
     _ran_before: int = 0

@@ -11,6 +11,7 @@ import socket
 from collections.abc import Iterable, Mapping
 from selectors import EVENT_READ, EVENT_WRITE
 from typing import Any, Callable
+from weakref import WeakKeyDictionary
 
 from .network import ANY_HOST, CURE, LOCALHOST, Address, Endpoint, os_error
 from .run import current_process, current_run
@@ -21,7 +22,29 @@ __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 _real_close = socket.socket.close
 _real_detach = socket.socket.detach
 _real_getsockopt: Callable[..., Any] = socket.socket.getsockopt
+_real_setsockopt: Callable[..., None] = socket.socket.setsockopt
 _real_poll = select.poll
+
+# The fields of the protocol, with their socket options and limits. macOS has TCP_KEEPALIVE.
+_KEEP_ALIVE_OPTIONS = {
+    "idle": (getattr(socket, "TCP_KEEPIDLE", 0x10), 32_767),
+    "interval": (socket.TCP_KEEPINTVL, 32_767),
+    "count": (socket.TCP_KEEPCNT, 127),
+}
+_SO_KEEPALIVE = (socket.SOL_SOCKET, socket.SO_KEEPALIVE)
+
+# The real socket would report this machine's defaults, which must not affect a run.
+_keep_alive_fields: WeakKeyDictionary[socket.socket, dict[str, int]] = WeakKeyDictionary()
+
+
+def own_host() -> str:
+    return current_run().network.host_of(current_process())
+
+
+def _keep_alive(sock: socket.socket) -> dict[str, int] | None:
+    return (
+        dict(_keep_alive_fields.get(sock, {})) if _real_getsockopt(sock, *_SO_KEEPALIVE) else None
+    )
 
 
 def _open(sock: socket.socket, address: Any) -> tuple[Endpoint, str, int]:
@@ -73,7 +96,7 @@ def connect(sock: socket.socket, address: Any) -> None:
     endpoint, host, port = _open(sock, address)
     if sock.type == socket.SOCK_DGRAM:
         # This sends nothing. It is the usual way to find the machine's own address.
-        endpoint.local = (endpoint.process.host, endpoint.local[1])
+        endpoint.local = (own_host(), endpoint.local[1])
         return
     if endpoint.state == "closed":
         current_run().network.close(sock.fileno())
@@ -81,7 +104,7 @@ def connect(sock: socket.socket, address: Any) -> None:
     if endpoint.state != "new":
         raise os_error(errno.EALREADY if endpoint.state == "connecting" else errno.EISCONN)
 
-    current_run().network.connect(endpoint, host, port)
+    current_run().network.connect(endpoint, host, port, _keep_alive(sock))
     if sock.gettimeout() == 0:
         raise os_error(errno.EINPROGRESS)
     if code := _wait(sock, EVENT_WRITE).take_error():
@@ -109,6 +132,9 @@ def accept(sock: socket.socket) -> tuple[socket.socket, Address | None]:
     endpoint = _wait(sock, EVENT_READ).backlog.popleft()
     accepted = socket.socket(sock.family, sock.type, sock.proto)
     current_run().network.attach(accepted, endpoint)
+    if (inherited := _keep_alive(sock)) is not None:
+        _keep_alive_fields[accepted] = inherited
+        setsockopt(accepted, *_SO_KEEPALIVE, 1)
     return accepted, endpoint.peer
 
 
@@ -198,6 +224,19 @@ def getsockopt(sock: socket.socket, *option: int) -> Any:
     return _real_getsockopt(sock, *option)
 
 
+def setsockopt(sock: socket.socket, level: int, option: int, *value: Any) -> None:
+    _real_setsockopt(sock, level, option, *value)
+    changed = {
+        field: max(1, min(_real_getsockopt(sock, level, option), limit))
+        for field, (known, limit) in _KEEP_ALIVE_OPTIONS.items()
+        if (level, option) == (socket.IPPROTO_TCP, known)
+    }
+    if changed or (level, option) == _SO_KEEPALIVE:
+        _keep_alive_fields.setdefault(sock, {}).update(changed)
+        if endpoint := _find(sock):
+            current_run().network.set_keep_alive(endpoint, _keep_alive(sock))
+
+
 def _getaddrinfo(
     host: Any, port: Any, family: int = 0, type: int = 0, proto: int = 0, flags: int = 0
 ) -> list[Any]:
@@ -269,7 +308,7 @@ def _select(
 METHODS: list[Callable[..., Any]] = [
     *(connect, connect_ex, bind, listen, accept, shutdown, close, detach),
     *(send, sendall, sendmsg, sendto, recv, recv_into, recvfrom),
-    *(getsockname, getpeername, getsockopt),
+    *(getsockname, getpeername, getsockopt, setsockopt),
 ]
 
 FUNCTIONS: dict[tuple[Any, str], Callable[..., Any]] = {

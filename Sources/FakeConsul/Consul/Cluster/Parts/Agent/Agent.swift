@@ -12,6 +12,8 @@
     /// The agent's unique name in the cluster, such as `s1`, `c2` or `s1.dc2`. A single agent has its node's name.
     package var name: String
     package var identity: AgentIdentity
+    /// The addresses that the agent's machine had before it was replaced.
+    var formerAddresses: Set<String> = []
 
     package var configuration: AgentConfiguration {
         didSet {

@@ -8,10 +8,6 @@
 final class TCPNetwork {
     /// Consul's timeout for all three protocols (`pool.DefaultDialTimeout`, and the Raft transport's `Timeout`).
     private static let dialTimeout = Duration.seconds(10)
-    /// The pauses between SYNs, in seconds (Linux 6.5: `TCP_TIMEOUT_INIT`, `tcp_syn_linear_timeouts`).
-    private static let dialPauses = [1, 1, 1, 1, 1, 2]
-    /// The number of retransmissions after the process has closed its socket (Linux: `tcp_orphan_retries`).
-    private static let maxOrphanRetransmissions = 8
 
     private let machines: Machines<Cluster>
     private let links: Links
@@ -80,8 +76,8 @@ final class TCPNetwork {
             now + first + second <= deadline
         {
             machines.send(to: socket.machine, after: first + second) { $0.tcp.dialed(socket, in: $0) }
-        } else if attempt < Self.dialPauses.count {
-            retry(socket, after: .seconds(Self.dialPauses[attempt])) {
+        } else if now + Links.synPauses[attempt] < deadline {
+            retry(socket, after: Links.synPauses[attempt]) {
                 $0.tcp.dial(socket, attempt: attempt + 1, until: deadline)
             }
         } else {
@@ -200,12 +196,11 @@ final class TCPNetwork {
 
     private func backOff(_ socket: TCPSocket) {
         socket.losses += 1
-        guard socket.losses <= (socket.state == .closing ? Self.maxOrphanRetransmissions : Links.maxRetransmissions)
-        else {
+        let link = LinkEnds(source: socket.machine, target: socket.remote)
+        guard let pause = links.backoff(on: link, losses: socket.losses, isOrphan: socket.state == .closing) else {
             return socket.state == .closing ? remove(socket) : fail(socket, .timeout, after: .zero)
         }
 
-        let pause = links.retransmissionTimeout(from: socket.machine, to: socket.remote, losses: socket.losses)
         retry(socket, after: pause) { $0.tcp.transmit(from: socket) }
     }
 
@@ -258,7 +253,7 @@ final class TCPNetwork {
         guard socket.isUsable else { return }
 
         let onFailure = socket.onFailure
-        if failure == .timeout, socket.losses <= Links.maxRetransmissions {
+        if failure == .timeout, socket.losses <= Links.maxLosses {
             close(socket)
         } else {
             remove(socket)

@@ -1,21 +1,34 @@
 // SPDX-License-Identifier: MIT
 
-/// Runs the agents' HTTP and TCP checks on the virtual network.
+/// Runs the agents' HTTP and TCP checks on the `ClientNetwork`.
 final class VirtualProbes {
-    fileprivate let driver: EmbeddedWorld
-    fileprivate let network: VirtualNetwork
+    fileprivate let network: ClientNetwork
     private let evidence: SimulationEvidence
+    /// The advice for a check whose target is not in the simulation.
+    private let cure: String
     private var running: [ProbeID: any ExternalTask] = [:]
-    /// The targets that nothing in the simulation had when they were checked.
-    fileprivate var unknownTargets: Set<VirtualAddress> = []
+    /// The targets that have refused a check.
+    fileprivate var refusedTargets: Set<VirtualAddress> = []
 
-    init(on driver: EmbeddedWorld, network: VirtualNetwork, evidence: SimulationEvidence) {
-        self.driver = driver
+    fileprivate var driver: any WorldDriver { network.driver }
+
+    init(on network: ClientNetwork, evidence: SimulationEvidence, cure: String) {
         self.network = network
         self.evidence = evidence
+        self.cure = cure
     }
 
-    func start(_ request: ProbeRequest, as id: ProbeID) {
+    /// Performs an effect if it concerns a probe. Otherwise returns false.
+    func perform(_ effect: Effect) -> Bool {
+        switch effect {
+        case .probe(let id, let request): start(request, as: id)
+        case .cancelProbe(let id): cancel(id)
+        default: return false
+        }
+        return true
+    }
+
+    private func start(_ request: ProbeRequest, as id: ProbeID) {
         guard let agent = driver.world.cluster.probes.agent(of: id) else { return }
 
         let context = Context(id, by: agent, timeout: request.effectiveTimeout, in: self)
@@ -29,17 +42,16 @@ final class VirtualProbes {
         task?.start()
     }
 
-    func cancel(_ id: ProbeID) {
+    private func cancel(_ id: ProbeID) {
         let task = running.removeValue(forKey: id)
         task?.cancel()
     }
 
     /// Cancels all probes. A check whose target never was in the simulation makes the run inconclusive.
     func close() {
-        for target in unknownTargets.filter({ !network.isInside($0) }).map(\.text).sorted() {
+        for target in refusedTargets.filter({ !network.hasHadServer(at: $0) }).map(\.text).sorted() {
             evidence.openGap(
-                "a health check failed because nothing in the simulation ever listened at \(target): "
-                    + "start that server in the test, at localhost or at its agent's address"
+                "a health check failed because nothing in the simulation ever listened at \(target): \(cure)"
             )
         }
 
@@ -102,23 +114,24 @@ private final class Context: TaskContext {
         }
 
         target = address.text
-        socket = probes.network.connect(to: address, as: .init(agent: agent)) { [self] event in
+        socket = probes.network.connect(to: address, as: .init(agent: agent, isHealthCheck: true)) { [self] event in
             switch event {
             case .connected(let from):
                 source = from
                 dial.firstBytes.map { socket?.send(.data($0)) }
                 onEvent(.ready)
-            case .refused(let isOutside):
-                if isOutside {
-                    probes.unknownTargets.insert(address)
+            case .failed(let failure) where source == nil:
+                if failure == .refused {
+                    probes.refusedTargets.insert(address)
                 }
-                failed("dial tcp \(target): connect: connection refused")
+                failed("dial tcp \(target): connect: \(failure.rawValue)")
             case .data(let bytes):
                 onEvent(.received(bytes))
             case .eof:
                 onEvent(.ended)
-            case .reset:
-                onEvent(.failed("read tcp \(source?.text ?? "")->\(target): read: connection reset by peer"))
+            case .failed(let failure):
+                let reason = failure.rawValue + (failure == .reset ? " by peer" : "")
+                onEvent(.failed("read tcp \(source?.text ?? "")->\(target): read: \(reason)"))
             }
         }
     }

@@ -1,0 +1,58 @@
+# SPDX-License-Identifier: MIT
+"""Socket options and errors on the simulated network."""
+
+import asyncio
+import errno
+import socket
+import sys
+import time
+
+import httpx
+import pytest
+
+simulation = pytest.mark.consul_simulation(clients=2, allow_inconclusive=True)
+
+
+def enable_keep_alive(sock):
+    sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+    sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, 30)
+    sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, 15)
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="uses Linux's socket options")
+@pytest.mark.parametrize(
+    ("when", "code", "seconds"),
+    [
+        ("before connect", errno.ETIMEDOUT, 165),
+        ("after connect", errno.ETIMEDOUT, 165),
+        ("never", errno.ECONNRESET, 900),
+    ],
+)
+@simulation
+async def test_keep_alive_ends_a_half_open_connection(sim, when, code, seconds):
+    sim.faults.trigger("half_open", on="read")
+    with socket.socket() as sock:
+        if when == "before connect":
+            enable_keep_alive(sock)
+        sock.connect(("localhost", 8500))
+        if when == "after connect":
+            enable_keep_alive(sock)
+
+        start = time.monotonic()
+        sock.sendall(b"GET /v1/kv/a?index=999 HTTP/1.1\r\nHost: a\r\n\r\n")
+        with pytest.raises(OSError, match=f"Errno {code}"):
+            sock.recv(1)
+        assert round(time.monotonic() - start) == seconds
+
+
+@simulation
+async def test_an_agent_moves_to_its_new_address(sim):
+    agent = sim.clients[1]
+    old = agent.host
+    sim.faults.restart("c2", wipe_data=True, new_address=True)
+    await asyncio.sleep(5)
+
+    assert agent.host == socket.gethostbyname("c2") != old
+    assert httpx.get(agent.url + "/v1/agent/self").json()["Member"]["Addr"] == agent.host
+    with socket.socket() as sock:
+        assert sock.connect_ex((old, 8500)) == errno.ETIMEDOUT

@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: MIT
+
+/// The source and the destination of a client's connection. It tells the journal what the network does to the client's
+/// requests, which their receiver can't see.
+final class ClientConnection {
+    let owner: VirtualSocket.Owner
+    var destination: ClientNetwork.Destination?
+    /// The request, if it is known before it arrives.
+    var request: Request?
+    /// True once the client has closed the connection, or has got an error.
+    private(set) var isClosed = false
+    /// True if the trigger `half_open` has broken the connection.
+    private(set) var isHalfOpen = false
+
+    private let world: World
+    private let address: String
+    /// The number of the journal's record for a request that a fault holds up on its way.
+    private var stalled: UInt64?
+    /// The same for a request that has arrived, until the client has its response.
+    private var unanswered: UInt64?
+    private var isResponseStalled = false
+
+    var isStalled: Bool { stalled != nil }
+    private var journal: Journal { world.cluster.journal }
+    private var now: Instant { world.cluster.now }
+
+    private static let maxRequestLine = 2_048
+
+    init(of owner: VirtualSocket.Owner, at address: String, in world: World) {
+        self.owner = owner
+        self.address = address
+        self.world = world
+    }
+
+    /// The port, if it is not that of an agent or a service instance.
+    private var userPort: Int? {
+        if case .port(let address, _)? = destination?.kind { address.port } else { nil }
+    }
+
+    /// Returns the request that stands for an attempt in the journal; nil for a health check or a dead process.
+    private func attempt(sending bytes: [UInt8] = []) -> Request? {
+        guard !owner.isHealthCheck else { return nil }
+
+        var attempt = request
+        let words = bytes.prefix(Self.maxRequestLine).split(separator: UInt8(ascii: " "), maxSplits: 2)
+        if userPort == nil, words.count == 3, words[2].starts(with: "HTTP/".utf8) {
+            let line = words.map { String(decoding: $0, as: UTF8.self) }
+            attempt = Request(method: line[0], target: line[1], headers: [], body: [])
+        }
+
+        let path = userPort.map { "/:\($0)" } ?? "/"
+        attempt = attempt ?? Request(method: HTTPMethod.tcp.name, target: path, headers: [], body: [])
+        attempt?.remoteAddress = address
+        attempt?.sender = owner.sender
+        return attempt.flatMap { world.isFromDeadProcess($0) ? nil : $0 }
+    }
+
+    // MARK: Requests
+
+    /// Records that a fault has delayed or dropped a SYN or data of the client.
+    func recordStalledRequest(_ bytes: [UInt8] = []) {
+        guard !isClosed, stalled == nil, let receiver = destination?.receiver, let request = attempt(sending: bytes)
+        else {
+            return
+        }
+        stalled = journal.recordStalledRequest(request, at: receiver, now: now)
+    }
+
+    /// Passes a request to the world.
+    func deliver(_ request: Request, id: RequestID, to receiver: Int) {
+        var request = request
+        request.isRouted = true
+        request.sender = owner.sender
+        if owner.isHealthCheck, !request.isOwn {
+            request.markAsOwn()
+        }
+        guard !world.isFromDeadProcess(request) else { return world.received(request, id: id, at: receiver) }
+
+        unanswered = journal.continuing(stalled.take()) { world.received(request, id: id, at: receiver) }
+        isHalfOpen = world.isHalfOpen(id)
+    }
+
+    /// Records a refused connection, unless one of the user's own servers has closed its port.
+    func recordRefusal(byFirewall: Bool) {
+        guard let destination, userPort == nil, let request = attempt() else {
+            if byFirewall {
+                recordStalledRequest()
+            }
+            return recordFailure(.refused)
+        }
+
+        let receiver = destination.receiver ?? 0
+        _ = journal.continuing(stalled.take()) {
+            if case .formerLocation(let location) = destination.kind {
+                world.recordMissedCall(location, by: address, request: request)
+            } else if let instance = world.cluster.instances[receiver] {
+                world.recordMissedCall(instance.location, by: address, request: request)
+            } else {
+                world.recordRefusal(of: request, at: receiver)
+            }
+        }
+    }
+
+    // MARK: Responses
+
+    /// Records that a fault has delayed or dropped data of the server, or the end of its connection.
+    func recordStalledResponse() {
+        guard !isClosed else { return }
+        guard userPort == nil else { return recordStalledRequest() }
+        guard let unanswered, !isResponseStalled else { return }
+
+        isResponseStalled = true
+        journal.recordNetworkError("the response is stuck in the network", of: unanswered, endedAt: nil)
+    }
+
+    /// Records that the client has received all that the server has sent.
+    func recordResponse() {
+        if userPort != nil, let number = stalled.take() {
+            journal.recordNetworkError("delayed by the network", of: number, endedAt: now)
+        }
+        guard let number = unanswered else { return }
+
+        let isComplete = journal.hasEnded(number)
+        if isResponseStalled {
+            isResponseStalled = false
+            journal.recordNetworkError(nil, of: number, endedAt: isComplete ? now : nil)
+        }
+        if isComplete {
+            unanswered = nil
+        }
+    }
+
+    // MARK: Ending
+
+    func recordFailure(_ failure: ClientNetwork.Failure) {
+        end(because: failure.rawValue)
+    }
+
+    /// Records that the client has closed the connection.
+    func close() {
+        if let link = destination?.link, unanswered != nil,
+            !world.cluster.links.passesBothWays(.other, between: link.source, and: link.target)
+        {
+            isResponseStalled = true
+        }
+
+        // Otherwise, the receiver records the disconnect.
+        if !isResponseStalled {
+            unanswered = nil
+        }
+        end(because: "stuck in the network until the client gave up")
+    }
+
+    private func end(because error: String) {
+        guard !isClosed else { return }
+
+        isClosed = true
+        if let number = unanswered.take() {
+            journal.recordNetworkError(error, of: number, endedAt: now)
+        }
+        if let number = stalled.take() {
+            journal.recordNetworkError(error, of: number, endedAt: now)
+            destination?.receiver.flatMap { world.cluster.instances[$0] }?.calls.add(at: now)
+        }
+    }
+}

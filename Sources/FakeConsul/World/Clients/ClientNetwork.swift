@@ -1,0 +1,337 @@
+// SPDX-License-Identifier: MIT
+
+/// Connects clients to agents, service instances and the servers of the user's code. It decides whether and when their
+/// packets arrive, by the rules of `Links`.
+///
+/// Each agent has a machine with the agent's address, on which it listens at the same HTTP port. A declared process and
+/// a health check send from such a machine. All other clients are outside the cluster: like real sockets, they reach
+/// every agent, and only their links to service instances can fail.
+final class ClientNetwork {
+    enum Target {
+        case address(VirtualAddress)
+        /// An agent or a service instance, at whichever address it has.
+        case receiver(Int)
+        /// The first agent of the first datacenter that is running.
+        case anyAgent
+    }
+
+    /// The place that a target stands for at one moment.
+    struct Destination {
+        enum Kind {
+            /// The HTTP port of an agent or a service instance.
+            case http
+            /// An address from which the service instance has moved.
+            case formerLocation(String)
+            /// The address of a machine that has been replaced, at which nothing responds.
+            case formerMachine
+            /// Any other port, at which only the user's code can listen.
+            case port(VirtualAddress, Listener?)
+        }
+
+        let kind: Kind
+        /// The agent or the service instance that the address belongs to.
+        let receiver: Int?
+        /// The link whose faults apply; nil within a machine.
+        var link: LinkEnds?
+    }
+
+    struct Listener {
+        let id: Int
+        let address: VirtualAddress
+        let owner: VirtualSocket.Owner
+        let accept: (VirtualSocket, _ client: VirtualAddress) -> Void
+    }
+
+    enum Failure: String, Error {
+        case refused = "connection refused"
+        case reset = "connection reset"
+        case timedOut = "connection timed out"
+    }
+
+    /// The outcome of a packet and its acknowledgement. The times are zero on a healthy link.
+    enum Transmission {
+        /// `back` is nil if the acknowledgement is lost.
+        case delivered(there: Duration, back: Duration?)
+        case rejected
+        case lost
+    }
+
+    let driver: any WorldDriver
+    let agentPort: Int
+    private(set) lazy var http = VirtualHTTPServer(on: driver)
+    /// The agent that the test itself reaches at `localhost`.
+    private(set) lazy var defaultAgent = cluster.agents.first { !$0.identity.isServer }?.number ?? 0
+
+    private let hasLatency: Bool
+    private var listeners: [Listener] = []
+    /// The addresses of all listeners so far, including closed ones.
+    private var usedAddresses: Set<VirtualAddress> = []
+    private var connectionCount = 0
+    private var random = SeededRandom(seed: 0)
+    private var seededAt = Instant.latest
+
+    var world: World { driver.world }
+    var cluster: Cluster { driver.world.cluster }
+
+    private static let latency = Duration.microseconds(50)..<Duration.milliseconds(1)
+    private static let ephemeralPorts = 32_768..<61_000
+
+    /// - Parameter hasLatency: true if packets take time even on a healthy link. Without that, a client that retries
+    ///   without a delay keeps a virtual clock from moving, and concurrent responses never overtake each other.
+    init(on driver: any WorldDriver, hasLatency: Bool) {
+        self.driver = driver
+        self.hasLatency = hasLatency
+        let port = driver.world.cluster.agents[0].configuration.ports.http
+        agentPort = port > 0 ? port : 8500
+    }
+
+    // MARK: Packets
+
+    static func transmit(over link: LinkEnds, in links: Links, using random: inout SeededRandom) -> Transmission {
+        guard !links.isHealthy else { return .delivered(there: .zero, back: .zero) }
+
+        let delay = { (time: Duration) in time > links.defaultQuality.latency ? time : .zero }
+        switch links.outcome(of: .other, from: link.source, to: link.target, using: &random) {
+        case .rejected:
+            return .rejected
+        case .lost:
+            return .lost
+        case .delivered(let there):
+            let reply = links.outcome(of: .other, from: link.target, to: link.source, using: &random)
+            guard case .delivered(let back) = reply else { return .delivered(there: delay(there), back: nil) }
+            return .delivered(there: delay(there), back: delay(back))
+        }
+    }
+
+    func transmit(over link: LinkEnds?) -> Transmission {
+        guard let link else { return .delivered(there: .zero, back: .zero) }
+        reseed()
+        return Self.transmit(over: link, in: cluster.links, using: &random)
+    }
+
+    /// Returns the time that a packet takes on a healthy link.
+    func nextLatency() -> Duration {
+        guard hasLatency else { return .zero }
+        reseed()
+        return random.duration(in: Self.latency)
+    }
+
+    /// Restarts the random stream at every instant, so that leaving out a fault doesn't shift all later latencies.
+    private func reseed() {
+        let now = cluster.now
+        if seededAt != now {
+            seededAt = now
+            random = SeededRandom(seed: ~(cluster.random.seed &+ UInt64(truncatingIfNeeded: now.nanoseconds)))
+        }
+    }
+
+    /// Calls `work` after a delay. Without latencies, a delay of zero doesn't wait for the clock, which may be paused.
+    func after(_ delay: Duration, _ work: @escaping () -> Void) {
+        if hasLatency || delay > .zero {
+            driver.after(delay, work)
+        } else {
+            work()
+        }
+    }
+
+    // MARK: Addresses
+
+    func add(_ listener: Listener) {
+        listeners.append(listener)
+        usedAddresses.insert(listener.address)
+    }
+
+    func removeListeners(where predicate: (Listener) -> Bool) {
+        listeners.removeAll(where: predicate)
+    }
+
+    /// Returns true if the address belongs to the simulation, even if nothing listens there now.
+    func isInside(_ address: VirtualAddress) -> Bool {
+        hasHadServer(at: address) || address.host != VirtualAddress.localhost && agent(at: address.host) != nil
+    }
+
+    /// Returns true if an agent, a service instance or the user's code may have listened at the address.
+    func hasHadServer(at address: VirtualAddress) -> Bool {
+        if usedAddresses.contains(address) || cluster.instances.instance(at: address.text) != nil {
+            return true
+        }
+        guard address.host == VirtualAddress.localhost || agent(at: address.host) != nil else { return false }
+        return address.port == agentPort || usedAddresses.contains { $0.port == address.port }
+    }
+
+    private func agent(at host: String) -> (number: Int, isCurrent: Bool)? {
+        let agents = cluster.agents
+        if let agent = agents.first(where: { $0.identity.address == host })
+            ?? agents.first(where: { $0.name == host || $0.identity.nodeName == host })
+        {
+            return (agent.number, true)
+        }
+        return agents.first { $0.formerAddresses.contains(host) }.map { ($0.number, false) }
+    }
+
+    /// Returns true if the target is the HTTP API of an agent.
+    func isAgent(_ target: Target) -> Bool {
+        switch target {
+        case .anyAgent: true
+        case .receiver(let number): number < Instance.first
+        case .address(let address): address.port == agentPort && cluster.instances.instance(at: address.text) == nil
+        }
+    }
+
+    private func resolve(_ target: Target, from owner: VirtualSocket.Owner) -> Destination {
+        var destination =
+            switch target {
+            case .address(let address): resolve(address, from: owner)
+            case .receiver(let number): Destination(kind: .http, receiver: number)
+            case .anyAgent: Destination(kind: .http, receiver: firstAvailableAgent)
+            }
+
+        if let receiver = destination.receiver, receiver >= Instance.first || receiver != owner.agent ?? receiver {
+            destination.link = LinkEnds(
+                source: owner.agent.map(MachineID.init) ?? .outside,
+                target: MachineID(receiver)
+            )
+        }
+        return destination
+    }
+
+    private var firstAvailableAgent: Int? {
+        let datacenter = cluster.agents[0].identity.datacenter
+        return cluster.agents.first {
+            $0.identity.datacenter == datacenter && cluster.links[$0.machine] == .running && isListening($0.number)
+        }?.number
+    }
+
+    private func resolve(_ address: VirtualAddress, from owner: VirtualSocket.Owner) -> Destination {
+        let location = address.text
+        if let instance = cluster.instances.instance(at: location) {
+            let isCurrent = instance.location == location
+            return Destination(kind: isCurrent ? .http : .formerLocation(location), receiver: instance.number)
+        }
+
+        let isLocal = address.host == VirtualAddress.localhost
+        guard let (machine, isCurrent) = isLocal ? (owner.agent ?? defaultAgent, true) : agent(at: address.host) else {
+            let listener = listeners.first { $0.address == address }
+            return Destination(kind: .port(address, listener), receiver: listener?.owner.agent)
+        }
+        guard isCurrent else { return Destination(kind: .formerMachine, receiver: machine) }
+        guard address.port != agentPort else { return Destination(kind: .http, receiver: machine) }
+
+        let host = isLocal ? address.host : cluster.agents[machine].identity.address
+        let listener = listeners.first {
+            $0.address.port == address.port && $0.owner.agent ?? machine == machine
+                && ($0.address.host == host || $0.address.host == VirtualAddress.anyHost)
+        }
+        return Destination(kind: .port(address, listener), receiver: machine)
+    }
+
+    private func isListening(_ receiver: Int) -> Bool {
+        cluster.links[MachineID(receiver)] != .dead && !world.isPortClosedByRule(receiver)
+            && !world.stoppedAgents.contains(receiver)
+    }
+
+    // MARK: Connecting
+
+    /// Sends SYNs until one is answered, the kernel gives up, or the client closes the connection.
+    ///
+    /// - Parameter completion: called when the result is decided, with the delay of the way back to the client.
+    func dial(
+        _ connection: ClientConnection,
+        to target: Target,
+        attempt: Int = 0,
+        completion: @escaping (Result<Destination, Failure>, _ back: Duration) -> Void
+    ) {
+        guard !connection.isClosed else { return }
+
+        let destination = resolve(target, from: connection.owner)
+        connection.destination = destination
+        guard attempt < Links.synPauses.count else {
+            connection.recordFailure(.timedOut)
+            return completion(.failure(.timedOut), .zero)
+        }
+
+        func retry() {
+            connection.recordStalledRequest()
+            after(Links.synPauses[attempt]) { [self] in
+                dial(connection, to: target, attempt: attempt + 1, completion: completion)
+            }
+        }
+
+        switch (transmit(over: destination.link), destination.kind) {
+        case (.rejected, _):
+            connection.recordRefusal(byFirewall: true)
+            completion(.failure(.refused), nextLatency())
+        case (.lost, _), (.delivered(_, nil), _), (_, .formerMachine):
+            retry()
+        case (.delivered(let there, let back?), _):
+            if there + back > .zero {
+                connection.recordStalledRequest()
+            }
+
+            let delay = there + nextLatency()
+            after(delay) { [self] in
+                guard !connection.isClosed else { return }
+
+                let current = delay > .zero ? resolve(target, from: connection.owner) : destination
+                guard current.link == destination.link, let isOpen = isPortOpen(at: current) else { return retry() }
+
+                connection.destination = current
+                if !isOpen {
+                    connection.recordRefusal(byFirewall: false)
+                }
+                completion(isOpen ? .success(current) : .failure(.refused), back)
+            }
+        }
+    }
+
+    /// Returns nil if there is no kernel that could answer.
+    private func isPortOpen(at destination: Destination) -> Bool? {
+        if let link = destination.link, !cluster.links.hasPower(link.target) {
+            return nil
+        }
+
+        return switch destination.kind {
+        case .http: destination.receiver.map(isListening) ?? false
+        case .formerLocation: false
+        case .formerMachine: nil
+        case .port(_, let listener): listener != nil
+        }
+    }
+
+    /// Starts to connect. The socket's first event is `connected` or `failed`.
+    func connect(
+        to address: VirtualAddress,
+        as owner: VirtualSocket.Owner,
+        onEvent: @escaping (VirtualSocket.Event) -> Void
+    ) -> VirtualSocket {
+        let address = address.asDestination
+        let client = nextClientAddress(of: owner, for: address)
+        let connection = ClientConnection(of: owner, at: client.text, in: world)
+        let socket = VirtualSocket(clientOf: connection, on: self)
+        socket.onEvent = onEvent
+
+        dial(connection, to: .address(address)) { [self] result, back in
+            switch result {
+            case .failure(let failure):
+                socket.receive(.failed(failure), after: back)
+            case .success(let destination):
+                socket.receive(.connected(from: client), after: back)
+                if case .port(_, let listener?) = destination.kind {
+                    listener.accept(socket.makePeer(listener.owner), client)
+                } else if let receiver = destination.receiver {
+                    http.accept(socket.makePeer(), from: client, at: receiver)
+                }
+            }
+        }
+        return socket
+    }
+
+    private func nextClientAddress(of owner: VirtualSocket.Owner, for server: VirtualAddress) -> VirtualAddress {
+        connectionCount += 1
+        let agent = server.host == VirtualAddress.localhost ? nil : owner.agent
+        return VirtualAddress(
+            host: agent.map { cluster.agents[$0].identity.address } ?? VirtualAddress.localhost,
+            port: Self.ephemeralPorts.lowerBound + connectionCount % Self.ephemeralPorts.count
+        )
+    }
+}
