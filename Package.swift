@@ -84,9 +84,9 @@ let package = Package(
         ),
         .testTarget(
             name: "FakeConsulTestingTests",
-            dependencies: ["FakeConsulTestSupport", "FakeConsulTesting", "Scenarios"]
+            dependencies: ["FakeConsul", "FakeConsulTestSupport", "FakeConsulTesting", "Scenarios"]
         ),
-        .testTarget(name: "ScenariosTests", dependencies: ["FakeConsulTestSupport", "Scenarios"]),
+        .testTarget(name: "ScenariosTests", dependencies: ["FakeConsul", "FakeConsulTestSupport", "Scenarios"]),
         .testTarget(
             name: "CommandTests",
             dependencies: ["FakeConsulTestSupport", "fake-consul", "FakeConsul", "Scenarios"]
