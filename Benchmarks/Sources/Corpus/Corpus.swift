@@ -108,9 +108,8 @@ import Foundation
                 Self.show(printsReports ? failure.report : "  \(failure.headline)")
             }
 
-            // A seed may draw only triggers that never fire. As with the trait, the other seeds make up for it.
-            let isFalseAlarm = failures.contains { !$0.report.contains("randomFaults injected no fault") }
-            hasPassed = hasPassed && !isFalseAlarm && failures.count < seeds.count
+            // As with the trait, half of the seeds must have evidence.
+            hasPassed = hasPassed && failures.allSatisfy(\.isInconclusive) && failures.count * 2 <= seeds.count
         }
         return hasPassed
     }

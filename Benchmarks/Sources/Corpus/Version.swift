@@ -15,6 +15,8 @@ struct Version: Sendable {
     struct Failure {
         let seed: Int
         let report: String
+        /// True if the seed only lacks evidence. The baseline has no constant for that error code.
+        let isInconclusive: Bool
 
         var headline: Substring { report.prefix { $0 != "\n" } }
         /// False if the run failed for another reason than one of the test's checks, such as an error in its setup.
@@ -36,7 +38,8 @@ struct Version: Sendable {
 
         for seed in seeds where search.failure == nil {
             let firstEnd = Mutex<Double?>(nil)
-            search.failure = await run(seed: seed) { firstEnd.withLock { $0 = $0 ?? Self.cpuTime } }
+            let failure = await run(seed: seed) { firstEnd.withLock { $0 = $0 ?? Self.cpuTime } }
+            search.failure = failure?.isInconclusive == true ? nil : failure
             search.untilFound = (firstEnd.withLock { $0 } ?? Self.cpuTime) - start
         }
 
@@ -73,7 +76,11 @@ struct Version: Sendable {
             }
             return nil
         } catch {
-            return Failure(seed: seed, report: "\(error)")
+            return Failure(
+                seed: seed,
+                report: "\(error)",
+                isInconclusive: (error as? FakeConsulError)?.code.description == "inconclusive"
+            )
         }
     }
 
