@@ -29,6 +29,7 @@ extension FakeConsul {
     /// - Parameters:
     ///   - timeLimit: the virtual time after which a body that hasn't returned fails.
     ///   - allowsInconclusive: true to return the report of a run that lacks evidence, instead of throwing.
+    ///   - allowsRetryStorms: true to accept code that repeats a failing request 1,000 times without a delay.
     ///   - function: the test's name for the command that reproduces a failed run, unless the simulation knows it.
     ///   - fileID: the caller's file, for error messages.
     ///   - line: the caller's line, for error messages.
@@ -41,6 +42,7 @@ extension FakeConsul {
     public func simulate(
         timeLimit: Duration = .seconds(3600),
         allowsInconclusive: Bool = false,
+        allowsRetryStorms: Bool = false,
         function: String = #function,
         fileID: StaticString = #fileID,
         line: UInt = #line,
@@ -58,6 +60,13 @@ extension FakeConsul {
         }
 
         let callSite = CallSite(fileID, line)
+        let body: @Sendable (Simulation) async throws -> Void = { sim in
+            if !allowsRetryStorms {
+                sim.run.detectRetryStorms()
+            }
+            try await body(sim)
+        }
+
         options.seedRun?.beginSimulation()
         let outcome = try await runOnce(body, at: callSite, settings, timeLimit: timeLimit)
         try await checkEvidence(of: outcome, allowsInconclusive: allowsInconclusive)
@@ -80,7 +89,8 @@ extension FakeConsul {
 
     /// Starts a cluster, runs your own code inside it, and stops it.
     ///
-    /// The run is the same as with ``simulate(timeLimit:allowsInconclusive:function:fileID:line:_:)``. Without the
+    /// The run is the same as with
+    /// ``simulate(timeLimit:allowsInconclusive:allowsRetryStorms:function:fileID:line:_:)``. Without the
     /// trait, a failed `#expect` doesn't end the run and isn't shrunk, so use `always` and `eventually`.
     ///
     /// - Returns: the summary of the run.
@@ -90,6 +100,7 @@ extension FakeConsul {
         _ options: Options,
         timeLimit: Duration = .seconds(3600),
         allowsInconclusive: Bool = false,
+        allowsRetryStorms: Bool = false,
         function: String = #function,
         fileID: StaticString = #fileID,
         line: UInt = #line,
@@ -101,6 +112,7 @@ extension FakeConsul {
             try await $0.simulate(
                 timeLimit: timeLimit,
                 allowsInconclusive: allowsInconclusive,
+                allowsRetryStorms: allowsRetryStorms,
                 fileID: fileID,
                 line: line,
                 body

@@ -2,7 +2,7 @@
 
 extension FakeConsul {
     /// The inside of a simulation, as the body of
-    /// ``FakeConsul/simulate(timeLimit:allowsInconclusive:function:fileID:line:_:)`` sees it.
+    /// ``FakeConsul/simulate(timeLimit:allowsInconclusive:allowsRetryStorms:function:fileID:line:_:)`` sees it.
     ///
     /// All tasks of a simulation share one thread, and alternate only where they suspend. The closures that you pass to
     /// it therefore don't have to be `Sendable`, and can share the body's variables.
@@ -42,8 +42,8 @@ extension FakeConsul {
         }
 
         /// Fails the simulation as soon as the condition is false. From now on, it is checked whenever a task suspends,
-        /// and after every event. Up to 10 ms of messages between agents count as one event, unless they change a
-        /// role, a member or the data.
+        /// after every event, and at least every second. Up to 10 ms of messages between agents count as one event,
+        /// unless they change a role, a member or the data.
         public func always(
             _ name: String,
             fileID: StaticString = #fileID,
@@ -59,8 +59,9 @@ extension FakeConsul {
 
         /// Fails the simulation as soon as the condition is false or throws. Use this form to read the state of actors.
         ///
-        /// From now on, the condition is checked after every event, once all tasks wait. No other task runs during the
-        /// check, unless the condition itself sleeps or sends a request. Such a condition is checked every 100 ms.
+        /// From now on, the condition is checked after every event and at least every second, once all tasks wait. No
+        /// other task runs during the check, unless the condition itself sleeps or sends a request. Such a condition is
+        /// checked every 100 ms.
         ///
         /// It is checked once more after the body has returned. The run is inconclusive if that check doesn't complete,
         /// or if one check takes more than 30 seconds or most of the run.
@@ -105,8 +106,8 @@ extension FakeConsul {
             let subject = name.map(GoQuote.quote) ?? "the condition"
             let message = "\(subject) was still false after \(GoDuration.format(limit))"
             // A timer, because the condition itself may be waiting when the time is up.
-            let timer = run.fail(.check(message, at: callSite.description), after: limit)
-            defer { run.cancel(timer) }
+            let cancelTimer = run.fail(.check(message, at: callSite.description), after: limit)
+            defer { cancelTimer() }
 
             let gap = run.evidence.openGap("\(subject) (\(callSite)) was never true: await it in the body")
 

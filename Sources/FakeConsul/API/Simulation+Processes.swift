@@ -4,12 +4,13 @@ extension FakeConsul.Simulation {
     /// A process of your application, which faults can freeze, kill and restart.
     ///
     /// The value that the process's closure receives stands for one incarnation, from a start until its death. The
-    /// value that ``FakeConsul/Simulation/process(_:on:fileID:line:_:)`` returns stands for whichever is the latest.
+    /// value that ``FakeConsul/Simulation/process(_:on:restart:fileID:line:_:)`` returns stands for the latest one.
     public struct Process: ConsulAPI {
         /// A connection to the agent on the process's machine.
         public fileprivate(set) var transport: FakeConsul.Transport
         fileprivate let process: SimulatedProcess
         fileprivate let run: SimulationRun
+        fileprivate let mayExit: Bool
 
         /// The name by which faults select the process, and reports mention it.
         public var name: String { process.name }
@@ -33,6 +34,31 @@ extension FakeConsul.Simulation {
             let isInside = run.admitsCurrentTask("made a random number generator", at: CallSite(fileID, line))
             return SeededGenerator(random: isInside ? process.makeRandom(seed: seed) : SeededRandom(seed: seed))
         }
+
+        /// Ends the process with all its tasks, like the C function `exit`. Call it from one of those tasks.
+        ///
+        /// The simulation fails unless the process has a ``RestartPolicy``.
+        ///
+        /// - Throws: `CancellationError`, after the run has ended.
+        public func exit(_ status: Int, fileID: StaticString = #fileID, line: UInt = #line) async throws -> Never {
+            let callSite = CallSite(fileID, line)
+            try run.checkCurrentTask(waitingFor: "an exit", at: callSite)
+            if !mayExit {
+                let message = "the process \(GoQuote.quote(name)) exited. To allow that, pass restart: to sim.process"
+                run.fail(.check(message, at: callSite.description))
+            }
+
+            try end(status: status)
+            // The scheduler holds a task of a dead process where it suspends.
+            try await clock.sleep(for: .nanoseconds(1))
+            throw CancellationError()
+        }
+
+        fileprivate func end(status: Int, reason: String = "") throws(FakeConsulError) {
+            if isRunning {
+                try run.host.perform(.exitApplication(name, status: status, reason: reason))
+            }
+        }
     }
 
     /// Starts a process of your application on the machine of an agent.
@@ -45,14 +71,18 @@ extension FakeConsul.Simulation {
     /// ```
     ///
     /// Every task that `main` starts belongs to the process, even after `main` has returned. While the process is
-    /// frozen, its tasks don't run, and they see their timers and responses late. When it is killed, they are
-    /// cancelled, and nothing that they send reaches Consul any more. The end of the run kills it, too.
+    /// frozen, its tasks don't run, and they see their timers and responses late. When it is killed, they stop
+    /// where they are. They are only cancelled after the run, so their cleanup has no effect on it.
     ///
-    /// The simulation fails if `main` throws before the process is killed, or if the name is invalid or taken.
+    /// With a restart policy, the process exits when `main` ends: with status 0 if it returns, and 1 if it throws. A
+    /// failed expectation still fails the simulation.
+    ///
+    /// The simulation fails if `main` throws without such a policy, or if the name is invalid or taken.
     ///
     /// - Parameters:
     ///   - name: the name for faults and reports. No other process, agent or service may have it.
     ///   - agent: the agent on the same machine.
+    ///   - restart: when to start the process again after it has exited by itself; nil if it must not exit.
     ///   - fileID: the caller's file, for error messages.
     ///   - line: the caller's line, for error messages.
     ///   - main: the process's code. It runs again after each restart, so create the process's state inside it.
@@ -61,20 +91,41 @@ extension FakeConsul.Simulation {
     public func process(
         _ name: String,
         on agent: FakeConsul.Agent,
+        restart: RestartPolicy? = nil,
         fileID: StaticString = #fileID,
         line: UInt = #line,
         _ main: @escaping (Process) async throws -> Void
     ) -> Process {
         let callSite = CallSite(fileID, line)
-        let handle = Process(transport: agent.transport, process: SimulatedProcess(name), run: run)
+        let handle = Process(
+            transport: agent.transport,
+            process: SimulatedProcess(name),
+            run: run,
+            mayExit: restart != nil
+        )
         guard run.admitsCurrentTask("declared a process", at: callSite), run.isRunning else { return handle }
 
         handle.process.supervise(in: run) { incarnation in
             var process = handle
             process.transport.process = incarnation
-            try await main(process)
+            guard process.mayExit else { return try await main(process) }
+
+            do {
+                try await main(process)
+            } catch let error where !Self.isFailureOfTest(error) {
+                return try process.end(status: 1, reason: "\(error)")
+            }
+            try process.end(status: 0)
         }
-        run.declare(handle.process, at: agent.transport.agent ?? 0, callSite)
+        run.declare(handle.process, at: agent.transport.agent ?? 0, restart: restart ?? .never, callSite)
         return handle
+    }
+
+    /// Returns true for an error of a test framework or of a misused simulation, which no real process could get.
+    private static func isFailureOfTest(_ error: any Error) -> Bool {
+        if let error = error as? FakeConsulError {
+            return [.invalidArgument, .inconclusive, .simulationFailed].contains(error.code)
+        }
+        return ["Testing.", "XCTest"].contains(where: String(reflecting: type(of: error)).hasPrefix)
     }
 }

@@ -9,17 +9,24 @@ extension FakeConsul.Simulation {
     ///
     /// ```swift
     /// try await sim.randomFaults(for: .seconds(600))
+    /// try await sim.randomFaults(without: [.sessionLoss], for: .seconds(600))
     /// try await sim.randomFaults(RandomFault.defaults + RandomFault.dataLoss, for: .seconds(600))
     /// ```
     ///
     /// - Parameters:
     ///   - kinds: the kinds of faults to pick from. List a kind twice to pick it twice as often.
+    ///   - excluded: the kinds to leave out, for example to search on after a finding that you accept.
     ///   - duration: how long to inject faults, in virtual time. At most 24 hours.
     /// - Throws: ``FakeConsulError`` if a fault does not apply to this cluster or the duration is out of range, or
     ///   `CancellationError`.
-    public func randomFaults(_ kinds: [RandomFault] = RandomFault.defaults, for duration: Duration) async throws {
+    public func randomFaults(
+        _ kinds: [RandomFault] = RandomFault.defaults,
+        without excluded: [RandomFault] = [],
+        for duration: Duration
+    ) async throws {
         try run.checkCurrentTask(waitingFor: "random faults", at: nil)
         try FaultSchedule.checkDuration(duration, field: "duration")
+        let kinds = try RandomFault.select(kinds, without: excluded)
 
         let goal = run.evidence.declareSchedule()
         let end = clock.now + duration

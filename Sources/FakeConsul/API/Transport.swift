@@ -34,7 +34,11 @@ extension FakeConsul {
                 if request.isOwn, role == .body {
                     host.loop.simulation?.evidence.countHelperRequest()
                 }
-                return try ClientExchange(request, on: host, completion: resume).start()
+                let exchange = ClientExchange(request, on: host) {
+                    host.loop.simulation?.log.recordDelivery()
+                    resume($0)
+                }
+                return try exchange.start()
             }
         }
 

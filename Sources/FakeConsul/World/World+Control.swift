@@ -17,7 +17,9 @@ package indirect enum ControlOperation: Sendable {
     /// Adds instances of a service that are already running, on the machine of the agent with this number.
     case addInstances(Int, service: String, tags: [String], agent: Int)
     /// Declares an application process on the machine of the agent with this number, and starts it.
-    case addApplication(String, agent: Int)
+    case addApplication(String, agent: Int, restart: RestartPolicy = .never)
+    /// Ends an application process at its own request. The reason is for reports, and may be empty.
+    case exitApplication(String, status: Int, reason: String)
     /// Destroys the machines of the agents with these numbers, with their instances. Nothing can undo that.
     case destroyMachines([Int])
     case clearJournal
@@ -104,8 +106,10 @@ extension World {
             result.candidates = try cluster.forceElection(of: selector)
         case .addInstances(let count, let service, let tags, let agent):
             try addInstances(count, of: service, tags: tags, at: agent)
-        case .addApplication(let name, let agent):
-            try cluster.addApplication(name, at: agent)
+        case .addApplication(let name, let agent, let restart):
+            try cluster.addApplication(name, at: agent, restart: restart)
+        case .exitApplication(let name, let status, let reason):
+            try cluster.exitApplication(name, status: status, reason: reason)
         case .destroyMachines(let agents):
             destroyMachines(of: Set(agents))
         case .clearJournal:
@@ -271,7 +275,8 @@ extension ControlOperation: BinaryCodable {
                 throw FakeConsulError("only random faults that have not ended can be resumed")
             }
         case .elect(let selector): _ = try AgentSelector(selector.description)
-        case .undo, .heal, .addInstances, .addApplication, .destroyMachines, .clearJournal: break
+        case .addApplication(_, _, let restart): try restart.validate()
+        case .undo, .heal, .addInstances, .exitApplication, .destroyMachines, .clearJournal: break
         }
     }
 
@@ -284,8 +289,9 @@ extension ControlOperation: BinaryCodable {
         case .addInstances(let count, let service, let tags, let agent): writer.enumCase(4, count, service, tags, agent)
         case .clearJournal: writer.enumCase(5)
         case .destroyMachines(let agents): writer.enumCase(6, agents)
-        case .addApplication(let name, let agent): writer.enumCase(7, name, agent)
+        case .addApplication(let name, let agent, let restart): writer.enumCase(7, name, agent, restart)
         case .injectSchedule(let injection, let omitted): writer.enumCase(8, injection.body, omitted)
+        case .exitApplication(let name, let status, let reason): writer.enumCase(9, name, status, reason)
         case .resumeSchedule(let injection, let elapsed): writer.enumCase(10, injection.body, elapsed)
         }
     }
@@ -320,9 +326,11 @@ extension ControlOperation: BinaryCodable {
         case 6:
             self = .destroyMachines(try reader.value())
         case 7:
-            self = .addApplication(try reader.value(), agent: try reader.value())
+            self = .addApplication(try reader.value(), agent: try reader.value(), restart: try reader.value())
         case 8:
             self = .injectSchedule(try Self.injection(from: &reader), omitting: try reader.value())
+        case 9:
+            self = .exitApplication(try reader.value(), status: try reader.value(), reason: try reader.value())
         case 10:
             self = .resumeSchedule(try Self.injection(from: &reader), after: try reader.value())
         case let kind:

@@ -5,7 +5,19 @@ import FakeConsul
 /// Implements `-sim-random-faults`.
 extension AgentProcess: ResetDelegate {
     private var randomFaults: Injection? {
-        randomFaultsDuration.map { Injection(.randomFaults(seed: seed), lifetime: $0) }
+        randomFaultsDuration.map { Injection(.randomFaults(randomFaultKinds, seed: seed), lifetime: $0) }
+    }
+
+    static func randomFaultKinds(without names: [String]) throws(FakeConsulError) -> [RandomFault] {
+        do throws(FakeConsulError) {
+            var excluded: [RandomFault] = []
+            for name in names {
+                excluded += try RandomFault.read(.string(name), at: "")
+            }
+            return try RandomFault.select(RandomFault.defaults, without: excluded)
+        } catch {
+            throw FakeConsulError(error.reason, field: "-sim-random-faults-without")
+        }
     }
 
     /// Starts the random faults, if the flag is set. Call it when the agents are ready.
@@ -48,10 +60,12 @@ extension AgentProcess: ResetDelegate {
             return "\(name)=\(own.count { $0.isServer })+\(own.count { !$0.isServer })"
         }
 
+        let without = excludedFaults.isEmpty ? "" : " -without " + excludedFaults.joined(separator: ",")
         return """
             the random faults had seed \(seed). To save them as a scenario, and run your command in it:
               fake-consul run -sim-datacenters \(sizes.joined(separator: ",")) -- \
-            fake-consul sim random-faults -for \(GoDuration.format(duration)) -seed \(seed) -print > faults.hcl
+            fake-consul sim random-faults -for \(GoDuration.format(duration)) -seed \(seed)\(without) -print \
+            > faults.hcl
               fake-consul scenario run faults.hcl -- COMMAND
             """
     }

@@ -24,6 +24,8 @@ final class AgentProcess {
     var notifier = ServiceNotifier(socket: Environment["NOTIFY_SOCKET"])
     var isReady = false
     let randomFaultsDuration: Duration?
+    let excludedFaults: [String]
+    let randomFaultKinds: [RandomFault]
     var randomFaultsStart: Instant?
 
     /// Starts the agents and opens their listeners. They serve requests once `run` is called.
@@ -33,6 +35,7 @@ final class AgentProcess {
     ///   - scenarios: the scenarios that the web UI offers.
     ///   - configurationPaths: the configuration files and directories.
     ///   - randomFaultsDuration: how long to inject random faults once the agents are ready; nil for none.
+    ///   - excludedFaults: the names of the default kinds to leave out of those.
     ///   - watchStarter: starts the configuration's watches.
     ///   - replicationTimeouts: how long to wait for the other processes of the cluster.
     ///   - reload: reads the configuration again, for SIGHUP.
@@ -42,6 +45,7 @@ final class AgentProcess {
         scenarios: ScenarioLibrary? = nil,
         configurationPaths: [String] = [],
         randomFaultsDuration: Duration? = nil,
+        excludedFaults: [String] = [],
         watchStarter: WatchStarter? = nil,
         replicationTimeouts: ReplicationTimeouts = .init(),
         reload: @escaping () throws -> AgentConfiguration
@@ -52,6 +56,8 @@ final class AgentProcess {
         self.reload = reload
         self.configurationPaths = configurationPaths
         self.randomFaultsDuration = randomFaultsDuration
+        self.excludedFaults = excludedFaults
+        randomFaultKinds = try Self.randomFaultKinds(without: excludedFaults)
         self.watchStarter = watchStarter
         // `-sim-seed` must accept the seed that the process prints, and takes only 63 bits.
         seed = configuration.simulation.seed ?? SystemRandomNumberGenerator.seed() >> 1

@@ -112,6 +112,9 @@ enum AgentCommand {
     static func start(_ flags: AgentFlags) throws -> AgentProcess {
         let (configuration, warnings) = try Machine.load(flags)
         try configuration.checkBeforeStart()
+        if flags.randomFaultsDuration == nil, !flags.excludedFaults.isEmpty {
+            throw CommandError("-sim-random-faults-without: requires -sim-random-faults")
+        }
         // A join replaces this process's world, with its faults.
         if flags.randomFaultsDuration != nil, !(configuration.join.lan + configuration.join.wan).isEmpty {
             throw CommandError("-sim-random-faults: cannot be combined with a join; use `sim random-faults` after it")
@@ -123,6 +126,7 @@ enum AgentCommand {
             scenarios: .library,
             configurationPaths: flags.configurationPaths,
             randomFaultsDuration: flags.randomFaultsDuration,
+            excludedFaults: flags.excludedFaults,
             watchStarter: AgentWatches.start
         ) { try Machine.load(flags, copy: configuration.simulation.copy).configuration }
     }

@@ -35,6 +35,8 @@ extension AgentFlags {
             guard (try? FaultSchedule.checkDuration(randomFaultsDuration, field: "")) != nil else {
                 throw FormatError("must be a positive duration of at most 24h, such as 2m")
             }
+        case .excludedFaults:
+            excludedFaults += value.split(separator: ",").map(String.init)
         case .bool:
             values.set(entry.setting, to: .bool(try GoNumber.bool(value)))
         case .int:
@@ -79,7 +81,7 @@ extension AgentFlags {
 
 extension AgentFlags {
     enum Target: String {
-        case dev, path, format, fragment, randomFaults
+        case dev, path, format, fragment, randomFaults, excludedFaults
         case bool, int, uint, string
         /// A top-level list of the configuration.
         case list

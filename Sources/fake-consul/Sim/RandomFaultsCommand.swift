@@ -9,6 +9,9 @@ extension Subcommand {
         if !call.arguments.isEmpty {
             members.append(("kinds", .array(call.arguments.flatMap(randomKinds))))
         }
+        if !call.list("without").isEmpty {
+            members.append(("without", .array(call.list("without").flatMap(randomKinds))))
+        }
         for flag in ["seed", "for"] {
             if let text = call.values[flag] {
                 members.append((flag, .string(text)))

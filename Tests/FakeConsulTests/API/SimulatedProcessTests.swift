@@ -40,9 +40,9 @@ struct SimulatedProcessTests {
     }
 
     @Test(arguments: TaskKind.allCases)
-    func killedProcess_isCancelled_andItsCleanupIsLost(kind: TaskKind) async throws {
+    func killedProcess_cleansUpOnlyAfterTheRun(kind: TaskKind) async throws {
+        let attempts = Locked(0)
         try await simulate { sim in
-            let attempts = Locked(0)
             let cleanUp: @Sendable () async -> Void = {
                 _ = try? await sim.send("DELETE", "/v1/kv/a")
                 attempts { $0 += 1 }
@@ -62,10 +62,132 @@ struct SimulatedProcessTests {
             try await sim.clock.sleep(for: .seconds(1))
             try await sim.consul.inject(.crash("worker"))
             try await sim.clock.sleep(for: .seconds(1))
-            expectEqual(attempts { $0 }, 2)
+            expectEqual(attempts { $0 }, 0)
             expectEqual(try await sim.send("GET", "/v1/kv/a").status, 200)
         }
+        expectEqual(attempts { $0 }, 2)
     }
+
+    private actor Consumer {
+        private(set) var count = 0
+        private var waiter: UnsafeContinuation<Void, Never>?
+
+        func start(_ jobs: AsyncStream<Void>) {
+            Task {
+                for await _ in jobs {
+                    count += 1
+                }
+            }
+            Task {
+                await withUnsafeContinuation { waiter = $0 }
+                count += 1
+            }
+        }
+
+        func wake() {
+            waiter.take()?.resume()
+        }
+    }
+
+    @Test(arguments: [true, false])
+    func stoppedProcess_doesNoWorkOnAnActor_whichTheTestCanStillUse(isKilled: Bool) async throws {
+        try await simulate { sim in
+            let (jobs, feed) = AsyncStream<Void>.makeStream()
+            var consumers: [Consumer] = []
+            sim.process("worker", on: sim.servers[0]) { _ in
+                consumers.append(Consumer())
+                await consumers.last?.start(jobs)
+            }
+
+            try await sim.clock.sleep(for: .seconds(1))
+            try await sim.consul.inject(isKilled ? .crash("worker") : .pause("worker"), for: .seconds(10))
+            feed.yield()
+            await consumers[0].wake()
+            try await sim.clock.sleep(for: .seconds(5))
+            await expectEqual(consumers[0].count, 0)
+            try await sim.clock.sleep(for: .seconds(10))
+            await expectEqual(consumers[0].count, isKilled ? 0 : 2)
+        }
+    }
+
+    @Test func stoppedProcess_makesTheRunInconclusive_whenTheSelfTestFails() async throws {
+        let report = try await SimulationRun.loadRuntime.withValue({ nil }) {
+            try await simulate { sim in
+                sim.process("worker", on: sim.servers[0]) { try await $0.send("GET", "/v1/kv/a") }
+                try await sim.clock.sleep(for: .seconds(1))
+                try await sim.consul.inject(.crash("worker"))
+            }
+        }
+        expect(report.verdict.reason, contains: "\"worker\" may have worked while stopped")
+    }
+
+    // MARK: Exits
+
+    private struct LostLock: Error {}
+
+    @Test(arguments: [
+        (RestartPolicy.always, false, [0, 3, 6]), (.always.after(.seconds(4)), true, [0, 6]),
+        (.onFailure, true, [0, 3, 6]), (.onFailure, false, [0]), (.never, true, [0]),
+    ])
+    func process_restartsAsItsPolicySays(policy: RestartPolicy, fails: Bool, expected: [Int]) async throws {
+        try await simulate { sim in
+            let start = sim.clock.now
+            var starts: [Int] = []
+            sim.process("worker", on: sim.servers[0], restart: policy) { process in
+                starts.append(Int((process.clock.now - start).components.seconds))
+                try await process.clock.sleep(for: .seconds(2))
+                if fails {
+                    throw LostLock()
+                }
+            }
+            try await sim.clock.sleep(for: .seconds(7))
+            expectEqual(starts, expected)
+        }
+    }
+
+    @Test func exitedProcess_staysDown_untilItsMachineBoots() async throws {
+        try await simulate { sim in
+            var (starts, cleanups) = (0, 0)
+            sim.process("worker", on: sim.servers[0], restart: .never) { process in
+                starts += 1
+                defer { cleanups += 1 }
+                try await process.exit(3)
+            }
+
+            for (fault, expected) in [(Fault.pause(.machine("node1")), 1), (.crash(.machine("node1")), 2)] {
+                try await sim.clock.sleep(for: .seconds(1))
+                try await sim.consul.inject(fault, for: .seconds(1))
+                try await sim.clock.sleep(for: .seconds(5))
+                expectEqual([starts, cleanups], [expected, 0])
+            }
+        }
+    }
+
+    @Test func timeline_showsWhyAProcessHasExited() async throws {
+        let error = try await simulationError { sim in
+            sim.process("worker", on: sim.servers[0], restart: .never) { _ in throw LostLock() }
+            try await sim.eventually(within: .seconds(1)) { false }
+        }
+        expect(error.reason, contains: "worker exits with status 1: LostLock()")
+    }
+
+    @Test(arguments: [
+        (RestartPolicy?.none, "pass restart: to sim.process"), (.always.after(.zero), "between 100ms and 24h"),
+        (.always, "typo"),
+    ])
+    func mistakeInTheTest_isNoExit(policy: RestartPolicy?, message: String) async throws {
+        let error = try await simulationError { sim in
+            sim.process("worker", on: sim.servers[0], restart: policy) { process in
+                if policy == nil {
+                    try await process.exit(1)
+                }
+                try await sim.consul.inject(.crash("typo"))
+            }
+        }
+        expect(error.reason, contains: message)
+    }
+
+    // MARK: Restarts and errors
 
     @Test func restart_runsANewIncarnation_withTheTaskLocalValuesOfTheTest() async throws {
         try await simulate { sim in

@@ -47,6 +47,27 @@ struct SimulationEdgeCaseTests {
         }
     }
 
+    @Test(arguments: [true, false])
+    func always_seesTheClock_whileAllTasksSleep(isAsync: Bool) async throws {
+        let error = try await simulationError { sim in
+            let gap = (sim.clock.now + .seconds(12))...(sim.clock.now + .seconds(13))
+            if isAsync {
+                sim.always("no gap") { () async in !gap.contains(sim.clock.now) }
+            } else {
+                sim.always("no gap") { !gap.contains(sim.clock.now) }
+            }
+            try await sim.clock.sleep(for: .seconds(60))
+        }
+        expect(error.reason, contains: "failed after 12.")
+    }
+
+    @Test func eventually_seesTheClock_atItsDeadline() async throws {
+        try await simulate { sim in
+            let end = sim.clock.now + .seconds(5)
+            try await sim.eventually(within: .seconds(5)) { sim.clock.now >= end }
+        }
+    }
+
     // MARK: Ending
 
     @Test func cancellationHandler_canSpawn() async throws {

@@ -158,20 +158,62 @@ struct UnstructuredTaskTests {
         expect(error.reason, contains: "slept on a real clock")
     }
 
-    /// A task that has only run on an actor is unknown to the run, which therefore can't tell what it waits for.
-    @Test(arguments: [true, false])
-    func summary_mentionsAnUnknownTask_whenItNeverEnds(sleeps: Bool) async throws {
-        let consul = try await FakeConsul.start(.init(servers: 1, seed: 1))
-        try await consul.simulate { sim in
-            await TaskKind.onActor.start {
-                if sleeps {
-                    try await Task.sleep(nanoseconds: 100_000_000_000_000)
+    @Test(arguments: TaskKind.allCases)
+    func realSleep_failsTheRun_whenAKilledProcessHasDoneNothingElse(kind: TaskKind) async throws {
+        let error = try await simulationError { sim in
+            sim.process("worker", on: sim.servers[0]) { _ in
+                await kind.start { try await Task.sleep(for: .seconds(100_000)) }
+            }
+            try await sim.clock.sleep(for: .seconds(1))
+            try await sim.consul.inject(.crash("worker"))
+        }
+        expect(error.reason, contains: "\"worker\", or a task that it started, slept on a real clock")
+    }
+
+    @Test func realSleep_failsTheRun_onTheMainActor() async throws {
+        let error = try await simulationError { sim in
+            await sim.consul.run { $0.loop.timeouts.escapedTasks = .milliseconds(1) }
+            Task { @MainActor in try await Task.sleep(for: .seconds(100_000)) }
+        }
+        expectEqual(error.code, .outsideSimulation)
+    }
+
+    @Test func yield_staysInTheSimulation_onAnActor() async throws {
+        actor Yielder {
+            var count = 0
+
+            func run() async {
+                await Task {
+                    await Task.yield()
+                    count += 1
+                }.value
+            }
+        }
+
+        try await simulate { _ in await Yielder().run() }
+    }
+
+    @Test func actor_runsItsTasksInOrder() async throws {
+        actor Log {
+            var numbers: [Int] = []
+
+            func start() {
+                for number in 1...3 {
+                    Task {
+                        numbers.append(number)
+                        assertIsolated()
+                        numbers.append(0)
+                    }
                 }
             }
-            try await sim.send("GET", "/v1/kv/a")
         }
-        await consul.stop()
-        expectEqual(consul.summaryIfPassed?.contains("a task never ended in 1 seed"), sleeps)
+
+        try await simulate { sim in
+            let log = Log()
+            await log.start()
+            try await sim.clock.sleep(for: .seconds(1))
+            await expectEqual(log.numbers, [1, 0, 2, 0, 3, 0])
+        }
     }
 
     @Test func readerOfAStream_isNotBlamed_whenAConditionIsNotMet() async throws {

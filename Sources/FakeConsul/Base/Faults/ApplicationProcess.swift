@@ -13,6 +13,9 @@ package struct ApplicationProcess: Equatable, Sendable {
     package var state = MachineCondition.dead
     /// The number of times that the process has started.
     package var incarnation = 0
+    var restart = RestartPolicy.never
+    /// How the process has exited by itself. Nil once it has started again, or a fault keeps it down.
+    var exitSummary: String?
 
     /// Identifies the requests of the current incarnation.
     package var sender: Request.Sender { Request.Sender(process: name, incarnation: incarnation) }
@@ -32,10 +35,14 @@ struct ApplicationProcesses {
     }
 
     /// Adds a process that has not started yet, and returns its number.
-    mutating func add(_ name: String, at agent: Int) -> Int {
+    mutating func add(_ name: String, at agent: Int, restart: RestartPolicy) -> Int {
         let number = ApplicationProcess.first + all.count
-        all.append(ApplicationProcess(number: number, name: name, agent: agent))
+        all.append(ApplicationProcess(number: number, name: name, agent: agent, restart: restart))
         return number
+    }
+
+    mutating func setExitSummary(_ summary: String?, of number: Int) {
+        all[number - ApplicationProcess.first].exitSummary = summary
     }
 
     /// Changes the state of a process, and returns the process. Returns nil if nothing has changed.

@@ -91,7 +91,7 @@ public enum Fault: Hashable, Sendable {
     /// Injects faults that a seed picks, for a required lifetime of at most 24 hours. Each of them is listed with an ID
     /// such as `f1.2`, and ends with this fault at the latest.
     ///
-    /// Inside `simulate`, use ``FakeConsul/Simulation/randomFaults(_:for:)`` instead, whose faults are shrunk.
+    /// Inside `simulate`, use ``FakeConsul/Simulation/randomFaults(_:without:for:)`` instead, whose faults are shrunk.
     ///
     /// - `seed`: nil to derive it from the simulation's seed.
     case randomFaults([RandomFault] = RandomFault.defaults, seed: UInt64? = nil)

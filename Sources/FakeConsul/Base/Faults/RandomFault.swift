@@ -115,6 +115,18 @@ public struct RandomFault: Hashable, Sendable {
     public static func fault(_ fault: Fault) -> RandomFault {
         RandomFault(kind: .fixed(fault))
     }
+
+    /// Returns the kinds that are not excluded. Throws if none is left, or if an exclusion would have no effect.
+    package static func select(_ kinds: [Self], without excluded: [Self]) throws(FakeConsulError) -> [Self] {
+        if let stray = excluded.first(where: { !kinds.contains($0) }) {
+            let hint = SpellingSuggestion.hint(for: stray.json.text, among: kinds.map { $0.json.text }) ?? ""
+            throw FakeConsulError("\(stray.json.orderedJSON) is not one of the kinds\(hint)", field: "without")
+        }
+
+        let rest = kinds.filter { !excluded.contains($0) }
+        guard !rest.isEmpty || excluded.isEmpty else { throw FakeConsulError("leaves no kind", field: "without") }
+        return rest
+    }
 }
 
 /// The JSON form: the name of a kind or of a named failure, or a fault without a lifetime.
@@ -130,7 +142,7 @@ extension RandomFault {
     }
 
     /// Reads one element of a list. The names `defaults` and `data_loss` stand for several kinds.
-    fileprivate static func read(_ json: JSONValue, at path: String) throws(FakeConsulError) -> [RandomFault] {
+    package static func read(_ json: JSONValue, at path: String) throws(FakeConsulError) -> [RandomFault] {
         guard case .string(let name) = json else {
             var object = try StrictObject(json, at: path)
             // This also rules out nested schedules, which require a lifetime, before they are parsed recursively.
@@ -140,16 +152,22 @@ extension RandomFault {
             return [.fault(try Injection(reading: &object).fault)]
         }
 
-        if name == "defaults" {
+        // The failure early-response is not the kind early_response. All other names can have either separator.
+        if let failure = FailureMode.named(name) {
+            return [.fault(.fail(failure))]
+        }
+
+        let words = name.split(omittingEmptySubsequences: false) { $0 == "-" || $0 == "_" }
+        if words == ["defaults"] {
             return defaults
         }
-        if name == "data_loss" {
+        if words == ["data", "loss"] {
             return dataLoss
         }
-        if let kind = Drawn(rawValue: name) {
+        if let kind = Drawn(rawValue: words.joined(separator: "_")) {
             return [RandomFault(kind: .drawn(kind))]
         }
-        if let failure = FailureMode.named(name) {
+        if let failure = FailureMode.named(words.joined(separator: "-")) {
             return [.fault(.fail(failure))]
         }
 
@@ -166,10 +184,11 @@ extension Fault {
         "Injects faults that a seed picks",
         kindsField,
         Field.optional(.seed("The seed of the schedule. Default: derived from the simulation's seed.")),
-        make: { .randomFaults($0, seed: $1) }
+        Field.optional(withoutField),
+        make: { .randomFaults(try RandomFault.select($0, without: $2 ?? []), seed: $1) }
     ) {
         if case .randomFaults(let kinds, let seed) = $0 {
-            (kinds, seed)
+            (kinds, seed, nil)
         } else {
             nil
         }
@@ -183,15 +202,31 @@ extension Fault {
         else: RandomFault.defaults,
         write: { kinds, json in json.document(.array(kinds.map { $0.json })) }
     ) { object in
-        guard let elements = try object.list("kinds", upTo: RandomFault.maxKinds) else { return nil }
-        guard !elements.isEmpty else { throw object.error("kinds", "must not be empty") }
+        let kinds = try readKinds("kinds", from: &object)
+        guard kinds != [] else { throw object.error("kinds", "must not be empty") }
+        return kinds
+    }
+
+    /// Never written, because a fault only has the kinds that are left.
+    private static let withoutField = Field<[RandomFault]>(
+        "without",
+        .list(.any),
+        "The kinds to leave out, such as session_loss.",
+        else: nil,
+        write: { _, _ in }
+    ) { object in
+        try readKinds("without", from: &object)
+    }
+
+    private static func readKinds(_ name: String, from object: inout StrictObject) throws -> [RandomFault]? {
+        guard let elements = try object.list(name, upTo: RandomFault.maxKinds) else { return nil }
 
         var kinds: [RandomFault] = []
         for (path, value) in elements {
             kinds += try RandomFault.read(value, at: path)
         }
         guard kinds.count <= RandomFault.maxKinds else {
-            throw object.error("kinds", "must stand for at most \(RandomFault.maxKinds) kinds")
+            throw object.error(name, "must stand for at most \(RandomFault.maxKinds) kinds")
         }
         return kinds
     }

@@ -28,6 +28,8 @@ final class Journal {
     var testsSimulatedClients = true
     /// True to keep what new HTTP requests write and read.
     var keepsDetails = false
+    /// Called when a request of the code under test has ended. It must not use the journal.
+    var onOutcome: ((JournalRecord) -> Void)?
     /// The requests whose log entries have not been committed.
     private var proposals: [RequestDetails.LogPosition: RequestID] = [:]
 
@@ -430,6 +432,7 @@ final class Journal {
         }
         if record.isUnderTest {
             exposure.requestEnded(&record)
+            onOutcome?(record)
         }
     }
 

@@ -17,6 +17,8 @@ package struct AgentFlags: Sendable {
     package var formatName = ""
     /// The value of `-sim-random-faults`.
     package var randomFaultsDuration: Duration?
+    /// The names in `-sim-random-faults-without`.
+    package var excludedFaults: [String] = []
 
     package init() {}
 

@@ -16,6 +16,8 @@ final class LockstepRun {
     private var events: [JSONValue] = []
     /// True from a read of the cluster's state until its next change.
     private var isWatched = false
+    /// A failure that the simulator has found. It counts even if the other process ignores the event.
+    private var ownFailure: SimulationFailure?
 
     private var cluster: Cluster { driver.world.cluster }
 
@@ -169,6 +171,7 @@ final class LockstepRun {
     }
 
     private func emit(_ event: VirtualSocket.Event, of socket: Int, to address: VirtualAddress? = nil) {
+        log.recordDelivery()
         switch event {
         case .connected(let local): emit("connected", ["socket": socket, "host": local.host, "port": local.port])
         case .data(let bytes): emit("data", ["socket": socket, "data": Base64.standard.encode(bytes)])
@@ -229,11 +232,31 @@ final class LockstepRun {
     func addProcess(_ fields: inout StrictObject) throws(FakeConsulError) -> JSONMembers {
         let name = try fields.requiredText("name")
         let agent = try cluster.agents(named: [fields.requiredText("agent")], in: "agent")[0]
+        var restart = RestartPolicy(condition: try fields.choice("restart") ?? .never)
+        restart.delay = try fields.duration("restart_delay") ?? restart.delay
         try fields.finish()
 
-        try driver.world.perform(.addApplication(name, agent: agent.number))
+        try driver.world.perform(.addApplication(name, agent: agent.number, restart: restart))
         driver.perform()
         return [:]
+    }
+
+    func exitProcess(_ fields: inout StrictObject) throws(FakeConsulError) -> JSONMembers {
+        let name = try fields.requiredText("name")
+        let status = try fields.integer("status", in: 0...255) ?? 0
+        let reason = try fields.text("reason", upTo: .max) ?? ""
+        try fields.finish()
+
+        try driver.world.perform(.exitApplication(name, status: status, reason: reason))
+        driver.perform()
+        return [:]
+    }
+
+    func detectRetryStorms() {
+        log.detectRetryStorms { [weak self] failure in
+            self?.ownFailure = failure
+            self?.emit("retry_storm", ["message": failure.message])
+        }
     }
 
     func playRandomFaults(_ fields: inout StrictObject) throws(FakeConsulError) -> JSONMembers {
@@ -311,7 +334,7 @@ final class LockstepRun {
 
     /// Ends the run with the other process's observations.
     func end(_ fields: inout StrictObject) throws(FakeConsulError) -> SimulationOutcome {
-        var failure: SimulationFailure?
+        var failure = ownFailure
         if var object = try fields.object("failure") {
             let identity = try object.text("identity")
             let message = try object.requiredText("message", upTo: .max)

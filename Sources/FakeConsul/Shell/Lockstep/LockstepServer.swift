@@ -3,7 +3,7 @@
 /// The simulator's side of the lockstep protocol, which docs/lockstep.md describes.
 package final class LockstepServer {
     private enum Operation: String, CaseIterable {
-        case step, begin, end, process, control, committed
+        case step, begin, end, process, exit, control, committed
         case randomFaults = "random_faults"
     }
 
@@ -11,6 +11,7 @@ package final class LockstepServer {
     var maxLineLength = 64 << 20
 
     private var configuration: AgentConfiguration
+    private var allowsRetryStorms = false
     private var current: (test: LockstepTest, run: LockstepRun)?
     /// The incomplete line; nil if it has become too long.
     private var line: [UInt8]? = []
@@ -75,6 +76,8 @@ package final class LockstepServer {
             return try run.step(&fields)
         case (.process, (_, let run)?):
             return try run.addProcess(&fields)
+        case (.exit, (_, let run)?):
+            return try run.exitProcess(&fields)
         case (.randomFaults, (_, let run)?):
             return try run.playRandomFaults(&fields)
         case (.control, (_, let run)?):
@@ -96,10 +99,12 @@ package final class LockstepServer {
 
         let test = try LockstepTest(reading: &fields, variables)
         let simulatesTelemetry = try fields.bool("simulates_telemetry") ?? false
+        let allowsRetryStorms = try fields.bool("allow_retry_storms") ?? false
         try fields.finish()
 
         current?.run.close()
         configuration.isObserved = simulatesTelemetry
+        self.allowsRetryStorms = allowsRetryStorms
         let (name, value) = proceed(to: test.nextSeed, of: test)
         return [name: value]
     }
@@ -110,6 +115,9 @@ package final class LockstepServer {
         switch next {
         case .run(let seed, let settings):
             let run = LockstepRun(configuration, seed: seed, settings)
+            if !allowsRetryStorms {
+                run.detectRetryStorms()
+            }
             current = (test, run)
             return ("run", run.description)
         case .result(let verdict, let message, let failure):

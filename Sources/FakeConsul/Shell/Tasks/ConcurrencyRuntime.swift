@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsulLibC
+import Synchronization
 
-/// The only code that relies on unsupported parts of Swift's runtime: the hook of the global executor, and three fields
-/// of the jobs that it receives.
+/// The only code that relies on unsupported parts of Swift's runtime: the hook of the global executor, some fields of
+/// the jobs that it receives, and the queue of a default actor.
 ///
-/// An instance exists only if a self-test has confirmed both.
+/// An instance exists only if a self-test has confirmed all of them.
 struct ConcurrencyRuntime: Sendable {
     /// A task at one of its suspension points.
     struct TaskState {
@@ -36,6 +37,35 @@ struct ConcurrencyRuntime: Sendable {
         }
     }
 
+    /// The queue of a default actor that has work. No thread can enter the actor until `drainJob` runs, so the owner of
+    /// that job may run the actor's jobs itself.
+    struct ActorQueue {
+        /// The runtime's job that runs what is left in the queue, and makes the actor idle.
+        let drainJob: UnownedJob
+        fileprivate let actor: any Actor
+        fileprivate let headOffset: Int
+
+        var executor: UnownedSerialExecutor { actor.unownedExecutor }
+        private var address: UnsafeMutableRawPointer { Unmanaged<AnyObject>.passUnretained(actor).toOpaque() }
+
+        /// Removes the waiting jobs, oldest first. Must not be called once `drainJob` has run.
+        func takeJobs() -> [UnownedJob] {
+            let head = (address + headOffset).assumingMemoryBound(to: Atomic<UInt>.self)
+            var next = UnsafeRawPointer(bitPattern: head.pointee.exchange(0, ordering: .acquiring))
+            var jobs: [UnownedJob] = []
+            while let job = next {
+                jobs.insert(unsafeBitCast(job, to: UnownedJob.self), at: 0)
+                next = JobHeader(job).nextInQueue
+            }
+            return jobs
+        }
+
+        /// Gives a job back to the actor, at any later time.
+        func putBack(_ job: UnownedJob) {
+            Hook.enqueueOnActor?(JobHeader(job).pointer, address)
+        }
+    }
+
     /// Receives the global executor's jobs that are added on one thread.
     final class Receiver {
         /// Returns false to leave the job to the global executor.
@@ -49,6 +79,8 @@ struct ConcurrencyRuntime: Sendable {
     /// The addresses at which a task starts, and at which it continues after a real sleep.
     private var startAddresses: [UInt] = []
     private var sleepAddresses: [UInt] = []
+    /// The position of the newest waiting job in a default actor.
+    private var actorHeadOffset = 0
 
     /// Installs the hook if necessary. Returns nil if it doesn't work, or if another library has replaced it since.
     static func load() -> Self? {
@@ -64,6 +96,16 @@ struct ConcurrencyRuntime: Sendable {
     func task(of job: UnownedJob) -> TaskState? {
         let header = JobHeader(job)
         return header.isTask ? state(header) : nil
+    }
+
+    /// Returns nil unless the job runs the queue of a default actor.
+    func actorQueue(of job: UnownedJob) -> ActorQueue? {
+        guard let address = JobHeader(job).actor,
+            let actor = Unmanaged<AnyObject>.fromOpaque(address).takeUnretainedValue() as? any Actor
+        else {
+            return nil
+        }
+        return ActorQueue(drainJob: job, actor: actor, headOffset: actorHeadOffset)
     }
 
     func isInRealSleep(_ task: TaskHandle) -> Bool {
@@ -111,7 +153,7 @@ struct ConcurrencyRuntime: Sendable {
 
         let starts = [other.start, childStart]
         guard !sleeps.contains(other.wait), Set(starts).isDisjoint(with: sleeps + [other.wait]) else { return nil }
-        return Self(startAddresses: starts, sleepAddresses: sleeps)
+        return executor.probeActor().map { Self(startAddresses: starts, sleepAddresses: sleeps, actorHeadOffset: $0) }
     }
 }
 
@@ -131,6 +173,12 @@ private struct JobHeader {
     var isChild: Bool { flags & (1 << 24) != 0 }
     var id: UInt32 { pointer.load(fromByteOffset: 36, as: UInt32.self) }
     var resumeAddress: UInt { pointer.load(fromByteOffset: 56, as: UInt.self) }
+    var nextInQueue: UnsafeRawPointer? { pointer.load(fromByteOffset: 16, as: UnsafeRawPointer?.self) }
+
+    /// The default actor whose queue the job runs, if its kind is `DefaultActorSeparate`.
+    var actor: UnsafeRawPointer? {
+        flags & 0xff == 193 ? pointer.load(fromByteOffset: 64, as: UnsafeRawPointer?.self) : nil
+    }
 }
 
 private enum Hook {
@@ -143,6 +191,9 @@ private enum Hook {
     private nonisolated(unsafe) static var previous: Function?
     private nonisolated(unsafe) static let slot = dlsym(dlopen(nil, RTLD_NOW), "swift_task_enqueueGlobal_hook")?
         .assumingMemoryBound(to: Function?.self)
+    static let enqueueOnActor = dlsym(dlopen(nil, RTLD_NOW), "swift_defaultActor_enqueue").map {
+        unsafeBitCast($0, to: (@convention(c) (UnsafeRawPointer, UnsafeRawPointer) -> Void).self)
+    }
 
     private static let function: Function = { job, enqueue in
         guard Hook.receiver.value?.take(unsafeBitCast(job, to: UnownedJob.self)) != true else { return }
@@ -194,6 +245,37 @@ private final class ProbeExecutor: TaskExecutor {
         return (start.address, before.first { $0.isChild && $0.id > start.id }?.address, wake.address)
     }
 
+    /// Lets two tasks wait for an actor, and returns the offset at which the actor refers to the newer one. Returns nil
+    /// if its queue doesn't work as expected.
+    func probeActor() -> Int? {
+        let actor = ProbeActor()
+        let address = UnsafeRawPointer(Unmanaged.passUnretained(actor).toOpaque())
+        let tasks = [actor, actor].map { actor in Task.detached(executorPreference: self) { await actor.enter() } }
+        for job in jobs({ $0.takeAll() }) {
+            job.runSynchronously(on: asUnownedTaskExecutor())
+        }
+        defer { withExtendedLifetime(tasks) { _ = runJobs() } }
+
+        let (older, newer) = (JobHeader(tasks[0]), JobHeader(tasks[1]))
+        let offset = stride(from: 16, to: 64, by: 8).first {
+            address.load(fromByteOffset: $0, as: UnsafeRawPointer?.self) == newer.pointer
+        }
+        guard let offset, let drainJob = jobs({ $0.first }), JobHeader(drainJob).actor == address,
+            newer.nextInQueue == older.pointer, older.nextInQueue == nil
+        else {
+            return nil
+        }
+
+        let queue = ConcurrencyRuntime.ActorQueue(drainJob: drainJob, actor: actor, headOffset: offset)
+        let taken = queue.takeJobs()
+        _ = runJobs()
+        guard actor.entries({ $0 }) == 0 else { return nil }
+
+        taken.forEach(queue.putBack)
+        _ = runJobs()
+        return actor.entries { $0 } == tasks.count ? offset : nil
+    }
+
     private func runJobs() -> [(id: UInt32, isChild: Bool, address: UInt)] {
         var tasks: [(id: UInt32, isChild: Bool, address: UInt)] = []
         while let job = jobs({ $0.popLast() }) {
@@ -204,5 +286,13 @@ private final class ProbeExecutor: TaskExecutor {
             job.runSynchronously(on: asUnownedTaskExecutor())
         }
         return tasks
+    }
+}
+
+private actor ProbeActor {
+    nonisolated let entries = Locked(0)
+
+    func enter() {
+        entries { $0 += 1 }
     }
 }

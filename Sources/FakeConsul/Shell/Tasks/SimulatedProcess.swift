@@ -4,8 +4,10 @@
 package final class ProcessIncarnation: @unchecked Sendable {
     let sender: Request.Sender
     private(set) var state = MachineCondition.running
+    /// True while its tasks must not run: during a freeze, and from its death until the end of the run.
+    private(set) var holdsTasks = false
     private var deferred: [() -> Void] = []
-    /// The jobs that its tasks get to end after its death. Those that ignore their cancellation are then abandoned.
+    /// The jobs that its tasks get to end after the run. Those that ignore their cancellation are then abandoned.
     private var jobsLeft = 10_000
 
     init(_ sender: Request.Sender) {
@@ -16,16 +18,22 @@ package final class ProcessIncarnation: @unchecked Sendable {
 
     func change(to state: MachineCondition) {
         self.state = state
-        if state != .frozen {
-            for action in deferred.takeAll() {
-                action()
-            }
+        holdsTasks = true
+        if state == .running {
+            releaseTasks()
         }
     }
 
-    /// Calls `action` now, or as soon as the process is resumed or killed.
-    func whenNotFrozen(_ action: @escaping () -> Void) {
-        if state == .frozen {
+    func releaseTasks() {
+        holdsTasks = false
+        for action in deferred.takeAll() {
+            action()
+        }
+    }
+
+    /// Calls `action` now, or as soon as the process is resumed or the run has ended.
+    func whenReleased(_ action: @escaping () -> Void) {
+        if holdsTasks {
             deferred.append(action)
         } else {
             action()
@@ -44,8 +52,12 @@ final class SimulatedProcess: @unchecked Sendable {
     let name: String
     /// Nil while the process is dead.
     private(set) var incarnation: ProcessIncarnation?
+    private var deadIncarnations: [ProcessIncarnation] = []
     private let starts = AsyncStream<ProcessIncarnation>.makeStream()
     private var streamCount = 0
+
+    /// True if there may be tasks that must not run.
+    var holdsTasks: Bool { !deadIncarnations.isEmpty || incarnation?.holdsTasks == true }
 
     init(_ name: String) {
         self.name = name
@@ -78,17 +90,21 @@ final class SimulatedProcess: @unchecked Sendable {
         incarnation?.change(to: process.state)
     }
 
-    /// Kills the process for the rest of the run.
+    /// Kills the process after the run, and lets the tasks of all its incarnations end, which frees their memory.
     func stop(in run: SimulationRun) {
         starts.continuation.finish()
         kill(in: run)
+        for dead in deadIncarnations.takeAll() {
+            dead.releaseTasks()
+        }
     }
 
     private func kill(in run: SimulationRun) {
         guard let killed = incarnation.take() else { return }
 
-        // Cancellation handlers are the user's code, which must not run in the middle of the host's effects.
-        run.host.loop.perform { run.cancelTasks(of: killed) }
+        // Closing a connection runs the host, which is in the middle of its effects.
+        run.host.loop.perform { run.cancelWaits(of: killed) }
+        deadIncarnations.append(killed)
         killed.change(to: .dead)
     }
 

@@ -115,10 +115,9 @@ extension SimulationFailure {
     }
 
     private static let cure = """
-        The main actor, custom executors, Task.sleep and sockets are outside the simulation, as is Task.yield() if an \
-        unstructured task calls it from an actor. Use default actors, sleep on sim.clock, and send requests through \
-        a transport. An actor must not be shared with tests or seeds that run at the same time: create it in the \
-        body, or pass parallel: false.
+        The main actor, custom executors, Task.sleep and sockets are outside the simulation. Use default actors, sleep \
+        on sim.clock, and send requests through a transport. An actor must not be shared with tests or seeds that run \
+        at the same time: create it in the body, or pass parallel: false.
         """
 
     private static func list(_ lines: [String]) -> String {

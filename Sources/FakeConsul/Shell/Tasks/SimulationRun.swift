@@ -51,8 +51,8 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     private var lastID = 0
     /// The spawned tasks that are still running, except those of killed processes.
     private var tasks: [Int: (origin: SimulatedTask, handle: Task<Void, Never>)] = [:]
-    /// The names of the spawned tasks that are still running, or have started tasks that are.
-    private var lifetimes: [Int: String] = [:]
+    /// The spawned tasks that are still running, or have started tasks that are.
+    private var lifetimes: [Int: SimulatedTask] = [:]
     private var processes: [SimulatedProcess] = []
     private var waits: [Int: Wait] = [:]
     private var activeWaitCount = 0
@@ -63,6 +63,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
 
     /// The stream restarts at every instant, so that a change at one instant doesn't shift all later choices.
     private var orderRandom: SeededRandom
+    private let checkPhase: Duration
     private var streamCount = 0
 
     /// The number of jobs that may run while the clock stands still, before the run fails as a busy loop.
@@ -86,6 +87,8 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         start = host.now
         log = RunLog(on: host, settings)
         orderRandom = SeededRandom(seed: host.plan.seed, name: "task order")
+        var random = SeededRandom(seed: host.plan.seed, name: "periodic checks")
+        checkPhase = random.duration(in: .zero ..< .seconds(1))
         network = ClientNetwork(on: host, hasLatency: true)
         let cure = "your tasks can't listen, so use a TTL check or the address of a service instance"
         probes = VirtualProbes(on: network, evidence: log.evidence, cure: cure)
@@ -101,9 +104,13 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         host.completesRequestsEarly = false
         scheduler.onJob = { self.scheduleSlice() }
         scheduler.onRealSleep = { self.recordEscape(.realSleep(in: $0?.name)) }
+        scheduler.onUnknownTask = { self.checkStoppedProcesses() }
         scheduler.open()
         host.onApplicationChange = { change in
             self.processes.first { $0.name == change.name }?.follow(change, in: self)
+            if !self.scheduler.capturesUnstructuredTasks {
+                self.checkStoppedProcesses()
+            }
         }
         loop.scheduler { $0 = self }
 
@@ -149,7 +156,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
             loop.perform { [self] in self?.taskEnded(id) }
         }
 
-        lifetimes[id] = name
+        lifetimes[id] = origin
         if process?.state != .dead {
             tasks[id] = (origin, handle)
         }
@@ -170,28 +177,39 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     }
 
     /// Adds a process to the world, which starts it.
-    func declare(_ process: SimulatedProcess, at agent: Int, _ callSite: CallSite) {
+    func declare(_ process: SimulatedProcess, at agent: Int, restart: RestartPolicy, _ callSite: CallSite) {
         processes.append(process)
         do throws(FakeConsulError) {
-            _ = try host.perform(.addApplication(process.name, agent: agent))
+            _ = try host.perform(.addApplication(process.name, agent: agent, restart: restart))
         } catch {
             fail(.check(error.reason, at: callSite.description))
         }
     }
 
-    /// Cancels the tasks of a process that has been killed. The run doesn't wait for them.
-    func cancelTasks(of process: ProcessIncarnation) {
-        scheduler.whileActive(as: SimulatedTask(process.taskName, role: .spawned, in: process, on: scheduler)) {
-            for id in tasks.keys.sorted() where tasks[id]?.origin.process === process {
-                let task = tasks.removeValue(forKey: id)
+    /// Ends the requests and sleeps of a dead process. Its tasks are only cancelled after the run, because that calls
+    /// their handlers. The run doesn't wait for them.
+    func cancelWaits(of process: ProcessIncarnation) {
+        for id in tasks.keys.sorted() where tasks[id]?.origin.process === process {
+            let task = tasks.removeValue(forKey: id)
+            if !scheduler.capturesUnstructuredTasks {
                 task?.handle.cancel()
             }
-
-            scheduler.cancelTasks { $0?.process === process }
-            for (_, wait) in waits.sorted(by: { $0.key < $1.key }) where wait.process === process {
-                wait.cancel()
-            }
         }
+
+        for (_, wait) in waits.sorted(by: { $0.key < $1.key }) where wait.process === process {
+            wait.cancel()
+        }
+    }
+
+    /// Makes the run inconclusive if a task that the scheduler can't hold may belong to a frozen or dead process.
+    private func checkStoppedProcesses() {
+        guard let process = processes.first(where: \.holdsTasks) else { return }
+
+        let cause =
+            scheduler.capturesUnstructuredTasks
+            ? "a task of unknown origin ran: start it with Task { }, inside the body"
+            : "the Swift runtime's enqueue hook doesn't work, or another library has replaced it"
+        evidence.openGap("the process \(GoQuote.quote(process.name)) may have worked while stopped, because \(cause)")
     }
 
     private func nextID() -> Int {
@@ -253,6 +271,13 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         invariants.append((failure, holds))
     }
 
+    func detectRetryStorms() {
+        log.detectRetryStorms { [weak self, loop] storm in
+            let message = storm.message + " To accept that, pass allowsRetryStorms: true to simulate."
+            loop.perform { [self] in self?.fail(SimulationFailure(kind: storm.kind, message: message)) }
+        }
+    }
+
     private func checkInvariants() {
         if phase == .running, let violated = invariants.first(where: { !$0.holds() }) {
             fail(violated.failure)
@@ -280,15 +305,20 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         }
     }
 
-    /// Ends the run if more than the given time passes before the returned timer is cancelled.
-    func fail(_ failure: SimulationFailure, after limit: Duration) -> EventID {
-        host.clock.schedule(at: host.now + limit + .nanoseconds(1)) { [weak self] in
-            self?.fail(failure)
+    /// Ends the run if more than the given time passes before the returned closure is called, or the caller is killed.
+    func fail(_ failure: SimulationFailure, after limit: Duration) -> () -> Void {
+        let process = scheduler.currentOrigin?.process
+        let lastCheck = host.clock.schedule(at: host.now + limit) {}
+        let timer = host.clock.schedule(at: host.now + limit + .nanoseconds(1)) { [weak self] in
+            if process?.state != .dead {
+                self?.fail(failure)
+            }
         }
-    }
 
-    func cancel(_ timer: EventID) {
-        host.clock.cancel(timer)
+        return { [host] in
+            host.clock.cancel(lastCheck)
+            host.clock.cancel(timer)
+        }
     }
 
     // MARK: Randomness
@@ -380,7 +410,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
             wakeUp = observers.reduce(wakeUp) { min($0, $1.deadline ?? $0) }
         }
 
-        let next = min(wakeUp, host.world.cluster.machines.nextDeadline ?? wakeUp)
+        var next = min(wakeUp, host.world.cluster.machines.nextDeadline ?? wakeUp)
         if let finalDeadline {
             guard next <= finalDeadline else { return cancelTasks() }
         } else {
@@ -388,6 +418,10 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
             let canWake = activeWaitCount > 0 || processes.contains { $0.incarnation?.state != .running }
             guard canWake, next < .latest else { return fail(.deadlock(waitSummary)) }
             guard next <= start + timeLimit else { return fail(.timeLimit(timeLimit, waitSummary)) }
+        }
+
+        if !observers.isEmpty || !invariants.isEmpty || evidence.hasConditions {
+            next = min(next, nextPeriodicCheck)
         }
 
         if next > host.now {
@@ -403,8 +437,15 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         checkInvariants()
     }
 
+    /// A condition may depend only on the time, as that of a lease does, so it is also checked once a second. The seed
+    /// picks the moment, which lets a range of seeds find shorter violations.
+    private var nextPeriodicCheck: Instant {
+        let second = Duration.seconds(1).nanoseconds
+        return host.now + .nanoseconds(second - ((host.now - start).nanoseconds + checkPhase.nanoseconds) % second)
+    }
+
     private var taskNames: [String] { tasks.sorted { $0.key < $1.key }.map(\.value.origin.name) }
-    private var lifetimeNames: [String] { lifetimes.sorted { $0.key < $1.key }.map(\.value).unique }
+    private var lifetimeNames: [String] { lifetimes.sorted { $0.key < $1.key }.map(\.value.name).unique }
 
     private var tasksWithoutWait: [String] {
         let waiting = Set(waits.values.map(\.task))
@@ -455,7 +496,8 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
             return scheduleSlice()
         }
 
-        let haveEnded = scheduler.capturesUnstructuredTasks ? tasks.isEmpty : lifetimes.isEmpty
+        // A leftover task that the scheduler has never seen is outside the simulation, such as on the main actor.
+        let haveEnded = tasks.isEmpty && scheduler.knowsTasks(from: Array(lifetimes.values))
         if haveEnded || escape({ $0 }) != nil || failure?.isCancellation == true {
             return finish(unlessFailed: nil)
         }
@@ -485,12 +527,11 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
             outcome.failure = outcome.failure?.explainingUncapturedTasks
         }
 
-        outcome.summary.runsWithLeftovers = lifetimes.isEmpty ? 0 : 1
-
         scheduler.close()
         loop.scheduler { $0 = nil }
         host.completesRequestsEarly = true
         tasks = [:]
+        lifetimes = [:]
         observers = []
         invariants = []
         completion.take()?(outcome)

@@ -33,7 +33,7 @@ extension EventLoop {
         try run?.checkCurrentTask(waitingFor: subject(), at: callSite)
         let origin = run?.scheduler.registerCurrentTask()
         let process = origin?.process ?? process
-        if run?.isRunning == false || origin?.process?.state == .dead {
+        if run?.isRunning == false {
             // The run may not have known the task when it cancelled the others.
             withUnsafeCurrentTask { $0?.cancel() }
         }
@@ -89,7 +89,7 @@ private final class Suspension<Value: Sendable>: @unchecked Sendable {
     private func whenRunning(_ action: @escaping () -> Void) {
         guard let process else { return action() }
 
-        process.whenNotFrozen {
+        process.whenReleased {
             if process.state == .running, !self.isCancelled {
                 action()
             }

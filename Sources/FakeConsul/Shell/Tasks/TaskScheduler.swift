@@ -3,7 +3,8 @@
 /// Runs the tasks of a simulation on the event loop's thread, one at a time, in an order that depends only on a seed.
 ///
 /// Spawned tasks and their child tasks prefer this executor. Unstructured tasks prefer none, so it also captures the
-/// jobs that its thread adds to the global executor.
+/// jobs that its thread adds to the global executor. It takes the jobs out of the queues of default actors, too. So it
+/// sees every step of every task, and can hold those of a process that is frozen or dead.
 ///
 /// The seed picks only among the user's jobs. The library's own jobs run first and in order, so that the run doesn't
 /// depend on how many of the library's executor hops the optimizer has removed.
@@ -13,17 +14,27 @@ final class TaskScheduler: TaskExecutor, @unchecked Sendable {
     private struct UserJob {
         let job: UnownedJob
         /// Nil if the job is not a task.
-        var taskID: UInt32?
+        let task: ConcurrencyRuntime.TaskState?
         /// The task's origin. For any other job, that of the task that has added it.
-        var origin: SimulatedTask?
+        let origin: SimulatedTask?
 
-        /// An actor's queue belongs to no process, so that the test can read the actors of a frozen one.
-        var process: ProcessIncarnation? { taskID == nil ? nil : origin?.process }
+        var process: ProcessIncarnation? { task == nil ? nil : origin?.process }
+    }
+
+    /// A default actor that has jobs. It belongs to no process, so the test can read the actors of a frozen one.
+    private final class BusyActor {
+        let queue: ConcurrencyRuntime.ActorQueue
+        var jobs: [UserJob] = []
+
+        init(_ queue: ConcurrencyRuntime.ActorQueue) {
+            self.queue = queue
+        }
     }
 
     private enum Job {
         case library(JobQueue.Job)
         case user(UserJob)
+        case actor(BusyActor)
     }
 
     private let loop: EventLoop
@@ -33,10 +44,12 @@ final class TaskScheduler: TaskExecutor, @unchecked Sendable {
     let monitor: RunMonitor
 
     private var orderedJobs: [Job] = []
-    private var runnable: [UserJob] = []
+    private var runnable: [Job] = []
+    private var busyActors: [BusyActor] = []
+    /// Nil while a task runs on an actor: leaving the actor is a suspension, at which other tasks can run.
     private var runningTaskID: UInt32?
     private var runningOrigin: SimulatedTask?
-    private var isRunningActorJob = false
+    private var isRunningLibraryJob = false
     /// False between the run's slices, when the thread serves callers from outside.
     private var isActive = false
     private var isClosed = false
@@ -45,6 +58,8 @@ final class TaskScheduler: TaskExecutor, @unchecked Sendable {
     var onJob: () -> Void = {}
     /// Called on the loop's thread with the origin of a task that has slept on a real clock.
     var onRealSleep: (SimulatedTask?) -> Void = { _ in }
+    /// Called on the loop's thread when a task continues whose origin is unknown, so that it can't be held.
+    var onUnknownTask: () -> Void = {}
     /// True if a job has arrived from another thread, at a moment that the seed doesn't determine.
     let hasForeignJob = Locked(false)
     let hasEnded = Locked(false)
@@ -107,6 +122,11 @@ final class TaskScheduler: TaskExecutor, @unchecked Sendable {
         table?.cancel(where: matches) ?? false
     }
 
+    /// Returns true if each of the origins has a known unstructured task that may not have ended.
+    func knowsTasks(from origins: [SimulatedTask]) -> Bool {
+        origins.isEmpty || table?.hasTasks(from: origins, onRealSleep: onRealSleep) == true
+    }
+
     // MARK: Adding jobs
 
     func enqueue(_ job: consuming ExecutorJob) {
@@ -134,26 +154,55 @@ final class TaskScheduler: TaskExecutor, @unchecked Sendable {
     private func add(_ job: UnownedJob, of task: ConcurrencyRuntime.TaskState?) {
         guard !isClosed else { return }
 
-        var entry = UserJob(job: job, taskID: task?.id)
-        if let task {
-            table?.add(task, from: task.isNew ? currentOrigin : nil)
-            entry.origin = table?.origin(of: task)
-            // The task is abandoned, because a loop around a cancelled sleep may never suspend again.
-            guard !task.isInRealSleep else { return onRealSleep(entry.origin) }
+        let entry: Job
+        if task == nil, let queue = runtime?.actorQueue(of: job) {
+            let actor = BusyActor(queue)
+            busyActors.append(actor)
+            entry = .actor(actor)
         } else {
-            entry.origin = currentOrigin
+            guard let job = register(job, of: task) else { return }
+            entry = .user(job)
         }
 
         if let task, task.id == runningTaskID {
             // A task without a preference enqueues itself at every async call that the optimizer has left, so nothing
             // else may run in between.
-            orderedJobs.insert(.user(entry), at: 0)
-        } else if isRunningActorJob || entry.process?.state == .dead {
-            orderedJobs.append(.user(entry))
+            orderedJobs.insert(entry, at: 0)
+        } else if isRunningLibraryJob {
+            orderedJobs.append(entry)
         } else {
             runnable.append(entry)
         }
         onJob()
+    }
+
+    /// Finds the origin of a job that the running code has added. Returns nil if the job must never run.
+    private func register(_ job: UnownedJob, of task: ConcurrencyRuntime.TaskState?) -> UserJob? {
+        guard let task, let table else { return UserJob(job: job, task: nil, origin: currentOrigin) }
+        guard !table.predates(task) else { return UserJob(job: job, task: nil, origin: nil) }
+
+        var origin = table.origin(of: task)
+        if origin == nil, table.isFromCurrentJob(task) {
+            origin = currentOrigin
+        } else if origin == nil, !table.contains(task) {
+            onUnknownTask()
+        }
+        table.add(task, from: origin)
+
+        // The task is abandoned, because a loop around a cancelled sleep may never suspend again.
+        guard !task.isInRealSleep else {
+            onRealSleep(origin)
+            return nil
+        }
+        return UserJob(job: job, task: task, origin: origin)
+    }
+
+    private func collectJobs(of actor: BusyActor) {
+        for job in actor.queue.takeJobs() {
+            if let entry = register(job, of: runtime?.task(of: job)) {
+                actor.jobs.append(entry)
+            }
+        }
     }
 
     /// Takes a job of the event loop, if it was added on the loop's thread.
@@ -194,26 +243,70 @@ final class TaskScheduler: TaskExecutor, @unchecked Sendable {
     private func run(_ job: Job) {
         switch job {
         case .user(let entry):
-            run(entry)
+            if !hold(entry, until: { self.runnable.append(job) }) {
+                run(entry, on: nil)
+            }
+        case .actor(let actor):
+            runNextJob(of: actor)
         case .library(.action(let action)):
             action()
         case .library(.swift(let job)):
-            isRunningActorJob = true
+            isRunningLibraryJob = true
             job.runSynchronously(on: loop.asUnownedSerialExecutor())
-            isRunningActorJob = false
+            isRunningLibraryJob = false
         }
     }
 
-    private func run(_ entry: UserJob) {
-        if let process = entry.process {
-            guard process.state != .frozen else { return process.whenNotFrozen { self.runnable.append(entry) } }
-            guard process.admitJob() else { return }
+    private func runNextJob(of actor: BusyActor) {
+        collectJobs(of: actor)
+        if !actor.jobs.isEmpty {
+            let entry = actor.jobs.removeFirst()
+            if !hold(entry, until: { actor.queue.putBack(entry.job) }) {
+                run(entry, on: actor)
+            }
+
+            // As in `add`, a task that has only enqueued itself again continues at once.
+            if let id = entry.task?.id, actor.jobs.last?.task?.id == id {
+                actor.jobs.insert(actor.jobs.removeLast(), at: 0)
+                return orderedJobs.insert(.actor(actor), at: 0)
+            }
+        }
+        guard actor.jobs.isEmpty else { return runnable.append(.actor(actor)) }
+
+        busyActors.removeAll { $0 === actor }
+        withExtendedLifetime(actor) { actor.queue.drainJob.runSynchronously(on: asUnownedTaskExecutor()) }
+    }
+
+    /// Returns true if the job's process keeps it from running now. Calls `release` if that changes.
+    private func hold(_ entry: UserJob, until release: @escaping () -> Void) -> Bool {
+        guard let process = entry.process else { return false }
+        guard process.holdsTasks else { return !process.admitJob() }
+
+        process.whenReleased(release)
+        return true
+    }
+
+    private func run(_ entry: UserJob, on actor: BusyActor?) {
+        runningOrigin = entry.origin
+        table?.beginJob()
+        monitor.recordProgress(in: entry.origin)
+        if let actor {
+            entry.job.runSynchronously(isolatedTo: actor.queue.executor, taskExecutor: asUnownedTaskExecutor())
+        } else {
+            runningTaskID = entry.task?.id
+            entry.job.runSynchronously(on: asUnownedTaskExecutor())
+        }
+        monitor.recordProgress(in: nil)
+
+        // A short sleep would be over before the next scan.
+        if let handle = entry.task?.handle, runtime?.isInRealSleep(handle) == true {
+            onRealSleep(entry.origin)
         }
 
-        (runningTaskID, runningOrigin) = (entry.taskID, entry.origin)
-        monitor.recordProgress(in: entry.origin)
-        entry.job.runSynchronously(on: asUnownedTaskExecutor())
-        monitor.recordProgress(in: nil)
+        // The tasks that the job has started on actors get its origin.
+        if !busyActors.isEmpty {
+            busyActors.forEach(collectJobs)
+        }
         (runningTaskID, runningOrigin) = (nil, nil)
     }
 
@@ -223,13 +316,18 @@ final class TaskScheduler: TaskExecutor, @unchecked Sendable {
         hasEnded { $0 = true }
         onJob = {}
         onRealSleep = { _ in }
+        onUnknownTask = {}
 
-        // The queues of actors still run. Otherwise an actor that outlives the run would be blocked for ever.
+        // Actors must become idle. Otherwise one that outlives the run would be blocked for ever.
         whileActive {
             for _ in 0..<(capturesUnstructuredTasks ? Self.maxJobsToClose : 0) {
-                guard let job = orderedJobs.popLast() ?? runnable.popLast().map(Job.user) else { break }
-                if case .user(let entry) = job, entry.taskID == nil {
-                    run(entry)
+                guard let job = orderedJobs.popLast() ?? runnable.popLast() else { break }
+                if case .actor(let actor) = job {
+                    collectJobs(of: actor)
+                    actor.jobs.removeAll { $0.origin != nil }
+                    runNextJob(of: actor)
+                } else if case .user(let entry) = job, entry.task == nil {
+                    run(entry, on: nil)
                 }
             }
         }

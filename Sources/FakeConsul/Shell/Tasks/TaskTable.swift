@@ -2,11 +2,12 @@
 
 /// The tasks that a run has seen, and the spawned task or process that each one comes from: its origin.
 ///
-/// A task is seen when its job is enqueued, or when it waits for the simulation. One that starts on an actor goes into
-/// the actor's own queue, so its origin is unknown until it waits for the simulation.
+/// A task is seen when its job is enqueued, or when it waits for the simulation.
 final class TaskTable {
     private let runtime: ConcurrencyRuntime
     private var firstID: UInt32?
+    private var newestID: UInt32 = 0
+    private var newestIDBeforeJob: UInt32 = 0
     private var origins: [UInt32: SimulatedTask] = [:]
     /// In the order in which they were seen.
     private var unstructured: [(id: UInt32, handle: ConcurrencyRuntime.TaskHandle)] = []
@@ -29,8 +30,30 @@ final class TaskTable {
         origins[task.id]
     }
 
+    func contains(_ task: ConcurrencyRuntime.TaskState) -> Bool {
+        unstructuredIDs.contains(task.id)
+    }
+
+    func beginJob() {
+        newestIDBeforeJob = newestID
+    }
+
+    /// Returns true if the running job has created the task. One from `Task.immediate` has already started by now.
+    func isFromCurrentJob(_ task: ConcurrencyRuntime.TaskState) -> Bool {
+        task.isNew || task.id > newestIDBeforeJob
+    }
+
+    /// Returns true if an unstructured task of each origin is left after a scan.
+    func hasTasks(from wanted: [SimulatedTask], onRealSleep: (SimulatedTask?) -> Void) -> Bool {
+        additionsSinceScan = unstructured.count
+        scan(onRealSleep: onRealSleep)
+        let left = Set(unstructured.compactMap { origins[$0.id].map(ObjectIdentifier.init) })
+        return wanted.allSatisfy { left.contains(ObjectIdentifier($0)) }
+    }
+
     func add(_ task: ConcurrencyRuntime.TaskState, from origin: SimulatedTask?) {
         firstID = firstID ?? task.id
+        newestID = max(newestID, task.id)
         additionsSinceScan += 1
         if let origin {
             origins[task.id] = origin

@@ -8,6 +8,7 @@ let schemas = {};
 const hints = {
   for: "30s",
   kinds: "defaults, rate-limit …",
+  without: "session_loss …",
   Duration: "200ms",
   Ratio: "0.1",
   Selector: "leader, s1, clients …",

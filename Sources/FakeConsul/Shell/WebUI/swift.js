@@ -120,7 +120,10 @@ const customArguments = {
     skip,
     lasting: lasting && duration(lasting),
   }),
-  random_faults: ({ kinds, seed }) => ({ "": kinds && list(kinds.flatMap(randomFaults)), seed }),
+  random_faults: ({ kinds, seed, without }) => ({
+    "": (kinds || without) && list(selectedFaults(kinds, without)),
+    seed,
+  }),
 };
 
 const acronyms = { json: "JSON", nxdomain: "NXDomain" };
@@ -171,6 +174,11 @@ function randomFaults(name) {
     return [`.${camelCase(name)}`];
   }
   return [`.fault(.fail(${failureMode(name)}))`];
+}
+
+function selectedFaults(kinds = ["defaults"], without = []) {
+  const excluded = without.flatMap(randomFaults);
+  return kinds.flatMap(randomFaults).filter((kind) => !excluded.includes(kind));
 }
 
 const agents = (names) => list(names.map(selector));

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MIT
 
-/// The lifecycle of application processes. Their state follows from the fault table.
+/// The lifecycle of application processes. Their state follows from the fault table and their own exits.
 extension Cluster {
     /// Declares a process and starts it. On a machine that is frozen or has no power, it runs when that fault ends.
-    func addApplication(_ name: String, at agent: Int) throws(FakeConsulError) {
+    func addApplication(_ name: String, at agent: Int, restart: RestartPolicy) throws(FakeConsulError) {
         guard agents.indices.contains(agent) else { throw FakeConsulError("unknown agent \(agent)") }
         guard applications.all.count < ApplicationProcess.maxCount else {
             throw FakeConsulError("a simulation can have at most \(ApplicationProcess.maxCount) processes")
@@ -17,7 +17,7 @@ extension Cluster {
             throw FakeConsulError("\(GoQuote.quote(name)) is already the name of a process, an agent or a service")
         }
 
-        let number = applications.add(name, at: agent)
+        let number = applications.add(name, at: agent, restart: restart)
         links[MachineID(number)] = .dead
         for fault in faults.active where fault.wholeMachines.contains(agent) {
             faults[fault.id]?.setAgents(fault.agents + [number])
@@ -25,12 +25,31 @@ extension Cluster {
         applyFaults(toApplication: number)
     }
 
+    /// Ends a process at its own request, and schedules its next start if its policy has one.
+    func exitApplication(_ name: String, status: Int, reason: String) throws(FakeConsulError) {
+        guard let process = applications.named(name), process.state != .dead else {
+            throw FakeConsulError("no process \(GoQuote.quote(name)) is running")
+        }
+
+        let detail = reason.prefix(200).prefix { !$0.isNewline }
+        let summary = "exits with status \(status)" + (detail.isEmpty ? "" : ": \(detail)")
+        applications.setExitSummary(summary, of: process.number)
+
+        if process.restart.restarts(afterStatus: status) {
+            beginRestart(of: process.number, PendingRestart(downtime: process.restart.delay), graceful: false)
+        } else {
+            kill(process.number)
+        }
+    }
+
     func applyFaults(toApplication number: Int) {
         if faults.state(of: number).isDown {
+            // A machine that boots also starts the processes that had exited.
+            applications.setExitSummary(nil, of: number)
             changeApplication(number, to: .dead)
         } else if faults.restarts[number] != nil {
             completeRestartIfOverdue(of: number)
-        } else {
+        } else if applications[number]?.exitSummary == nil {
             runApplication(number)
         }
     }
@@ -38,6 +57,7 @@ extension Cluster {
     /// Starts a process unless it is alive, and freezes or resumes it as its faults demand.
     func runApplication(_ number: Int) {
         if applications[number]?.state == .dead {
+            applications.setExitSummary(nil, of: number)
             changeApplication(number, to: .running)
         }
         changeApplication(number, to: faults.state(of: number).isFrozen ? .frozen : .running)

@@ -12,6 +12,7 @@ package final class RunLog {
     private var faultCount = 0
     private var faults: [SimulationReport.InjectedFault] = []
     private var requestHash = FNV1a()
+    private let retries = RetryStormDetector()
 
     private var cluster: Cluster { driver.world.cluster }
     private var elapsed: Duration { cluster.now - start }
@@ -50,6 +51,21 @@ package final class RunLog {
     func recordRequest(_ head: String, body: [UInt8]) {
         requestHash.add("\(elapsed.nanoseconds) \(head) \(body.count)\n".utf8)
         requestHash.add(body)
+        retries.recordSend(at: cluster.now)
+    }
+
+    /// Records that the user's code has received a response, or another event of a connection.
+    func recordDelivery() {
+        retries.recordDelivery(at: cluster.now)
+    }
+
+    /// Calls `fail` if the user's code retries without a delay. That call must not change the world.
+    func detectRetryStorms(_ fail: @escaping (SimulationFailure) -> Void) {
+        cluster.journal.onOutcome = { [weak self] record in
+            if let self, retries.count(record) {
+                fail(.retryStorm(endingWith: record, at: cluster.name(of: record.agent)))
+            }
+        }
     }
 
     /// Starts a schedule of random faults, which are numbered and listed.

@@ -18,8 +18,7 @@ struct RunSummary: Equatable, Sendable {
     var elections = 0
     var processFreezes = 0
     var processKills = 0
-    /// The number of runs that have left a task behind. It may have been waiting outside the simulation, unnoticed.
-    var runsWithLeftovers = 0
+    var processExits = 0
     /// What the runs could not see.
     var warnings: [String] = []
     /// The declared goals, and whether each has been reached.
@@ -45,7 +44,7 @@ struct RunSummary: Equatable, Sendable {
         elections += other.elections
         processFreezes += other.processFreezes
         processKills += other.processKills
-        runsWithLeftovers += other.runsWithLeftovers
+        processExits += other.processExits
         goals.merge(other.goals) { $0 || $1 }
         warnings = Array((warnings + other.warnings).unique.prefix(Self.maxWarnings))
     }
@@ -62,14 +61,14 @@ struct RunSummary: Equatable, Sendable {
             (elections, "election", nil),
             (exposure.lostSessions, "session lost", "sessions lost"),
             (processFreezes, "process frozen", "processes frozen"),
-            (processKills, "process killed", "processes killed")
+            (processKills, "process killed", "processes killed"),
+            (processExits, "process exited", "processes exited")
         )
         let parts = [
             counted(runs, "seed"),
             counted(requests, "request") + (outcomes.isEmpty ? "" : " (\(outcomes))"),
             counted(faults, "fault"),
             events,
-            runsWithLeftovers == 0 ? "" : "a task never ended in \(counted(runsWithLeftovers, "seed"))",
             missedConditions.isEmpty ? "" : "never true: " + abbreviated(missedConditions) { $0 },
         ]
         return parts.filter { !$0.isEmpty }.joined(separator: ", ") + warnings.map { "; warning: " + $0 }.joined()

@@ -59,7 +59,7 @@ package final class SimulationEvidence {
 
     init(_ cluster: Cluster) {
         summary.runs = 1
-        cluster.addObserver { [weak self] in self?.summary.count($1) }
+        cluster.addObserver { [weak self] in self?.summary.count($1, in: $0) }
     }
 
     var awaitsFinalEvaluation: Bool { asyncConditionCount > 0 || asyncInvariants.contains { !$0.hasFinalEvaluation } }
@@ -119,6 +119,8 @@ package final class SimulationEvidence {
         }
         conditions.append((goal, isTrue))
     }
+
+    var hasConditions: Bool { !conditions.isEmpty }
 
     func checkConditions() {
         while let met = conditions.first(where: { $0.isTrue() }) {

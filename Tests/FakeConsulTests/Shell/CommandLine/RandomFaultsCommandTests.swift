@@ -47,6 +47,16 @@ struct RandomFaultsCommandTests {
         expectEqual(outcome.status, 0, outcome.errors)
     }
 
+    @Test func kinds_canBeLeftOut() async throws {
+        let command = [BuiltCommand.path, "sim", "random-faults", "crash,fill-disk", "-without=crash", "-for=10m"]
+        let printed = try await BuiltCommand.run(Self.run + ["--"] + command + ["-print"]).output
+        expect(printed, contains: "fill_disk")
+        expect(!printed.contains("crash"), printed)
+
+        let flags = ["-sim-random-faults=1m", "-sim-random-faults-without=defaults", "--", "true"]
+        try await expect(BuiltCommand.run(Self.run + flags).errors, contains: "leaves no kind")
+    }
+
     @Test func largeSeed_isNotRounded() async throws {
         let command = [BuiltCommand.path, "sim", "random-faults", "-for=1m", "-seed=1536083917929247875", "-print"]
         let printed = try await BuiltCommand.run(Self.run + ["--"] + command)

@@ -100,6 +100,7 @@ struct SimDocumentEndpointTests {
         "from": #"["s1"]"#,
         "waits": "false",
         "skip": "1",
+        "without": "[]",
         "lasting": #""1s""#,
         "create": "true",
         "down": #""1s""#,
@@ -344,8 +345,9 @@ private enum FaultSchemas {
         "How long the fault lasts, in virtual time. Default: until it is undone."
     )
 
+    /// An active schedule only lists the kinds that are left.
     private static var fields: [Schema.Member] {
-        (Fault.codecs.flatMap(\.members) + [lifetime]).distinct.map {
+        (Fault.codecs.flatMap(\.members) + [lifetime]).distinct.filter { $0.name != "without" }.map {
             Schema.Member($0.name, $0.schema, optional: true, $0.summary)
         }
     }
