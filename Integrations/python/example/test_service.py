@@ -50,7 +50,7 @@ async def check(sim, replicas, with_faults=True):
     await sim.eventually("Consul accepts a write", write_config, within=120)
     await sim.eventually("both have the new config", lambda: replicas.have(b"new"), within=120)
     await sim.eventually("both are healthy", lambda: len(healthy()) == 2, within=180)
-    await sim.eventually("a leader", replicas.leader_count, within=120)
+    await sim.eventually("a leader", lambda: replicas.leader_count() == 1, within=120)
 
 
 class Replicas:

@@ -50,7 +50,7 @@ async def test_blocking_waits_raise_on_a_running_loop(consul_agent):
     "condition", [never, lambda: never(), lambda: never, lambda: (x for x in [])]
 )
 def test_a_condition_that_has_not_run_raises(consul_agent, condition):
-    with pytest.raises(TypeError, match="always true"):
+    with pytest.raises(TypeError, match="not a Boolean"):
         consul_agent.wait_until(condition)
 
 

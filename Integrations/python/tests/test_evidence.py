@@ -108,7 +108,7 @@ def test_a_rule_is_checked_at_the_end_of_its_simulation():
     "condition", [lambda: filter(None, []), Future, lambda: consul.Consul().kv.get("missing")]
 )
 def test_a_condition_that_is_always_true_is_rejected(consul_agent, condition):
-    with pytest.raises(TypeError, match="always true"):
+    with pytest.raises(TypeError, match="not a Boolean"):
         consul_agent.wait_until(condition)
 
 

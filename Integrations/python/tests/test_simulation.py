@@ -60,7 +60,7 @@ def test_instances_respond_and_count_calls_after_a_crash(consul_cluster):
         assert crash.agents == ["web-2"]
         with pytest.raises(URLError):
             urlopen(second.url, timeout=10)
-        consul_cluster.wait_until(lambda: consul_cluster.instances["web-2"].diagnostic)
+        consul_cluster.wait_until(lambda: bool(consul_cluster.instances["web-2"].diagnostic))
         dead = consul_cluster.instances["web-2"]
         assert (dead.process, dead.calls) == ("dead", 1)
         assert dead.diagnostic.startswith("1 call after it died")

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from datetime import datetime, timedelta, timezone
 from typing import Union
 
@@ -40,3 +41,8 @@ def parse_time(text: str) -> datetime:
     return datetime.strptime(whole, "%Y-%m-%dT%H:%M:%S").replace(
         microsecond=microseconds, tzinfo=timezone.utc
     )
+
+
+def kind_list(kinds: Iterable[object]) -> list[object]:
+    """Returns kinds of random faults as a list. A single name stands for itself."""
+    return [kinds] if isinstance(kinds, str) else list(kinds)

@@ -5,12 +5,12 @@ from __future__ import annotations
 
 import asyncio
 import warnings
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from typing import Any, Union
 
 from ._control import Control, Json, without_none
-from ._values import Duration, Query, duration_text
+from ._values import Duration, Query, duration_text, kind_list
 from ._waiting import running_loop
 from .actions import Action
 from .errors import FakeConsulError, InconclusiveError
@@ -453,6 +453,7 @@ class Faults:
     def random_faults(
         self,
         *kinds: str | Json,
+        without: Iterable[str | Json] = (),
         seed: int | None = None,
         lifetime: Duration,
         allow_inconclusive: bool = False,
@@ -463,11 +464,12 @@ class Faults:
         single kind such as `crash` or `lost_response`, the name of a failure, or a fault such as
         `{"kind": "crash", "selector": "web-2"}`. By default, the seed is derived from the
         simulation's. `active()` lists the picked faults with IDs such as `f1.2`, and `undo()` ends
-        them too.
+        them too. `without` lists kinds to leave out, such as `["session_loss"]`.
         """
         return self._inject(
             "random_faults",
             kinds=kinds or ["defaults"],
+            without=kind_list(without) or None,
             seed=seed,
             lifetime=lifetime,
             allow_inconclusive=allow_inconclusive,

@@ -4,18 +4,18 @@
 from __future__ import annotations
 
 import asyncio
-import inspect
-from collections.abc import Awaitable, Coroutine
+from collections.abc import Awaitable, Coroutine, Iterable
+from dataclasses import replace
 from functools import partial
-from typing import Any, Callable, TypeVar
+from typing import Any, Callable, Literal, TypeVar
 
+from ._conditions import Condition
 from ._control import Json
-from ._values import duration_text
+from ._values import duration_text, kind_list
 from ._virtual.failures import CallSite, Failure
 from ._virtual.loop import Loop
 from ._virtual.run import Run, current_process
 from ._virtual.scheduler import SECOND, Incarnation
-from ._waiting import checked
 from .committed import CommittedData
 from .errors import FakeConsulError
 from .simulation import Agent, Cluster
@@ -66,7 +66,7 @@ class Simulation(Cluster):
     committed: CommittedData
     """The data that the first datacenter has committed up to now."""
 
-    _LEADER_WAIT = 'eventually("a leader", lambda: sim.leader, within=60)'
+    _LEADER_WAIT = 'eventually("a leader", lambda: sim.leader is not None, within=60)'
 
     def __init__(self, run: Run) -> None:
         agents = [
@@ -101,7 +101,13 @@ class Simulation(Cluster):
         return loop.supervise(work, f"the task spawned at {CallSite().place}")
 
     def process(
-        self, name: str, main: Callable[[Process], Awaitable[object]], *, on: Agent
+        self,
+        name: str,
+        main: Callable[[Process], Awaitable[object]],
+        *,
+        on: Agent,
+        restart: Literal["always", "on_failure", "never"] | None = None,
+        restart_delay: float = 1,
     ) -> Process:
         """Starts a process of your application on the machine of an agent:
 
@@ -111,6 +117,10 @@ class Simulation(Cluster):
         Each process has its own event loop, which keeps running after `main` has returned. A killed
         process runs no cleanup, and `main` runs again after each restart, so create the process's
         state inside it. Raises `FakeConsulError` if the name is invalid or taken.
+
+        With `restart`, the process exits when `main` returns or raises, or a task calls `sys.exit`.
+        Like `asyncio.run`, it first cancels its tasks. As under systemd, it starts again after
+        `restart_delay` seconds if the policy says so. A failed assertion still fails the run.
         """
         if not callable(main):
             raise TypeError("main must be an async function, because it runs after each restart.")
@@ -119,28 +129,39 @@ class Simulation(Cluster):
 
         handle = Process(name, on)
 
+        def exit(status: int, reason: str) -> None:
+            self._run.change("exit", name=name, status=status % 256, reason=reason)
+
         def follow(state: str) -> None:
             if handle._incarnation is None or handle._incarnation.state == "dead":
                 started = handle._incarnation = self._run.incarnation(name, on.name)
+                started.exit = exit if restart else None
                 start = partial(main, Process(name, on, started))
                 self._run.start_loop(start, started, f'the process "{name}"')
             handle._incarnation.change(state, self._scheduler.now)
 
         self._run.on_process[name] = follow
-        self._run.change("process", name=name, agent=on.name)
+        self._run.change(
+            "process",
+            name=name,
+            agent=on.name,
+            restart=restart and restart.replace("-", "_"),
+            restart_delay=duration_text(restart_delay),
+        )
         return handle
 
     def always(self, name: str, condition: Callable[[], object]) -> None:
         """Fails the run as soon as the condition is false or raises.
 
         From now on, it is checked whenever a task suspends, after every event, and every second.
-        It must not sleep or send requests.
+        It must not sleep or send requests. Like every condition, it returns a Boolean, or has
+        assertions and returns nothing.
         """
-        site = CallSite()
+        site, checked = CallSite(), Condition(condition)
 
         def check() -> None:
-            if not checked(condition(), _NOT_ASYNC):
-                self._scheduler.end(site.failure(f'"{name}" was violated'))
+            if not checked.is_true(_NOT_ASYNC):
+                self._fail(site.failure(f'"{name}" was violated'), checked)
 
         self._add_check(check)
         self._run.invariants.append(
@@ -154,12 +175,19 @@ class Simulation(Cluster):
         checked like that of `always`.
         """
         goals, goal = self._run.goals, CallSite().describe(f'"{name}"')
+        checked = Condition(condition)
 
         def check() -> None:
-            goals[goal] = goals[goal] or bool(checked(condition(), _NOT_ASYNC))
+            goals[goal] = goals[goal] or checked.is_true(_NOT_ASYNC)
 
         goals.setdefault(goal, False)
         self._add_check(check)
+
+    def _fail(self, failure: Failure, condition: Condition) -> None:
+        if error := condition.failed_assertion:
+            message = failure.message + condition.detail
+            failure = replace(failure, message=message, traceback=error.__traceback__)
+        self._scheduler.end(failure)
 
     def _add_check(self, check: Callable[[], None]) -> None:
         self._run.require_inside()
@@ -175,32 +203,23 @@ class Simulation(Cluster):
         checked every 100 ms. The run is inconclusive if the result is not awaited.
         """
         self._run.require_inside()
-        if not callable(condition):
-            raise TypeError("The condition must be a function, such as `lambda: worker.is_leader`.")
-
-        site = CallSite()
+        site, checked = CallSite(), Condition(condition)
         failure = site.failure(f'"{name}" was still false after {within:g}s')
         gap = site.describe(f'"{name}"') + " was never true: await it in the test"
-        return self._required(gap, partial(self._wait_until, condition, within, failure))
+        return self._required(gap, partial(self._wait_until, checked, within, failure))
 
-    async def _wait_until(
-        self, condition: Callable[[], object], limit: float, failure: Failure
-    ) -> None:
-        alarm = partial(self._scheduler.end, failure)
+    async def _wait_until(self, condition: Condition, limit: float, failure: Failure) -> None:
+        alarm = partial(self._fail, failure, condition)
         self._scheduler.alarms[alarm] = self._scheduler.now + round(limit * SECOND)
         try:
             result = await self._observe(condition, alarm)
-            while True:
-                while inspect.isawaitable(result):
-                    result = await result
-                if checked(result):
-                    return
+            while not await condition.finish(result):
                 await asyncio.sleep(_POLL_INTERVAL)
-                result = condition()
+                result = condition.start()
         finally:
             self._scheduler.alarms.pop(alarm, None)
 
-    async def _observe(self, condition: Callable[[], object], alarm: Callable[[], None]) -> object:
+    async def _observe(self, condition: Condition, alarm: Callable[[], None]) -> object:
         """Returns the condition's first result that is true or awaitable.
 
         Another thread evaluates it, because a synchronous call may block this loop for a long time.
@@ -210,9 +229,9 @@ class Simulation(Cluster):
 
         def observe() -> None:
             while not found.done():
-                start, result = scheduler.now, condition()
-                if inspect.isawaitable(result) or checked(result):
-                    if not inspect.isawaitable(result):
+                start, result = scheduler.now, condition.start()
+                if result is not False:
+                    if result is True:
                         scheduler.alarms.pop(alarm, None)
                     if not found.done():
                         found.set_result(result)
@@ -227,23 +246,26 @@ class Simulation(Cluster):
             except BaseException as error:
                 scheduler.end(Failure.raised(error, "a condition"))
 
-        result = condition()
-        if inspect.isawaitable(result) or checked(result):
+        result = condition.start()
+        if result is not False:
             return result
         scheduler.start(target, current_process(), is_observer=True)
         return await found
 
-    def random_faults(self, *kinds: str | Json, seconds: float) -> Coroutine[Any, Any, None]:
+    def random_faults(
+        self, *kinds: str | Json, without: Iterable[str | Json] = (), seconds: float
+    ) -> Coroutine[Any, Any, None]:
         """Injects faults that the seed picks for some virtual seconds, and then undoes them.
 
-        The kinds are those of `Faults.random_faults`. The default is everything that a correct
-        client must survive. Start your processes first, so that they get faults too. The run is
-        inconclusive if the result is not awaited.
+        `kinds` and `without` are as in `Faults.random_faults`. The default is everything that a
+        correct client must survive. Start your processes first, so that they get faults too. The
+        run is inconclusive if the result is not awaited.
         """
         self._run.require_inside()
         fault = {
             "kind": "random_faults",
             "kinds": kinds or ["defaults"],
+            "without": kind_list(without),
             "for": duration_text(seconds),
         }
 

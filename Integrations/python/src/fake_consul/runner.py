@@ -70,6 +70,7 @@ def simulate(
     options: Sequence[str] = (),
     time_limit: float = 3600,
     allow_inconclusive: bool = False,
+    allow_retry_storms: bool = False,
     simulates_telemetry: bool = False,
     _framework: Framework | None = None,
 ) -> SimulationReport:
@@ -83,6 +84,7 @@ def simulate(
     - `options`: other flags of `fake-consul lockstep`, such as `["-config-file", "consul.hcl"]`.
     - `time_limit`: the virtual seconds after which a body that hasn't returned fails.
     - `allow_inconclusive`: accepts a test that lacks evidence, such as one without requests.
+    - `allow_retry_storms`: accepts code that repeats a failing request 1,000 times without a delay.
     - `simulates_telemetry`: makes the agents collect logs and metrics, which takes longer.
 
     Raises `SimulationFailed` with the shrunk faults and a timeline, `InconclusiveError`, or
@@ -112,6 +114,7 @@ def simulate(
             command=framework.command,
             advice=_repeating.ADVICE,
             allow_inconclusive=allow_inconclusive,
+            allow_retry_storms=allow_retry_storms,
             simulates_telemetry=simulates_telemetry,
         )
         with overrides.installed(_INHERITED):

@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import asyncio
-import inspect
 import json
 import os
 import secrets
@@ -13,13 +12,14 @@ from abc import ABC, abstractmethod
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any, Callable, TypeVar
+from typing import Any, Callable
 
+from ._conditions import Condition
 from ._control import Control, HTTPControl, Rejected
 from ._http import Response, request
 from ._process import Process
 from ._values import parse_time
-from ._waiting import checked, require_no_loop
+from ._waiting import require_no_loop
 from .clock import Clock
 from .errors import FakeConsulError, InconclusiveError
 from .faults import Faults, inconclusive
@@ -32,8 +32,6 @@ AGENT_TIMEOUT = 60
 """The timeout of requests to agents, in real seconds."""
 
 _POLL_INTERVAL = 0.02
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True)
@@ -273,14 +271,32 @@ class FakeConsul(Cluster):
     def wait_until(self, condition: Callable[[], object], timeout: float = 30) -> None:
         """Waits until the condition is true. Raises `TimeoutError` after `timeout` real seconds.
 
-        On a running asyncio loop, it raises `FakeConsulError`: use `wait_until_async`.
+        The condition returns a Boolean, or has assertions and returns nothing. On a running asyncio
+        loop, this raises `FakeConsulError`: use `wait_until_async`.
         """
         require_no_loop("wait_until")
-        self._wait_for(condition, timeout)
+        checked, end = Condition(condition), time.monotonic() + timeout
+        while not checked.is_true("Use `await wait_until_async(...)`."):
+            self._require_time_left(end, timeout, checked.failed_assertion)
+            time.sleep(_POLL_INTERVAL)
 
     async def wait_until_async(self, condition: Callable[[], object], timeout: float = 30) -> None:
         """Like `wait_until`, but lets other asyncio tasks run. The condition may be `async`."""
-        await self._wait_for_async(condition, timeout)
+        checked, end = Condition(condition), time.monotonic() + timeout
+        while True:
+            result = checked.start()
+            if not isinstance(result, bool):
+                limit = max(end - time.monotonic(), _POLL_INTERVAL)
+                try:
+                    result = await asyncio.wait_for(checked.finish(result), limit)
+                except asyncio.TimeoutError:
+                    self._require_time_left(end, timeout, checked.failed_assertion)
+                    raise  # It is the condition's own timeout.
+            if result:
+                return
+
+            self._require_time_left(end, timeout, checked.failed_assertion)
+            await asyncio.sleep(_POLL_INTERVAL)
 
     def wait_for_leader(self, timeout: float = 30) -> str:
         """Waits until there is a leader, and returns its name.
@@ -288,11 +304,19 @@ class FakeConsul(Cluster):
         On a running asyncio loop, it raises `FakeConsulError`: use `wait_for_leader_async`.
         """
         require_no_loop("wait_for_leader")
-        return self._wait_for(lambda: self.leader, timeout)
+        end = time.monotonic() + timeout
+        while not (leader := self.leader):
+            self._require_time_left(end, timeout)
+            time.sleep(_POLL_INTERVAL)
+        return leader
 
     async def wait_for_leader_async(self, timeout: float = 30) -> str:
         """Like `wait_for_leader`, but lets other asyncio tasks run."""
-        return str(await self._wait_for_async(lambda: self.leader, timeout))
+        end = time.monotonic() + timeout
+        while not (leader := self.leader):
+            self._require_time_left(end, timeout)
+            await asyncio.sleep(_POLL_INTERVAL)
+        return leader
 
     def reset(self) -> None:
         """Restarts with the same seed: no data, no faults, and a running clock."""
@@ -322,35 +346,13 @@ class FakeConsul(Cluster):
             return None
         return f"The simulation exited unexpectedly. {self._process.explain()}"
 
-    def _wait_for(self, find: Callable[[], T | None], timeout: float) -> T:
-        end = time.monotonic() + timeout
-        while not (found := checked(find())):
-            self._require_time_left(end, timeout)
-            time.sleep(_POLL_INTERVAL)
-        return found
-
-    async def _wait_for_async(self, find: Callable[[], object], timeout: float) -> object:
-        end = time.monotonic() + timeout
-        while True:
-            found = find()
-            while inspect.isawaitable(found):
-                try:
-                    found = await asyncio.wait_for(
-                        found, max(end - time.monotonic(), _POLL_INTERVAL)
-                    )
-                except asyncio.TimeoutError:
-                    self._require_time_left(end, timeout)
-                    raise  # It is the condition's own timeout.
-            if checked(found):
-                return found
-
-            self._require_time_left(end, timeout)
-            await asyncio.sleep(_POLL_INTERVAL)
-
-    def _require_time_left(self, end: float, timeout: float) -> None:
+    def _require_time_left(
+        self, end: float, timeout: float, cause: AssertionError | None = None
+    ) -> None:
         self._process.require_running()
         if time.monotonic() >= end:
-            raise TimeoutError(f"The condition was not met within {timeout}s.{self._clock_hint()}")
+            message = f"The condition was not met within {timeout}s.{self._clock_hint()}"
+            raise TimeoutError(message) from cause
 
     def _clock_hint(self) -> str:
         is_paused = self._control.call("GET", "/clock")["mode"] == "paused"

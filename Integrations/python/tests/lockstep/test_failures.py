@@ -57,7 +57,7 @@ def test_an_invariant_sees_a_state_that_lasts_no_time():
 def test_an_invariant_sees_commits_while_all_tasks_sleep():
     async def body(sim):
         consul.Consul().session.create(ttl=10)
-        sim.always("a session", lambda: sim.committed.sessions())
+        sim.always("a session", lambda: bool(sim.committed.sessions()))
         await asyncio.sleep(100)
 
     assert "failed after 20." in report(body)
@@ -66,7 +66,7 @@ def test_an_invariant_sees_commits_while_all_tasks_sleep():
 @pytest.mark.parametrize(
     "condition, text",
     [
-        (fail_soon, "always true"),
+        (fail_soon, "not a Boolean"),
         (lambda: time.sleep(1), "must not sleep"),
         (lambda: 1 / 0, "Zero"),
     ],
@@ -79,7 +79,7 @@ def test_an_invariant_that_cannot_be_evaluated_fails(condition, text):
 
 
 @pytest.mark.parametrize(
-    "condition", [lambda: False, lambda: asyncio.sleep(1), lambda: asyncio.sleep(9, True)]
+    "condition", [lambda: False, lambda: asyncio.sleep(1, False), lambda: asyncio.sleep(9, True)]
 )
 def test_eventually_fails_at_its_deadline(condition):
     async def body(sim):
@@ -248,11 +248,12 @@ def test_an_invariant_sees_the_clock_while_all_tasks_sleep():
 def test_a_retry_loop_without_a_delay_fails():
     async def body(sim):
         sim.faults.crash("c1")
-        while True:
+        for _ in range(1100):
             with socket.socket() as sock:
                 sock.connect_ex(("localhost", 8500))
 
     assert "retried 1000 times" in report(body)
+    simulate(body, allow_retry_storms=True, allow_inconclusive=True)
 
 
 async def get(url):

@@ -9,8 +9,10 @@ import itertools
 import socket
 from collections.abc import Awaitable
 from contextlib import suppress
+from dataclasses import replace
 from typing import Any, Callable
 
+from ..errors import FakeConsulError
 from .failures import CallSite, Failure
 from .network import Network
 from .scheduler import SECOND, Ended, Incarnation, escape, local, origin, task_origin
@@ -62,12 +64,19 @@ class Loop(asyncio.SelectorEventLoop):
     def run(self, main: Callable[[], Awaitable[object]], subject: str) -> None:
         """Runs the loop until the end of the run, and then cancels its tasks."""
         asyncio.set_event_loop(self)
-        self.supervise(_call(main), subject)
         try:
-            self.run_forever()
+            if self.process.exit:
+                self.process.exit(*_exit_status(self.__run_until_exit(main)))
+            else:
+                self.supervise(_call(main), subject)
+                self.run_forever()
             self.__scheduler.end(Failure(f"{subject} stopped its event loop", "stopped"))
         except BaseException as error:
-            self.__scheduler.end(Failure.raised(error, subject))
+            failure = Failure.raised(error, subject)
+            if isinstance(error, SystemExit) and self.process.name:
+                cure = '\nTo let it exit, pass restart="always" to sim.process.'
+                failure = replace(failure, message=failure.message + cure)
+            self.__scheduler.end(failure)
 
         for _ in range(_MAX_CANCELLATIONS + len(asyncio.all_tasks(self))):
             for task in asyncio.all_tasks(self):
@@ -81,6 +90,28 @@ class Loop(asyncio.SelectorEventLoop):
         if stubborn:
             # The garbage collector would resume their coroutines, so this frame keeps them.
             self.__scheduler.abandon_thread()
+
+    def __run_until_exit(self, main: Callable[[], Awaitable[object]]) -> BaseException | None:
+        """Acts like `asyncio.run`, and returns the exception that has ended the program."""
+        cause = self.__complete(self.create_task(_call(main)))
+        if tasks := list(asyncio.all_tasks(self)):
+            for task in tasks:
+                task.cancel()
+            cleanup = asyncio.gather(*tasks, return_exceptions=True)
+            while not cleanup.done():
+                self.__complete(cleanup)
+            _raise_test_failure(cleanup.result())
+        return cause
+
+    def __complete(self, future: asyncio.Future[Any]) -> BaseException | None:
+        try:
+            self.run_until_complete(future)
+        except (Exception, SystemExit, asyncio.CancelledError) as error:
+            if self.__scheduler.has_ended:
+                raise
+            _raise_test_failure([error])
+            return error
+        return None
 
     def supervise(self, work: Awaitable[Any], subject: str) -> asyncio.Future[Any]:
         """Starts a task whose exception fails the run."""
@@ -194,13 +225,37 @@ def _failure(task: asyncio.Future[Any], subject: str) -> Failure | None:
         # A task also ends as cancelled if it has only awaited something that was cancelled.
         if not getattr(task, "was_cancel_requested", True):
             return Failure.raised(error, subject)
+    except SystemExit:
+        pass  # It also ends the loop.
     except BaseException as error:
         return Failure.raised(error, subject)
     return None
 
 
+def _raise_test_failure(results: list[Any]) -> None:
+    """Raises a failed assertion or a misuse of `sim`, even if it has caused another exception."""
+    errors = [result for result in results if isinstance(result, BaseException)]
+    for error in errors:
+        if isinstance(error, (AssertionError, FakeConsulError, _NotAsync)):
+            raise error
+        related = (error.__cause__, error.__context__, *getattr(error, "exceptions", ()))
+        errors += [e for e in related if isinstance(e, BaseException) and e not in errors]
+
+
+def _exit_status(cause: BaseException | None) -> tuple[int, str]:
+    if cause is None:
+        return 0, ""
+    if isinstance(cause, SystemExit) and (cause.code is None or isinstance(cause.code, int)):
+        return cause.code or 0, ""
+    return 1, Failure.raised(cause, "it").message
+
+
+class _NotAsync(TypeError):
+    """A mistake in the test, which must not count as an exit of the process."""
+
+
 async def _call(main: Callable[[], Awaitable[object]]) -> None:
     result = main()
     if not inspect.isawaitable(result):
-        raise TypeError(f"{main!r} must be an async function.")
+        raise _NotAsync(f"{main!r} must be an async function.")
     await result

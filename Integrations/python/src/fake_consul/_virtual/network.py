@@ -6,7 +6,6 @@ from __future__ import annotations
 import errno
 import ipaddress
 import os
-import re
 import socket
 import weakref
 from base64 import b64decode, b64encode
@@ -18,7 +17,7 @@ from typing import Any
 
 from .._control import Json
 from .failures import Failure
-from .scheduler import SECOND, Incarnation, Scheduler, escape, origin
+from .scheduler import Incarnation, Scheduler, escape
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
@@ -34,9 +33,6 @@ CURE = (
 
 _ALIASES = {"localhost": LOCALHOST, "::1": LOCALHOST, "": ANY_HOST, "::": ANY_HOST}
 _FIRST_FREE_PORT = 61_000
-_ERROR_RESPONSE = re.compile(rb"HTTP/1\.1 (5|403|429)")
-_MAX_IMMEDIATE_RETRIES = 1_000
-_MIN_BACKOFF = SECOND // 50
 
 
 def os_error(code: int) -> OSError:
@@ -91,9 +87,6 @@ class Network:
         self._last_number = 0
         self._next_port = _FIRST_FREE_PORT
         self._outside: dict[Address, Failure] = {}
-        self._last_error_at = -1
-        self._last_retry_at = 0
-        self._retries = 0
 
     def take_actions(self) -> list[Json]:
         actions, self._actions = self._actions, []
@@ -165,27 +158,9 @@ class Network:
         # A traceback would keep the caller's variables alive, including its sockets.
         endpoint.if_outside = replace(failure, traceback=None)
         self._begin("connect", endpoint, endpoint.peer, keep_alive=keep_alive)
-        self._limit_retries()
 
     def send(self, endpoint: Endpoint, data: bytes) -> None:
         self._act("send", endpoint, data=b64encode(data).decode())
-        self._limit_retries()
-
-    def _limit_retries(self) -> None:
-        """Fails a retry loop without a delay. One outage of it would take minutes to simulate."""
-        now = self.scheduler.now
-        if now != self._last_error_at:
-            return
-
-        self._last_error_at = -1
-        self._retries = self._retries + 1 if now - self._last_retry_at < _MIN_BACKOFF else 1
-        self._last_retry_at = now
-        if self._retries == _MAX_IMMEDIATE_RETRIES:
-            message = (
-                f"the code at {origin()} retried {self._retries} times without a delay. "
-                "Make it back off."
-            )
-            self.scheduler.end(Failure(message, "retry storm"))
 
     def set_keep_alive(self, endpoint: Endpoint, keep_alive: Json | None) -> None:
         if endpoint.state in ("connecting", "connected"):
@@ -247,9 +222,6 @@ class Network:
                 self._refused_outside(endpoint.peer, endpoint.if_outside)
         elif kind == "accepted":
             self._accept(endpoint, event["connection"], (event["host"], event["port"]))
-
-        if kind in ("refused", "reset") or _ERROR_RESPONSE.match(endpoint.input):
-            self._last_error_at = self.scheduler.now
 
     def _refused_outside(self, address: Address, failure: Failure) -> None:
         # A server may have started while the refusal was on its way.

@@ -101,6 +101,12 @@ def _clock_gettime_ns(clock: int) -> int:
     return time.time_ns() if clock == time.CLOCK_REALTIME else _monotonic_ns()
 
 
+def _exit(status: int) -> None:
+    if exit := current_process().exit:
+        exit(status, "")
+    sys.exit(status)
+
+
 def _sleep(seconds: float) -> None:
     if seconds < 0:
         raise ValueError("sleep length must be non-negative")
@@ -198,7 +204,7 @@ _FUNCTIONS: dict[tuple[Any, str], Callable[..., Any]] = {
     (platform, "node"): lambda: current_process().node,
     (uuid, "getnode"): lambda: int.from_bytes(socket.inet_aton(sockets.own_host()), "big"),
     (os, "kill"): _signal,
-    (os, "_exit"): sys.exit,
+    (os, "_exit"): _exit,
     (signal, "raise_signal"): _signal,
     (signal, "signal"): lambda number, handler: signal.SIG_DFL,
     (_thread, "allocate_lock"): lambda: threads.Lock(_real_lock()),

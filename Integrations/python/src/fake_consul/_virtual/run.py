@@ -222,6 +222,9 @@ class Run(Control):
                 agent = self.agents[event["name"]]
                 self.network.move((agent["name"], agent["node"]), event["host"])
                 self.on_address(agent["name"], f"{event['host']}:{agent['port']}")
+            elif event["event"] == "retry_storm":
+                message = event["message"] + " To accept that, pass allow_retry_storms=True."
+                self.scheduler.end(Failure(message, "retry storm", lists_tasks=True))
             elif event["event"] == "changed":
                 self._committed.clear()
             else:

@@ -59,6 +59,8 @@ class Incarnation:
     node: str
     agent: str
     state: str = "running"
+    exit: Callable[[int, str], None] | None = None
+    """Ends the process with a status and a reason. `None` if it must not exit."""
     _changed_at: int = 0
     _ran_before: int = 0
 
@@ -118,6 +120,7 @@ class Scheduler:
         self.has_abandoned_thread = False
         self.failure: Failure | None = None
         self._seed = seed
+        self._check_phase = random.Random(f"checks {seed}").randrange(_MAX_TIME_BETWEEN_CHECKS)
         self._step = step
         self._on_end = on_end
         self._threads: list[Thread] = []
@@ -263,9 +266,12 @@ class Scheduler:
 
     def _advance(self, deadline: int) -> None:
         self._turns += 1
-        # A condition may depend on the clock, as that of a lease does.
+        # A condition may depend on the clock, as that of a lease does. The seed picks the moments,
+        # which lets a range of seeds find shorter violations.
         if self.checks or any(thread.is_observer for thread in self._threads):
-            deadline = min(deadline, self.now + _MAX_TIME_BETWEEN_CHECKS)
+            limit = self.now + _MAX_TIME_BETWEEN_CHECKS
+            if deadline > limit:
+                deadline = limit - (self.now + self._check_phase) % _MAX_TIME_BETWEEN_CHECKS
 
         try:
             self._step(deadline)

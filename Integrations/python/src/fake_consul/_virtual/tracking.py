@@ -109,6 +109,8 @@ class Tracked(_AnyFuture):
         error = super().exception()
         if error is None or isinstance(error, asyncio.CancelledError):
             return None
+        if isinstance(error, SystemExit) and self.__process.exit:
+            return None
         failure = Failure.raised(error, self.__subject)
         return replace(failure, message=failure.message + "\nNothing has awaited its result.")
 
