@@ -9,7 +9,7 @@ struct DiagnosisTests {
     /// Diagnoses a run with eight faults. The closure gets the faults and the number of each rerun.
     private func diagnose(hasOneTrace: Bool = false, fails: (Set<Int>, Int) -> Bool) throws -> Diagnosis {
         let world = EmbeddedWorld(WorldPlan(try .development(""), seed: 1), now: .simulationStart)
-        var outcome = RunLog(on: world, RunSettings()).finish(invariantCount: 0)
+        var outcome = RunLog(on: world, RunSettings()).finish()
         var count = 0
 
         func run(_ settings: RunSettings) -> SimulationOutcome {
