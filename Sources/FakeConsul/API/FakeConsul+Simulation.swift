@@ -44,8 +44,11 @@ extension FakeConsul {
         /// Fails the simulation as soon as the condition is false. From now on, it is checked whenever a task suspends,
         /// after every event, and at least every second. Up to 10 ms of messages between agents count as one event,
         /// unless they change a role, a member or the data.
+        ///
+        /// After a violation, the report shows the result of `values`, such as `{ workers.map(\.isLeader) }`.
         public func always(
             _ name: String,
+            showing values: (() -> Any)? = nil,
             fileID: StaticString = #fileID,
             line: UInt = #line,
             _ condition: @escaping () -> Bool
@@ -53,7 +56,7 @@ extension FakeConsul {
             let callSite = CallSite(fileID, line)
             if run.admitsCurrentTask("called always", at: callSite) {
                 run.evidence.addInvariant("\(GoQuote.quote(name)) (\(callSite))", at: clock.now)
-                run.addInvariant(orFail: Self.violation(of: name, at: callSite), condition)
+                run.addInvariant(orFail: { Self.violation(of: name, values?(), at: callSite) }, condition)
             }
         }
 
@@ -65,8 +68,11 @@ extension FakeConsul {
         ///
         /// It is checked once more after the body has returned. The run is inconclusive if that check doesn't complete,
         /// or if one check takes more than 30 seconds or most of the run.
+        ///
+        /// After a violation, the report shows the result of `values`, such as `{ workers.map(\.isLeader) }`.
         public func always(
             _ name: String,
+            showing values: (() async -> Any)? = nil,
             fileID: StaticString = #fileID,
             line: UInt = #line,
             _ condition: @escaping () async throws -> Bool
@@ -80,7 +86,12 @@ extension FakeConsul {
                 while try await awaitChange(after: checkedAt, until: nil) {
                     checkedAt = clock.now
                     invariant.beginEvaluation(at: checkedAt, isFinal: run.hasBodyReturned)
-                    guard try await condition() else { return run.fail(Self.violation(of: name, at: callSite)) }
+                    guard try await condition() else {
+                        // The run must fail now, even if `values` sleeps or sends a request.
+                        let failure = Self.violation(of: name, nil, at: callSite)
+                        _ = run.fail(failure, after: .zero)
+                        return run.fail(Self.violation(of: name, await values?(), at: callSite))
+                    }
                     invariant.endEvaluation(at: clock.now)
                 }
             }
@@ -120,6 +131,15 @@ extension FakeConsul {
             run.conditionWasMet()
         }
 
+        /// Adds an event of your own to the timeline of a failed run, such as `becomes the leader`.
+        ///
+        /// It is listed under the caller's process, and doesn't affect the run.
+        public func note(_ text: String, fileID: StaticString = #fileID, line: UInt = #line) {
+            if run.admitsCurrentTask("called note", at: CallSite(fileID, line)), run.isRunning {
+                run.log.note(text, from: run.scheduler.currentOrigin?.process?.sender.process)
+            }
+        }
+
         /// Returns a new generator whose numbers depend only on the seed. Use it for your code's jitter and IDs.
         public func makeRandomNumberGenerator(
             fileID: StaticString = #fileID,
@@ -151,8 +171,9 @@ extension FakeConsul {
 
         private static let pollInterval = Duration.milliseconds(100)
 
-        private static func violation(of name: String, at callSite: CallSite) -> SimulationFailure {
-            .check("\(GoQuote.quote(name)) was violated", at: callSite.description)
+        private static func violation(of name: String, _ values: Any?, at callSite: CallSite) -> SimulationFailure {
+            let shown = values.map { ": \($0)".shortened(to: 1_000) } ?? ""
+            return .check("\(GoQuote.quote(name)) was violated\(shown)", at: callSite.description)
         }
     }
 }

@@ -263,7 +263,9 @@ extension World {
     func dispatchWithoutClient(_ request: Request, at agent: Int, continuing original: RequestID? = nil) {
         lastInternalRequest += 1
         let id = RequestID(.failureMode, serial: lastInternalRequest)
-        original.flatMap(cluster.journal.details)?.id = id
+        if let original, let details = cluster.journal.details {
+            details[id] = details[original]
+        }
         dispatch(request, id: id, at: agent)
         cluster.settle()
     }

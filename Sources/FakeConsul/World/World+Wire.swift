@@ -219,7 +219,11 @@ extension World {
         interception.request.hidesData = interception.plan.hidesData && request.readsData
 
         switch match.plan.handling {
-        case .consul, .refuse: interception.substitute = matches.compactMap { $0.cachedResponse }.first
+        case .consul, .refuse:
+            interception.substitute = matches.compactMap { $0.cachedResponse }.first
+            if let index = interception.substitute?.headers[.consulIndex].flatMap({ UInt64($0) }) {
+                cluster.journal.recordSource(id, upTo: index, isCached: true)
+            }
         case .respond(let substitute), .limit(_, let substitute):
             interception.substitute = response(substitute, to: interception)
         case .hang: interception.phase = .hanging

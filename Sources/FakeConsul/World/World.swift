@@ -27,6 +27,8 @@ package final class World {
     var playbacks: [FaultID: SchedulePlayback] = [:]
     /// The history of the cluster, for diagrams.
     let history: History
+    /// Nil unless a report may need the timeline.
+    var timeline: TimelineRecorder?
     /// The time at which the world was ready for its first client.
     package var readyAt: Instant
     /// The reason why a copy's catalog was not that of its source at that time; nil if it was, or if there is no copy.
@@ -118,6 +120,7 @@ package final class World {
         observeApplications()
         history.begin(new)
         recorder?.cluster = new
+        timeline?.follow(new)
     }
 
     /// Puts an agent into the state before its second full sync, which a new Consul agent starts within three seconds.

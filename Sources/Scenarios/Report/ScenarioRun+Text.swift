@@ -21,12 +21,27 @@ extension ScenarioRun: CustomStringConvertible {
         if !verdict.isFailure {
             lines += (allChecks.isEmpty ? ["  " + verdict.reason] : checkLines) + ["  " + statistics]
         } else {
-            lines += ["  " + statistics] + randomFaultLines + ["  Events before the failure:"]
-            lines += events(before: violations.first?.at ?? duration).map { "    \(Self.time($0.at))  \($0.text)" }
+            lines += ["  " + statistics] + historyLines
             lines.append("  Reproduce it with: " + command)
         }
 
         return lines.joined(separator: "\n")
+    }
+
+    /// What led to the failure: the events of the simulated clients, the timeline of the command, or both.
+    private var historyLines: [String] {
+        let end = violations.first?.at ?? duration
+        var commandLines: [String] = []
+        if let (status, timeline) = commandExit {
+            let hasFailed = status != 0 && !wasStopped
+            commandLines = (hasFailed ? timeline : timeline.ending(at: end)).lines.map { "  " + $0 }
+            if hasFailed, violations.first?.what.hasPrefix("the command") == true {
+                return commandLines
+            }
+        }
+
+        let eventLines = events(before: end).map { "    \(Self.time($0.at))  \($0.text)" }
+        return randomFaultLines + ["  Events before the failure:"] + eventLines + commandLines
     }
 
     private static let maxBufferedEvents = 12
@@ -34,7 +49,7 @@ extension ScenarioRun: CustomStringConvertible {
     private static let maxColumnWidth = 50
 
     /// The first line of the report: `PASS leader-loss (seed 1, 45.0s simulated)`.
-    var summary: String {
+    package var summary: String {
         let status = isAborted ? "ERROR" : verdict.label
         return "\(status) \(title) (seed \(seed), \(Self.time(duration)) simulated)"
     }

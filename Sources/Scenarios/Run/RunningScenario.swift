@@ -62,6 +62,11 @@ package final class RunningScenario {
     let command: [String]?
     private let startCommand: () -> Void
     private var isCommandOver: Bool
+    private var recorder: TimelineRecorder?
+    /// The command's exit status, and the run up to its exit.
+    private(set) var commandExit: (status: Int32, timeline: RunTimeline)?
+    /// Called once if only the command keeps the run from ending.
+    package var onAwaitingCommand: (() -> Void)?
     private var finish: (ScenarioRun) -> Void
 
     /// How long clients run before and after the steps.
@@ -84,6 +89,8 @@ package final class RunningScenario {
     /// An upper limit that no reasonable scenario reaches.
     private static let maxEvents = 10_000_000
     static let journalCapacity = 200_000
+    /// The exit statuses of a command that SIGINT or SIGTERM has ended.
+    static let stopStatuses: [Int32] = [130, 143]
 
     init(
         _ resolved: ResolvedScenario,
@@ -221,6 +228,8 @@ package final class RunningScenario {
     }
 
     private func begin() {
+        recorder = command == nil ? nil : testbed.recordTimeline()
+
         // Reports show the callers of each instance, and checks of the journal need all of it.
         let readsJournal = command != nil || resolved.expectations.contains { $0?.condition.isAboutPath ?? true }
         if readsJournal || !testbed.state.instances(since: startedAt).isEmpty {
@@ -266,6 +275,10 @@ package final class RunningScenario {
 
         let step = scenario.steps[number]
         timeline.recordStep(number, at: now)
+        if !step.action.isFault {
+            // Its values may hold tokens, or a whole script.
+            recorder?.note(step.action.json.members.first?.name ?? "", from: "step \(number + 1)")
+        }
         requestsBeforeSteps = requestsBeforeSteps ?? exposure.requests
         electionsBefore[number] = electionsBefore[number] ?? timeline.elections
         perform(step.action, at: .step(number), for: step.duration) { [self] errorMessage in
@@ -450,7 +463,14 @@ package final class RunningScenario {
     /// Handles the exit of the command under test. Steps that have not started yet are skipped.
     package func commandExited(with status: Int32) {
         isCommandOver = true
-        if status != 0 {
+        commandExit = recorder.map { (status, $0.timeline) }
+        if Self.stopStatuses.contains(status) {
+            let reason = """
+                the command was stopped by a signal, so its result is unknown. Let a service exit with status 0 on \
+                SIGTERM, or test it with `fake-consul exam`
+                """
+            invariantChecks.append(ScenarioRun.Check(name: "the exit status", verdict: .inconclusive(reason)))
+        } else if status != 0 {
             findings.append(("the command exited with status \(status)", now))
         }
         if stepsEndedAt == nil {
@@ -517,6 +537,10 @@ package final class RunningScenario {
         guard !isOver, let healedAt else { return }
 
         evaluate()
+        if !isCommandOver {
+            onAwaitingCommand.take()?()
+        }
+
         let pendingReason = testbed.state.convergenceProblem ?? checks.lazy.compactMap(\.pending).first
         if !isCommandOver || pendingReason != nil && now < healedAt + scenario.convergenceTimeout {
             return testbed.after(.seconds(1)) { [self] in awaitConvergence() }

@@ -15,9 +15,7 @@ extension Scenario {
         progress: @escaping @Sendable (Int) -> Void = { _ in }
     ) throws(FakeConsulError) -> ScenarioRun {
         var failure: Result<ScenarioRun, FakeConsulError>?
-        var lastPass: ScenarioRun?
-        var undecided: ScenarioRun?
-        var search = SeedSearch()
+        var search = ScenarioSearch()
         Parallel.run(seeds, bytesEach: minimumMemory, progress: progress) { seed throws(FakeConsulError) in
             try run(seed: seed)
         } consume: { result in
@@ -26,22 +24,38 @@ extension Scenario {
                 return false
             }
 
-            search.record(run.verdict, lacksData: run.lacksData)
-            if run.passed {
-                lastPass = run
-            } else if undecided == nil || run.lacksData {
-                undecided = run
-            }
+            search.record(run)
             return true
         }
 
         if let failure {
             return try failure.get()
         }
-        guard let undecided else {
-            guard let lastPass else { return try run(seed: 1) }
-            return lastPass
+        guard let result = search.result else { return try run(seed: 1) }
+        return result
+    }
+}
+
+/// Picks the run to report if no seed has failed.
+package struct ScenarioSearch {
+    private var search = SeedSearch()
+    private var lastPass: ScenarioRun?
+    private var undecided: ScenarioRun?
+
+    package init() {}
+
+    package mutating func record(_ run: ScenarioRun) {
+        search.record(run.verdict, lacksData: run.lacksData)
+        if run.passed {
+            lastPass = run
+        } else if undecided == nil || run.lacksData {
+            undecided = run
         }
+    }
+
+    /// Nil before the first run.
+    package var result: ScenarioRun? {
+        guard let undecided else { return lastPass }
 
         let verdict = search.verdict
         var found = verdict.isPass ? lastPass ?? undecided : undecided

@@ -66,6 +66,10 @@ public struct ScenarioRun: Sendable {
     let calls: [String: [JournalEntry]]
     package let duration: Duration
     let commandUnderTest: [String]?
+    /// The command's exit status, and the run up to its exit.
+    let commandExit: (status: Int32, timeline: RunTimeline)?
+    /// True if SIGINT or SIGTERM has ended the command.
+    var wasStopped: Bool { RunningScenario.stopStatuses.contains(commandExit?.status ?? 0) }
     let healedAt: Duration?
     /// A hash of everything that happened in the cluster.
     public let traceHash: String
@@ -110,6 +114,7 @@ public struct ScenarioRun: Sendable {
         calls = instances.isEmpty ? [:] : Dictionary(grouping: running.testbed.journal.calls(after: 0), by: \.agent)
         duration = running.now
         commandUnderTest = running.command
+        commandExit = running.commandExit
         healedAt = running.healedAt
         traceHash = running.testbed.state.traceHash
     }

@@ -34,6 +34,7 @@ extension AgentProcess {
         // An agent that leaves its cluster does not end the run.
         host.onStop = nil
         var child: ChildProcess?
+        var recorder: TimelineRecorder?
         let signals = SignalSource(
             [SIGCHLD, SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2],
             on: loop
@@ -47,12 +48,18 @@ extension AgentProcess {
             }
 
             if signal != SIGCHLD {
+                self.wasInterrupted = self.wasInterrupted || ![SIGUSR1, SIGUSR2].contains(signal)
                 return running.forward(signal)
             }
 
             guard let status = running.collectStatus() else { return }
 
             child = nil
+            self.host.world.endRecording(afterExitWith: status)
+            if status != 0, let recorder {
+                self.reportFailure(status, recorder.timeline)
+            }
+
             if let onExit {
                 onExit(status)
             } else {
@@ -67,26 +74,33 @@ extension AgentProcess {
         }
 
         whenReady { process in
+            // A scenario has its own report.
+            recorder = onExit == nil ? process.host.world.recordTimeline(listsInProcessClients: false) : nil
             process.startRandomFaults()
             process.writeReadyFile()
             onReady(process.makeTestbed()) { [weak process] in child = process?.launch(command) }
         }
 
         let status = run(until: signals)
-        if status != 0 && !configuration.simulation.recording.isEmpty {
-            printError(
-                "the command exited with status \(status); replay with: "
-                    + "fake-consul replay \(configuration.simulation.recording)"
-            )
-        } else if status != 0 && configuration.simulation.seed == nil {
-            printError("the command exited with status \(status); reproduce with -sim-seed \(seed)")
-        }
-
         if let advice = randomFaultsAdvice(status: status) {
             printError(advice)
         }
 
         return status
+    }
+
+    private func reportFailure(_ status: Int32, _ timeline: RunTimeline) {
+        let simulation = configuration.simulation
+        var lines = timeline.lines
+        if !simulation.recording.isEmpty {
+            lines.append("Replay it with: fake-consul replay \(simulation.recording)")
+        } else if simulation.seed == nil {
+            lines.append("Reproduce it with: -sim-seed \(seed)")
+        }
+
+        if !lines.isEmpty {
+            printError((["the command exited with status \(status)"] + lines).joined(separator: "\n"))
+        }
     }
 
     /// Starts the command. If that fails, ends the run and returns nil.

@@ -23,6 +23,8 @@ final class AgentProcess {
     let log: ProcessLog
     var notifier = ServiceNotifier(socket: Environment["NOTIFY_SOCKET"])
     var isReady = false
+    /// True once the command of `run` has been sent a signal that normally ends it.
+    var wasInterrupted = false
     let randomFaultsDuration: Duration?
     let excludedFaults: [String]
     let randomFaultKinds: [RandomFault]

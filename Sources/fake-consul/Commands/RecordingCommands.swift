@@ -32,9 +32,12 @@ extension Subcommand {
             Terminal.printError(DatacenterCopy.recordingWarning)
         }
 
+        let recorder = replay.recordTimeline()
         try run(replay, upTo: limit, text: call.values["until-trace"], rate: rate)
 
-        if rate == nil {
+        recorder.timeline.lines.forEach(Terminal.print)
+        if rate == nil, call.values["until-trace"] != nil {
+            Terminal.print("Trace:")
             replay.events(last: 10).forEach(Terminal.print)
         }
 
@@ -48,7 +51,8 @@ extension Subcommand {
         }
 
         let verdict = replay.verdict
-        Terminal.print(verdict.description)
+        // PASS would read as the result of the recorded test.
+        Terminal.print(verdict.isPass ? "Replayed " + verdict.reason : verdict.description)
 
         if call.isOn("serve") {
             let token = try recording.managementToken()

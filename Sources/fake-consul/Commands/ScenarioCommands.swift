@@ -89,10 +89,10 @@ enum ScenarioCommand {
         let recording = call.values["record"]
         var run: ScenarioRun
         if let command = call.command {
-            for flag in ["seeds", "shard", "shrink"] where call.values[flag] != nil {
+            for flag in ["shard", "shrink"] where call.values[flag] != nil {
                 throw CommandError("-\(flag): cannot be combined with a command")
             }
-            run = try execute(scenario, for: command, seed: seed, recording: recording)
+            run = try search(scenario, for: command, seeds: call.seeds() ?? seed...seed, recording: recording)
         } else if let seeds = try call.seeds() {
             let found = try searchSeeds(scenario, in: seeds, call)
             run = recording == nil ? found : try scenario.run(seed: found.seed, recording: recording)
@@ -111,12 +111,18 @@ enum ScenarioCommand {
             throw CommandError("", status: status(of: run))
         }
 
+        // Standard output belongs to the command, if there is one.
+        let usesOutput = call.command == nil && !run.isAborted
+        func show(_ report: String) {
+            usesOutput ? Terminal.print(report) : Terminal.printError(report)
+        }
+
         if status(of: run) == 0 {
-            return call.command == nil ? Terminal.print("\(run)") : Terminal.printError("\(run)")
+            return show("\(run)")
         }
 
         if call.values["shrink"] == nil ? call.values["seeds"] != nil : call.isOn("shrink"),
-            run.verdict.isFailure
+            run.verdict.isFailure, call.command == nil
         {
             Terminal.printError("\(run)\n\nShrinking to the smallest scenario that still fails...\n")
             scenario = ProgressReporter.show(Progress(total: nil, unit: "attempt")) {
@@ -129,8 +135,9 @@ enum ScenarioCommand {
             throw CommandError("", status: status(of: run))
         }
 
-        let replay = recording.map { "\n  To replay: fake-consul replay \($0)" } ?? ""
-        throw CommandError("\(run)\(replay)", status: status(of: run))
+        let replay = recording.map { "\n  Replay it with: fake-consul replay \($0)" } ?? ""
+        show("\(run)\(replay)")
+        throw CommandError("", status: status(of: run))
     }
 
     private static func status(of run: ScenarioRun) -> Int32 {
@@ -248,12 +255,33 @@ enum ScenarioCommand {
 
     // MARK: Real time
 
+    /// Runs the command with one seed at a time, because its runs may share ports and files.
+    private static func search(
+        _ scenario: Scenario,
+        for command: [String],
+        seeds: ClosedRange<UInt64>,
+        recording: String?
+    ) throws -> ScenarioRun {
+        var search = ScenarioSearch()
+        for seed in seeds {
+            let (run, wasInterrupted) = try execute(scenario, for: command, seed: seed, recording: recording)
+            guard run.failures.isEmpty, seeds.lowerBound < seeds.upperBound else { return run }
+            guard !wasInterrupted else { throw CommandError("the search was interrupted at seed \(seed)") }
+
+            Terminal.printError(run.summary)
+            search.record(run)
+        }
+
+        guard let result = search.result else { throw CommandError("-seeds: must not be empty") }
+        return result
+    }
+
     private static func execute(
         _ scenario: Scenario,
         for command: [String],
         seed: UInt64,
         recording: String?
-    ) throws -> ScenarioRun {
+    ) throws -> (run: ScenarioRun, wasInterrupted: Bool) {
         var arguments = ["-dev", "-http-port=0", "-sim-seed=\(seed)", "-hcl=" + scenario.settings]
         for (name, value) in scenario.simulationSettings.members {
             arguments.append("-sim-\(String(name.map { $0 == "_" ? "-" : $0 }))=\(value.text)")
@@ -287,6 +315,9 @@ enum ScenarioCommand {
                     }
                 }
                 process.host.resetDelegate = running
+                running?.onAwaitingCommand = {
+                    Terminal.printError("The scenario has run all its steps, and waits for the command to exit.")
+                }
             } catch {
                 result = .failure(error)
                 process.stop(with: 0)
@@ -294,6 +325,6 @@ enum ScenarioCommand {
         }
 
         guard let result else { throw CommandError("the scenario was interrupted") }
-        return try result.get()
+        return (try result.get(), process.wasInterrupted)
     }
 }

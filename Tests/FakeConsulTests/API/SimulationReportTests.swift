@@ -13,10 +13,11 @@ struct SimulationReportTests {
     /// Runs the body, fails the run, and returns the report.
     private func report(
         servers: Int = 1,
+        options: FakeConsul.Options? = nil,
         directory: String = "",
         _ body: @escaping @Sendable (FakeConsul.Simulation) async throws -> Void
     ) async throws -> String {
-        var options = FakeConsul.Options(servers: servers, clients: 1)
+        var options = options ?? FakeConsul.Options(servers: servers, clients: 1)
         options.reportDirectory = directory
         let error = try await simulationError(options) { sim in
             try await body(sim)
@@ -81,6 +82,163 @@ struct SimulationReportTests {
 
         try expect(line(with: #"?stale -> 200 "old""#, in: report), contains: "stale: the server was 3.")
         expectAtMost(report.split(separator: "\n").count { $0.contains("s  ") }, RunTimeline.maxRows)
+    }
+
+    @Test func responses_areInTheOrderThatTheCodeSaw() async throws {
+        let report = try await report { sim in
+            for round in 1...8 {
+                await withTaskGroup { group in
+                    for key in ["key\(round)a", "key\(round)b"] {
+                        group.addTask {
+                            _ = try? await sim.send("GET", "/v1/kv/" + key)
+                            sim.note("got " + key)
+                        }
+                    }
+                }
+            }
+        }
+
+        let keys = report.matches(of: /(kv.|got )(key..)/).map { "\($0.1)\($0.2)" }
+        expectEqual(keys.count, 32)
+        expectEqual(keys, report.matches(of: /got (key..)/).flatMap { ["kv/\($0.1)", "got \($0.1)"] })
+    }
+
+    @Test func responseToAFrozenProcess_isShownWhenItResumes() async throws {
+        let report = try await report { sim in
+            sim.process("worker", on: sim.clients[0]) {
+                _ = try await $0.send("GET", "/v1/kv/a?index=999&wait=2s")
+                sim.note("awake")
+            }
+            try await sim.clock.sleep(for: .seconds(1))
+            try await sim.consul.inject(.pause("worker"), for: .seconds(9))
+            try await sim.clock.sleep(for: .seconds(10))
+        }
+
+        expect(report, contains: "10.000s  worker  GET")
+        expect(report, contains: "10.000s  worker  awake")
+    }
+
+    @Test(arguments: [Fault.fail(.startsEmpty), .lag(.followers, by: .time(.seconds(60)))])
+    func currentData_isNotStale(fault: Fault) async throws {
+        let report = try await report(servers: 3) { sim in
+            try await sim.kv.put("a", "1")
+            try await sim.clock.sleep(for: .seconds(1))
+            try await sim.consul.inject(fault)
+            try await sim.clock.sleep(for: .seconds(20))
+            try await sim.kv.put("other", "1")
+            try await sim.clock.sleep(for: .seconds(2))
+            for server in sim.servers {
+                try await server.send("GET", "/v1/kv/a?stale")
+            }
+        }
+
+        expect(!report.contains("stale: "), report)
+    }
+
+    @Test(arguments: [
+        ("/v1/catalog/service/web?cached", Fault.partition([["c1"]])),
+        ("/v1/health/service/web?cached", .partition([["c1"]])),
+        ("/v1/health/service/web", .wire(WireRule("old", RequestMatch(method: "GET"), .staleResponse))),
+    ])
+    func oldDataOfAnAgent_isStale(target: String, fault: Fault) async throws {
+        let report = try await report { sim in
+            try await sim.clients[0].send("GET", target)
+            try await sim.consul.inject(fault)
+            try await sim.clients[0].send("GET", target)
+            try await sim.send("PUT", "/v1/agent/service/register", body: Array(#"{"Name": "web"}"#.utf8))
+            try await sim.clock.sleep(for: .seconds(2))
+            try await sim.clients[0].send("GET", target)
+        }
+
+        expectEqual(report.ranges(of: "stale: the agent's cache lacked index").count, 1, report)
+    }
+
+    @Test func healthyRequests_areNotMarked() async throws {
+        let report = try await report(options: .init(datacenters: ["dc1": 1, "dc2": 1])) { sim in
+            for key in ["a", "ab", "ac", "ad"] {
+                try await sim.kv.put(key, "1")
+            }
+            for query in ["?recurse", "", "?dc=dc2"] {
+                try await sim.send("GET", "/v1/kv/a" + query)
+            }
+            sim.spawn { try await sim.send("GET", "/v1/kv/a?index=999") }
+            try await sim.clock.sleep(for: .seconds(20))
+        }
+
+        expect(report, contains: "still waiting")
+        expect(!report.contains("\n!"), report)
+    }
+
+    @Test func lowerIndex_andHangingBlockingQuery_areMarked() async throws {
+        let report = try await report { sim in
+            try await sim.kv.put("a", "1")
+            try await sim.send("GET", "/v1/kv/a")
+            try await sim.consul.inject(
+                .wire(WireRule("back", RequestMatch(method: "GET"), .indexBack(by: 2), count: 1))
+            )
+            try await sim.send("GET", "/v1/kv/a?stale")
+            sim.spawn { try await sim.clients[0].send("GET", "/v1/kv/a?index=999&wait=5s") }
+            try await sim.clock.sleep(for: .seconds(1))
+            try await sim.consul.inject(.pause("c1"))
+            try await sim.clock.sleep(for: .seconds(10))
+        }
+
+        expect(report, contains: "index went back")
+        try expect(line(with: "still waiting", in: report), hasPrefix: "!")
+    }
+
+    @Test func longError_keepsItsReason() async throws {
+        let report = try await report { sim in
+            let body = String(repeating: "rpc error making call: ", count: 20) + "the reason"
+            try await sim.consul.inject(.wire(WireRule("long", RequestMatch(), .respond(status: 500, body: body))))
+            try await sim.send("GET", "/v1/kv/a")
+        }
+
+        try expect(line(with: "-> 500 rpc error", in: report), contains: "the reason after")
+    }
+
+    @Test func lostLock_andItsCause_areShownAmongManyFaults() async throws {
+        let report = try await report(options: .init(servers: 1, clients: 2)) { sim in
+            _ = try await sim.kv.acquire("a", session: sim.clients[1].sessions.create())
+            for round in 1...60 {
+                try await sim.consul.inject(
+                    .wire(WireRule("r", RequestMatch(), .respond(status: 500 + round))),
+                    for: .seconds(1)
+                )
+                try await sim.clock.sleep(for: .seconds(2))
+                if round == 10 {
+                    try await sim.consul.inject(.crash("c2"))
+                }
+            }
+        }
+
+        expect(report, contains: "starts: crash c2")
+        try expect(line(with: "on c2 loses the lock on a", in: report), contains: "probably because of crash c2")
+    }
+
+    @Test func secrets_areHidden_inFaultsAndValues() async throws {
+        let report = try await report { sim in
+            try await sim.consul.inject(.wire(WireRule("r", RequestMatch(token: "hunter2-rule"), .hang)))
+            try await sim.kv.put("a", "hunter2-sent")
+            try await sim.kv.put("b", String(repeating: " ", count: 32) + "hunter2-sent")
+            try await sim.send("GET", "/v1/kv/a?token=hunter2-sent")
+        }
+
+        expect(!report.contains("hunter2"), report)
+    }
+
+    @Test(arguments: [false, true])
+    func violatedInvariant_showsItsValues(isAsync: Bool) async throws {
+        let error = try await simulationError { sim in
+            if isAsync {
+                sim.always("none", showing: { [1, 2] }, { await sim.consul.leader == nil })
+            } else {
+                sim.always("none", showing: { [1, 2] }, { false })
+            }
+            try await sim.clock.sleep(for: .seconds(1))
+        }
+
+        expect(error.reason, contains: #""none" was violated: [1, 2] ("#)
     }
 
     @Test func invalidatedSessions_areShownWithTheReason() async throws {

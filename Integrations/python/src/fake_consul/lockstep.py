@@ -150,23 +150,39 @@ class Simulation(Cluster):
         )
         return handle
 
-    def always(self, name: str, condition: Callable[[], object]) -> None:
+    def always(
+        self,
+        name: str,
+        condition: Callable[[], object],
+        *,
+        showing: Callable[[], object] | None = None,
+    ) -> None:
         """Fails the run as soon as the condition is false or raises.
 
         From now on, it is checked whenever a task suspends, after every event, and every second.
         It must not sleep or send requests. Like every condition, it returns a Boolean, or has
         assertions and returns nothing.
+
+        After a violation, the report shows the result of `showing`, such as `lambda: leaders`.
         """
         site, checked = CallSite(), Condition(condition)
 
         def check() -> None:
             if not checked.is_true(_NOT_ASYNC):
-                self._fail(site.failure(f'"{name}" was violated'), checked)
+                values = f": {showing()!r:.1000}" if showing else ""
+                self._fail(site.failure(f'"{name}" was violated', values), checked)
 
         self._add_check(check)
         self._run.invariants.append(
             {"name": site.describe(f'"{name}"'), "since": self._scheduler.now}
         )
+
+    def note(self, text: object) -> None:
+        """Adds an event of your own to the timeline of a failed run, such as "becomes the leader".
+
+        It is listed under the caller's process, and doesn't affect the run.
+        """
+        self._run.note(str(text))
 
     def sometimes(self, name: str, condition: Callable[[], object]) -> None:
         """Fails the test unless the condition is true at some moment, in at least one seed.

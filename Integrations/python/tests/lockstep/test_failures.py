@@ -4,6 +4,7 @@
 import asyncio
 import itertools
 import os
+import re
 import socket
 import subprocess
 import sys
@@ -349,6 +350,37 @@ def test_a_failure_that_depends_on_outside_state_says_how_often_it_repeats():
     assert "took a different course" in message
     assert "3 of 10 reruns failed" in message
     assert "Reproduce it with: FAKE_CONSUL_SEED=1 " in message
+
+
+def test_the_report_shows_notes_and_values():
+    async def main(sim):
+        sim.note("starts to watch")
+        consul.Consul().kv.get("k", index=999)
+
+    async def body(sim):
+        sim.process("worker", lambda _: main(sim), on=sim.clients[0])
+        await asyncio.sleep(5)
+        sim.always("no leader", lambda: False, showing=lambda: ["a", "b"])
+
+    message = report(body, clients=1)
+    assert "was violated: ['a', 'b'] (" in message
+    assert "worker  starts to watch" in message
+    assert "\n!" not in message
+    assert "different course" not in message
+
+
+def test_the_timeline_has_the_order_that_the_code_saw():
+    async def body(sim):
+        async def read(key):
+            await asyncio.to_thread(consul.Consul().kv.get, key)
+            sim.note(f"got {key}")
+
+        await asyncio.gather(*(read(f"key{number}") for number in range(10)))
+        raise ValueError
+
+    message = report(body)
+    assert len(seen := re.findall(r"got (key.)", message)) == 10
+    assert re.findall(r"kv/(key.)", message) == seen
 
 
 def test_the_test_ends_when_the_simulator_dies():

@@ -26,12 +26,10 @@ final class Journal {
     let exposure = ExposureTracker()
     /// False if a scenario's simulated clients only make load, next to the code under test.
     var testsSimulatedClients = true
-    /// True to keep what new HTTP requests write and read.
-    var keepsDetails = false
+    /// Nil unless a timeline is being recorded.
+    var details: DetailLog?
     /// Called when a request of the code under test has ended. It must not use the journal.
     var onOutcome: ((JournalRecord) -> Void)?
-    /// The requests whose log entries have not been committed.
-    private var proposals: [RequestDetails.LogPosition: RequestID] = [:]
 
     static let defaultCapacity = 10_000
     static let maxCapacity = 1_000_000
@@ -65,9 +63,13 @@ final class Journal {
             )
         }
 
-        if keepsDetails {
-            update(id) { $0.details = RequestDetails(request, id: id) }
-        }
+        addDetails(of: request, id: id)
+    }
+
+    private func addDetails(of request: Request?, id: RequestID) {
+        guard let details else { return }
+
+        update(id) { $0.details = details.add(request, id: id, isInProcess: $0.client == Request.inProcessAddress) }
     }
 
     /// Records a DNS query for a name and a record type, such as `SRV`.
@@ -97,6 +99,8 @@ final class Journal {
                 requestIndex: 0
             )
         }
+
+        addDetails(of: nil, id: id)
     }
 
     /// Records a failed attempt to connect to a service instance.
@@ -120,6 +124,7 @@ final class Journal {
             )
         }
 
+        addDetails(of: nil, id: id)
         open[id] = nil
     }
 
@@ -330,30 +335,24 @@ final class Journal {
         update(id) { $0.outdatedFor = now - outdatedSince }
     }
 
-    /// Records that a leader has appended a request's write to its log.
-    func recordProposal(_ id: RequestID, at position: RequestDetails.LogPosition) {
-        guard keepsDetails, proposals.count < Self.maxCapacity else { return }
-        proposals[position] = id
-    }
+    /// Records for a timeline that a response has the data up to an index.
+    ///
+    /// - Parameter isCached: true if the agent has responded without asking a server.
+    func recordSource(_ id: RequestID, upTo index: UInt64, isCached: Bool) {
+        guard let details, let record = open(id), record.details?.isListed == true else { return }
 
-    /// Returns the request that a committed entry belongs to; nil for the cluster's own writes.
-    func takeProposal(at position: RequestDetails.LogPosition) -> RequestID? {
-        proposals.removeValue(forKey: position)
-    }
-
-    /// Returns the details of a request, even if its client has disconnected.
-    func details(of id: RequestID) -> RequestDetails? {
-        guard keepsDetails else { return nil }
-        return (open(id) ?? records.last { $0.details?.id == id })?.details
+        let newest = details.newestWrite(record)
+        record.details?.missedWrite = newest > index ? (newest, isCached) : nil
     }
 
     func recordLostSessions(_ count: Int) {
         exposure.countLostSessions(count)
     }
 
-    func recordIndex(_ index: UInt64, in datacenter: String, now: Instant) {
+    /// - Parameter isNew: true if the entry is from the leader's own term.
+    func recordIndex(_ index: UInt64, in datacenter: String, isNew: Bool, now: Instant) {
         if capacity > 0 {
-            indexes[datacenter, default: IndexHistory()].add(index, at: now)
+            indexes[datacenter, default: IndexHistory()].add(index, at: now, isNew: isNew)
         }
     }
 
@@ -394,6 +393,7 @@ final class Journal {
 
     /// Removes all records. New ones continue the numbering.
     func clear() {
+        details?.willClear()
         coverage.clear()
         records = []
         failures = [:]
@@ -422,6 +422,9 @@ final class Journal {
         change(&records[position])
 
         if wasOpen, records[position].endedAt != nil {
+            if let details {
+                records[position].details?.order = details.nextOrder()
+            }
             countOutcome(of: &records[position])
         }
     }
@@ -459,10 +462,12 @@ struct IndexHistory {
     private var reached: [(index: UInt64, at: Instant)] = []
     private static let maxCount = 20_000
 
-    /// Ignores an index that is not above the last one: it comes from a replica or a restored state.
-    mutating func add(_ index: UInt64, at now: Instant) {
+    /// Ignores an index that is not above the last one, because a restarted server applies its log again. If its entry
+    /// is new, however, the servers have lost their data, and the history starts over.
+    mutating func add(_ index: UInt64, at now: Instant, isNew: Bool = false) {
         if let last = reached.last, index <= last.index {
-            return
+            guard isNew else { return }
+            reached = []
         }
         if reached.count == Self.maxCount {
             reached.removeFirst(Self.maxCount / 2)

@@ -222,7 +222,7 @@ enum KVEndpoint: Endpoint {
             // The leader checks the lock-delay before it proposes the entry, because replicas could disagree on whether
             // it has expired.
             if case .lock = verb, let end = view.cluster.lockDelayEnd(for: pair.key, on: view.agent) {
-                view.cluster.journal.details(of: view.request)?.lockDelayEnd = end
+                view.cluster.journal.details?[view.request]?.lockDelayEnd = end
                 view.cluster.log(
                     .warn,
                     AgentLog.Line(

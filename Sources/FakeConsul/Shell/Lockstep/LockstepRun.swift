@@ -259,6 +259,15 @@ final class LockstepRun {
         }
     }
 
+    func note(_ fields: inout StrictObject) throws(FakeConsulError) -> JSONMembers {
+        let text = try fields.requiredText("text", upTo: .max)
+        let process = try fields.text("process")
+        try fields.finish()
+
+        log.note(text, from: process)
+        return [:]
+    }
+
     func playRandomFaults(_ fields: inout StrictObject) throws(FakeConsulError) -> JSONMembers {
         let object = try fields.object("fault")
         var fault = try fields.required("fault", object)

@@ -3,7 +3,7 @@
 /// The simulator's side of the lockstep protocol, which docs/lockstep.md describes.
 package final class LockstepServer {
     private enum Operation: String, CaseIterable {
-        case step, begin, end, process, exit, control, committed
+        case step, begin, end, process, exit, control, committed, note
         case randomFaults = "random_faults"
     }
 
@@ -82,6 +82,8 @@ package final class LockstepServer {
             return try run.playRandomFaults(&fields)
         case (.control, (_, let run)?):
             return try run.control(&fields)
+        case (.note, (_, let run)?):
+            return try run.note(&fields)
         case (.committed, (_, let run)?):
             return try run.committed(&fields)
         case (.end, (var test, let run)?):

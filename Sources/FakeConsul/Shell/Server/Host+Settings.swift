@@ -73,14 +73,7 @@ extension Host {
         let configuration = plan.agents[0].configuration
         let token = configuration.acl.isEnabled ? configuration.acl.tokens.initialManagement : nil
         let release = configuration.simulation.release
-        let settings: [(name: String, value: String?)] = [
-            (
-                "CONSUL_HTTP_ADDR",
-                listeners.addresses(of: agent).first.map {
-                    $0.contains("/") ? "unix://" + $0 : $0
-                }
-            ),
-            ("CONSUL_DNS_ADDR", listeners.addresses(of: agent, for: .dns).first),
+        var settings: [(name: String, value: String?)] = [
             ("CONSUL_HTTP_TOKEN", token),
             ("CONSUL_SIM_ADDR", listeners.controlAddress),
             ("CONSUL_SIM_TOKEN", configuration.simulation.token),
@@ -89,8 +82,20 @@ extension Host {
             ("PATH", Self.searchPath),
         ]
 
+        settings += addressVariables(of: agent, suffix: "")
+        for (number, member) in plan.agents.enumerated().prefix(Self.maxExportedAgents) {
+            // A single agent has the host's name.
+            let name = plan.agents.count == 1 ? "S1" : member.name.uppercased()
+            let suffix = String(name.map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "_" })
+            settings += addressVariables(of: number, suffix: "_" + suffix)
+        }
+
+        let isNested = Environment[Self.enclosingVariable] != nil
         let others = Environment.all.filter { variable in
             let name = variable.prefix { $0 != "=" }
+            if isNested, name.hasPrefix("CONSUL_HTTP_ADDR_") || name.hasPrefix("CONSUL_DNS_ADDR_") {
+                return false
+            }
             return !Self.clientVariables.contains(String(name)) && !settings.contains { $0.name == name }
         }
 
@@ -100,6 +105,15 @@ extension Host {
                     $0.isEmpty ? nil : "\(name)=\($0)"
                 }
             }
+    }
+
+    /// The system limits the size of an environment.
+    private static let maxExportedAgents = 1_000
+
+    private func addressVariables(of agent: Int, suffix: String) -> [(name: String, value: String?)] {
+        let http = listeners.addresses(of: agent).first.map { $0.contains("/") ? "unix://" + $0 : $0 }
+        let dns = listeners.addresses(of: agent, for: .dns).first
+        return [("CONSUL_HTTP_ADDR" + suffix, http), ("CONSUL_DNS_ADDR" + suffix, dns)]
     }
 
     /// This process's PATH with the executable's directory appended, so that the command can call `fake-consul`.

@@ -169,6 +169,8 @@ package final class Host {
 
     /// Switches to another world. The pending work of the current one must have been cancelled.
     package func replaceWorld(with new: World) {
+        new.timeline = world.timeline.take()
+        new.timeline?.follow(new.cluster)
         world = new
         tunnels.attach(to: new)
         control.streams.restart(in: new)

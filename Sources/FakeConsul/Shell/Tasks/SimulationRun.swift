@@ -58,7 +58,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     private var activeWaitCount = 0
     private var observers: [(deadline: Instant?, wake: () -> Void)] = []
     private var hasMetCondition = false
-    private var invariants: [(failure: SimulationFailure, holds: () -> Bool)] = []
+    private var invariants: [(failure: () -> SimulationFailure, holds: () -> Bool)] = []
     private var jobsLeft = SimulationRun.maxJobsPerInstant
 
     /// The stream restarts at every instant, so that a change at one instant doesn't shift all later choices.
@@ -267,7 +267,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     // MARK: Checks
 
     /// Checks a condition after every job and every event from now on.
-    func addInvariant(orFail failure: SimulationFailure, _ holds: @escaping () -> Bool) {
+    func addInvariant(orFail failure: @escaping () -> SimulationFailure, _ holds: @escaping () -> Bool) {
         invariants.append((failure, holds))
     }
 
@@ -280,7 +280,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
 
     private func checkInvariants() {
         if phase == .running, let violated = invariants.first(where: { !$0.holds() }) {
-            fail(violated.failure)
+            fail(violated.failure())
         }
         evidence.checkConditions()
     }

@@ -19,6 +19,8 @@ final class ClientConnection {
     /// The same for a request that has arrived, until the client has its response.
     private var unanswered: UInt64?
     private var isResponseStalled = false
+    /// The latest request in a timeline, until the client has its outcome.
+    private var undelivered: RequestDetails?
 
     var isStalled: Bool { stalled != nil }
     private var journal: Journal { world.cluster.journal }
@@ -78,6 +80,7 @@ final class ClientConnection {
 
         unanswered = journal.continuing(stalled.take()) { world.received(request, id: id, at: receiver) }
         isHalfOpen = world.isHalfOpen(id)
+        awaitDelivery(of: unanswered)
     }
 
     /// Records a refused connection, unless one of the user's own servers has closed its port.
@@ -90,7 +93,7 @@ final class ClientConnection {
         }
 
         let receiver = destination.receiver ?? 0
-        _ = journal.continuing(stalled.take()) {
+        let number = journal.continuing(stalled.take()) {
             if case .formerLocation(let location) = destination.kind {
                 world.recordMissedCall(location, by: address, request: request)
             } else if let instance = world.cluster.instances[receiver] {
@@ -99,9 +102,27 @@ final class ClientConnection {
                 world.recordRefusal(of: request, at: receiver)
             }
         }
+        awaitDelivery(of: number)
     }
 
     // MARK: Responses
+
+    private func awaitDelivery(of number: UInt64?) {
+        guard journal.details != nil else { return }
+
+        // Of pipelined requests, only the last one is followed.
+        undelivered?.awaitsDelivery = false
+        undelivered = number.flatMap(journal.record)?.details
+        undelivered?.awaitsDelivery = true
+    }
+
+    /// Records for a timeline that the client now has its response or error.
+    func recordDelivery() {
+        if let undelivered {
+            journal.details?.recordDelivery(of: undelivered, now: now)
+            self.undelivered = nil
+        }
+    }
 
     /// Records that a fault has delayed or dropped data of the server, or the end of its connection.
     func recordStalledResponse() {
@@ -126,6 +147,7 @@ final class ClientConnection {
             journal.recordNetworkError(nil, of: number, endedAt: isComplete ? now : nil)
         }
         if isComplete {
+            recordDelivery()
             unanswered = nil
         }
     }
@@ -133,6 +155,7 @@ final class ClientConnection {
     // MARK: Ending
 
     func recordFailure(_ failure: ClientNetwork.Failure) {
+        recordDelivery()
         end(because: failure.rawValue)
     }
 

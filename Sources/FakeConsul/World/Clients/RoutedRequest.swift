@@ -128,6 +128,9 @@ final class RoutedRequest {
 
     private func finish(_ outcome: Outcome) {
         let completion = completion.take()
+        if completion != nil {
+            connection.recordDelivery()
+        }
         release()
         completion?(outcome)
     }

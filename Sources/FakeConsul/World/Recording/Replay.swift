@@ -35,6 +35,15 @@ package final class Replay {
         world.cluster.readDataFile = { [weak self] _, _ in self?.takeFile() }
     }
 
+    /// Starts a timeline. If the recording has clients with sockets, it lists only their requests.
+    package func recordTimeline() -> TimelineRecorder {
+        let hasSockets = recording.inputs.contains {
+            guard case .request(let request, _, _) = $0.input else { return false }
+            return request.remoteAddress != Request.inProcessAddress
+        }
+        return world.recordTimeline(listsInProcessClients: !hasSockets)
+    }
+
     /// The virtual time since the start of the recording.
     package var elapsed: Duration { world.cluster.now - recording.origin.now }
 

@@ -8,6 +8,13 @@ struct TokenMask {
     private var placeholders: [String: String] = [:]
     var isGenerated: (String) -> Bool = { _ in false }
 
+    /// Returns the secrets in a document, such as a configuration or a fault.
+    static func secrets(in document: JSONValue) -> [String] {
+        var mask = TokenMask()
+        _ = mask.masked(document)
+        return mask.placeholders.keys.sorted()
+    }
+
     private mutating func placeholder(for secret: String) -> String {
         if let known = placeholders[secret] {
             return known

@@ -2,7 +2,13 @@
 
 /// Describes what a log entry has done to sessions, locks, services and checks.
 struct DataChanges {
-    typealias Change = (kind: String, text: String, relevance: RunTimeline.Relevance)
+    struct Change {
+        let kind: String
+        let text: String
+        let relevance: RunTimeline.Relevance
+        /// The session that has lost a lock by being invalidated, or by a loss of data.
+        var loser: Session?
+    }
 
     enum Origin {
         case client
@@ -17,6 +23,7 @@ struct DataChanges {
     let command: Command?
     let origin: Origin
 
+    static let acquisition = "acquires"
     private static let maxLockHolders = 200
 
     var all: [Change] { catalog + sessions + locks }
@@ -52,7 +59,11 @@ struct DataChanges {
     private func end(of session: Session, kind: String, _ outcome: String) -> Change {
         let text = "session \(session.id) is \(outcome)"
         let isHolder = old.kv.holders(upTo: Self.maxLockHolders).contains { $0.session == session.id }
-        return isHolder ? (kind, text, .anomaly) : (kind + " without a lock", text, .change)
+        return Change(
+            kind: isHolder ? kind : kind + " without a lock",
+            text: text,
+            relevance: isHolder ? .anomaly : .change
+        )
     }
 
     private var locks: [Change] {
@@ -64,16 +75,34 @@ struct DataChanges {
 
         let released = locks(in: old, notIn: new).map { key, session -> Change in
             if command != nil, new.kv.pairs[key] == nil, new.sessions[session] != nil {
-                return ("deleted", "session \(session) loses the lock on \(key.text): the key is deleted", .anomaly)
+                let text = "\(holder(session)) loses the lock on \(key.text): the key is deleted"
+                return Change(kind: "deleted", text: text, relevance: .anomaly)
             }
 
-            let verb = origin == .client ? "releases" : "loses"
-            return (verb, "session \(session) \(verb) the lock on \(key.text)", origin == .client ? .change : .anomaly)
+            // A client can also end a session by a write to the catalog, such as a failed check.
+            let isRelease = origin == .client && old.catalog.indexes.newest == new.catalog.indexes.newest
+            let verb = isRelease ? "releases" : "loses"
+            return Change(
+                kind: verb,
+                text: "\(holder(session)) \(verb) the lock on \(key.text)",
+                relevance: isRelease ? .change : .anomaly,
+                loser: isRelease ? nil : old.sessions[session]
+            )
         }
-        let acquired = locks(in: new, notIn: old).map { key, session -> Change in
-            ("acquires", "session \(session) acquires the lock on \(key.text)", .change)
+        let acquired = locks(in: new, notIn: old).map { key, session in
+            Change(
+                kind: Self.acquisition,
+                text: "\(holder(session)) acquires the lock on \(key.text)",
+                relevance: .change
+            )
         }
         return released + acquired
+    }
+
+    private func holder(_ id: String) -> String {
+        guard let session = old.sessions[id] ?? new.sessions[id] else { return "session \(id)" }
+        let name = session.name.isEmpty ? "" : " (\(session.name.withShortIDs.shortened(to: 40)))"
+        return "session \(id)\(name) on \(session.node)"
     }
 
     private var catalog: [Change] {
@@ -83,29 +112,77 @@ struct DataChanges {
         let after = states(in: new.catalog)
         return Set(before.keys).union(after.keys).filter { before[$0] != after[$0] }.sorted(by: >).map { name in
             let text = "\(name) is \(after[name] ?? "deregistered")"
-            return (text, text, .error)
+            return Change(kind: text, text: text, relevance: .error)
         }
     }
 
     /// Returns the state of each service and check that the entry may have changed.
     private func states(in catalog: Catalog) -> [String: String] {
-        let nodes =
-            switch command {
-            case .register(let command): [command.node.name]
-            case .deregister(let command): [command.node]
-            default: catalog.nodes.map(\.value.value.name)
-            }
-
         var states: [String: String] = [:]
-        for node in nodes {
-            for record in catalog.services(onNode: node) where record.value.service.name != "consul" {
+        func add(_ services: [Stored<ServiceRecord>?], _ checks: [Stored<HealthCheck>?], on node: String) {
+            for case let record? in services where record.value.service.name != "consul" {
                 states["service \(record.value.service.id) on \(node)"] = "registered"
             }
-            for check in catalog.checks(onNode: node) {
+            for case let check? in checks {
                 states["check \(check.value.id) on \(node)"] = check.value.status.name
             }
         }
 
+        switch command {
+        case .register(let command):
+            let node = command.node.name
+            let service = command.service.flatMap { catalog.service($0.id, onNode: node) }
+            add([service], command.checks.map { catalog.check($0.id, onNode: node) }, on: node)
+        case .deregister(let command) where !command.serviceID.isEmpty:
+            let (id, node) = (command.serviceID, command.node)
+            add([catalog.service(id, onNode: node)], catalog.checks(ofService: id, onNode: node), on: node)
+        case .deregister(let command):
+            add(catalog.services(onNode: command.node), catalog.checks(onNode: command.node), on: command.node)
+        default:
+            for node in catalog.nodes.map(\.value.value.name) {
+                add(catalog.services(onNode: node), catalog.checks(onNode: node), on: node)
+            }
+        }
+
         return states
+    }
+}
+
+extension StateSnapshot {
+    /// Returns the index of the newest write to the data that a request reads; zero if that is not known.
+    func newestWrite(readBy record: JournalRecord) -> UInt64 {
+        let path = String(decoding: PercentEncoding.decodePath(Array(record.path.utf8)) ?? [], as: UTF8.self)
+        func rest(after prefix: String) -> String? {
+            path.hasPrefix(prefix) ? String(path.dropFirst(prefix.count)) : nil
+        }
+
+        if let key = rest(after: "/v1/kv/").map({ KVKey($0) }) {
+            let query = QueryParameters.parse(record.query)
+            guard query.has("recurse") || query.has("keys") else {
+                return kv.pairs[key]?.modifyIndex ?? kv.tombstones[key] ?? deletionOfTree(around: key)
+            }
+            let changes = max(kv.pairs.maxChangeIndex(withPrefix: key), kv.tombstones.maxChangeIndex(withPrefix: key))
+            return max(changes, deletionOfTree(around: key))
+        }
+        if let service = rest(after: "/v1/health/service/") ?? rest(after: "/v1/catalog/service/")
+            ?? rest(after: "/v1/health/checks/")
+        {
+            return catalog.indexes.service(service) ?? catalog.indexes.serviceExtinction
+        }
+
+        let tables = [
+            ("/v1/session/", sessions.index),
+            ("/v1/catalog/services", catalog.indexes.services),
+            ("/v1/catalog/nodes", catalog.indexes.nodes),
+            ("/v1/catalog/node", catalog.indexes.newest),
+            ("/v1/health/", catalog.indexes.newest),
+        ]
+        return tables.first { path.hasPrefix($0.0) }?.1 ?? 0
+    }
+
+    /// A recursive delete leaves only one tombstone, at its prefix.
+    private func deletionOfTree(around key: KVKey) -> UInt64 {
+        let ends = key.bytes.indices.prefix(200).filter { key.bytes[$0] == UInt8(ascii: "/") }.flatMap { [$0, $0 + 1] }
+        return ends.compactMap { kv.tombstones[KVKey(Array(key.bytes[..<$0]))] }.max() ?? 0
     }
 }

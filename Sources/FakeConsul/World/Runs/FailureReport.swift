@@ -27,10 +27,7 @@ struct FailureReport {
             lines.append("Faults:")
         }
         lines += run.faults.map { "  \(RunTimeline.format($0.time))  \($0.summary)" }
-
-        if let timeline = details?.timeline, !timeline.rows.isEmpty {
-            lines += ["Timeline:"] + timeline.lines
-        }
+        lines += details?.timeline.lines ?? []
 
         return lines.joined(separator: "\n")
     }
@@ -44,7 +41,7 @@ struct FailureReport {
         let rows = details.timeline.selection(limit: Self.maxHTMLRows).map { position -> JSONValue in
             let row = details.timeline.rows[position]
             let time = JSONValue.number(GoFloat.json(row.time.inSeconds))
-            return .object(merging: ["from": time, "label": "\(row.source): \(row.summary)"])
+            return .object(merging: ["from": time, "label": "\(row.source): \(details.timeline.summary(of: row))"])
         }
 
         let total = details.timeline.rows.count + details.timeline.droppedCount

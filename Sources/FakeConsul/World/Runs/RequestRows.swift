@@ -8,55 +8,78 @@ struct RequestRows {
         let row: Int
         /// What a request must have in common with that row to be folded into it.
         let identity: String
-        /// The last index in a response.
-        let index: UInt64
     }
 
+    /// A period in which a process was frozen, and the position of its end among the events.
+    typealias Freeze = (process: String, period: Range<Instant>, order: Int)
+
     private(set) var rows: [RunTimeline.Row] = []
+    /// The number of early requests that the journal has, but that got no row.
+    let droppedCount: Int
     private let start: Instant
     private let end: Instant
     /// The times of the faults after the newest request.
     private var faultTimes: ArraySlice<Duration>
     private var series: [String: Series] = [:]
+    /// The last index that each sender got for the same data.
+    private var indexes: [String: UInt64] = [:]
     /// The newest row of each sender with an error, an anomaly or a committed write.
     private var lastChanges: [String: Int] = [:]
 
     private static let slowRequest = Duration.seconds(1)
+    /// The parameters that don't select data within a datacenter.
+    private static let readOptions = ["index", "wait", "stale", "max_stale", "consistent", "cached", "dc", "token"]
 
     /// - Parameter faultTimes: the times at which faults started or ended, in order.
-    init(of cluster: Cluster, since start: Instant, faultTimes: [Duration]) {
+    init(of cluster: Cluster, since start: Instant, faultTimes: [Duration], freezes: [Freeze]) {
         self.start = start
         self.faultTimes = faultTimes[...]
         end = cluster.now
 
         // The reads of helpers and invariants have no effect on the code under test.
-        let records = cluster.journal.inOrder.filter { $0.details != nil && !($0.isOwn && $0.method == .get) }
-        for record in records.sorted(by: { $0.endedAt ?? $0.at < $1.endedAt ?? $1.at }) {
-            add(record, to: cluster.name(of: record.agent))
+        let records = cluster.journal.inOrder.filter {
+            $0.details?.isListed == true && !($0.isOwn && $0.method == .get)
+        }
+        droppedCount = max(0, records.count - Journal.defaultCapacity)
+
+        let placed = records.dropFirst(droppedCount).map { record in
+            let time = record.details?.deliveredAt ?? record.endedAt ?? record.at
+            let freeze = freezes.first {
+                $0.process == record.process && $0.period.lowerBound < time && time < $0.period.upperBound
+            }
+            return (
+                record: record, time: freeze?.period.upperBound ?? time,
+                order: freeze?.order ?? record.details?.order ?? 0
+            )
+        }
+        for (record, time, order) in placed.sorted(by: { ($0.time, $0.order) < ($1.time, $1.order) }) {
+            add(record, at: time - start, order: order, in: cluster)
         }
     }
 
-    private mutating func add(_ record: JournalRecord, to receiver: String) {
+    private mutating func add(_ record: JournalRecord, at time: Duration, order: Int, in cluster: Cluster) {
+        let receiver = cluster.name(of: record.agent)
         let source =
             record.isOwn ? "test" : record.process ?? (record.agent < Instance.first ? "via \(receiver)" : "client")
-        let path = (record.agent >= Instance.first ? receiver : "") + Redaction.path(record.path)
+        let path = (record.agent >= Instance.first ? receiver : "") + Self.limited(Redaction.path(record.path))
         let key = "\(source) \(record.method.name) \(path)"
         let previous = series[key]
-        let time = (record.endedAt ?? record.at) - start
+        let parameters = QueryParameters.parse(record.query).pairs.filter { !Self.readOptions.contains($0.name) }
+        let data = "\(key) \(cluster.datacenter(of: record)) \(QueryParameters(pairs: parameters).encoded)"
+        let lastIndex = record.responseIndex > 0 ? indexes.updateValue(record.responseIndex, forKey: data) : nil
 
         faultTimes = faultTimes.drop { $0 <= time }
         let outcome = outcome(of: record)
-        let remarks = remarks(on: record, after: previous?.index ?? 0)
+        let remarks = remarks(on: record, after: lastIndex ?? 0)
         let relevance = remarks.map(\.relevance).reduce(outcome.relevance, max)
         let kind = "\(record.method.name) \(record.status) \(outcome.relevance) \(remarks.map(\.kind))"
 
-        let query = record.query.isEmpty ? "" : "?" + Redaction.query(record.query)
+        let query = record.query.isEmpty ? "" : "?" + Self.limited(Redaction.query(record.query))
         let request = [record.method.name, path + query, record.details?.value ?? ""].filter { !$0.isEmpty }
         let text = request.joined(separator: " ") + " -> " + outcome.text
         let hasWritten = record.details?.commits.isEmpty == false
         // Folding across a fault would hide a gap, such as that of a frozen process.
         let identity = "\(text) \(kind) \(record.responseIndex) \(faultTimes.count)"
-        let index = record.responseIndex > 0 ? record.responseIndex : previous?.index ?? 0
 
         // A success after a change shows how the sender reacted to it, so it gets a row of its own.
         if let previous, previous.identity == identity, !hasWritten,
@@ -66,12 +89,12 @@ struct RequestRows {
             return
         }
 
-        series[key] = Series(row: rows.count, identity: hasWritten ? "" : identity, index: index)
+        series[key] = Series(row: rows.count, identity: hasWritten ? "" : identity)
         if relevance >= .error || hasWritten {
             lastChanges[source] = rows.count
         }
 
-        let duration = Self.format((record.endedAt ?? end) - record.at)
+        let duration = Self.format((record.endedAt == nil ? end : start + time) - record.at)
         rows.append(
             RunTimeline.Row(
                 time: time,
@@ -79,7 +102,8 @@ struct RequestRows {
                 text: (["\(text) after \(duration)"] + remarks.map(\.text)).joined(separator: ", "),
                 kind: kind + path.split(separator: "/").prefix(3).joined(separator: "/"),
                 relevance: relevance,
-                isRequest: true
+                isRequest: true,
+                order: order
             )
         )
     }
@@ -91,20 +115,28 @@ struct RequestRows {
         if record.isRefused {
             return ("connection refused", .error)
         }
+        if let code = record.dnsCode {
+            return (DNSResponseCode.name(of: code), record.isError ? .error : .routine)
+        }
         if record.endedAt == nil {
-            return ("still waiting", end - record.at >= Self.slowRequest ? .error : .routine)
+            return ("still waiting", end - record.at < Self.slowRequest || waitsAsRequested(record) ? .routine : .error)
+        }
+        if record.method == .dns {
+            return ("no response", .error)
         }
         if record.status == 0, record.wakeReason == .hangUp {
-            return ("the client disconnected", .error)
+            // A program that exits leaves its blocking queries behind.
+            let isExit = end - (record.endedAt ?? end) < .milliseconds(100) && waitsAsRequested(record)
+            return ("the client disconnected", isExit ? .routine : .error)
         }
         if record.status == 0 || record.isTruncated {
             return ("connection reset", .error)
         }
-        if record.isError {
-            return ("\(record.status) \(record.message.shortened(to: 120))".trimmingASCIISpaces(), .error)
-        }
 
         let content = record.details?.content ?? ""
+        if record.isError {
+            return ("\(record.status) \(content)".trimmingASCIISpaces(), .error)
+        }
         if content == "false", let delayEnd = record.details?.lockDelayEnd {
             return ("200 false (lock-delay until \(RunTimeline.format(delayEnd - start)))", .error)
         }
@@ -116,8 +148,20 @@ struct RequestRows {
 
         // A write gets a 404 if its session or check is gone.
         let isRejected = record.status == 404 && record.method != .get
-        let isSlow = record.requestIndex == 0 && (record.endedAt ?? end) - record.at >= Self.slowRequest
+        let isSlow =
+            record.requestIndex == 0 && record.parkedAt == nil
+            && (record.endedAt ?? end) - record.at >= Self.slowRequest
         return ("\(record.status) \(content)".trimmingASCIISpaces(), isRejected || isSlow ? .error : .routine)
+    }
+
+    /// Returns true for a stream, and for a blocking query whose wait time is not over.
+    private func waitsAsRequested(_ record: JournalRecord) -> Bool {
+        guard record.parkedAt != nil else { return record.status == 200 }
+
+        let requested = QueryParameters.parse(record.query)["wait"].flatMap { try? GoDuration.parse($0) } ?? .zero
+        let wait: Duration = requested > .zero ? min(requested, .seconds(600)) : .seconds(300)
+        let jitter: Duration = wait / 16
+        return end - record.at <= wait + jitter + Self.slowRequest
     }
 
     private typealias Remark = (kind: String, text: String, relevance: RunTimeline.Relevance)
@@ -143,9 +187,14 @@ struct RequestRows {
             }
         }
 
-        if record.outdatedFor > .zero, !record.hasFailed {
-            let text = "stale: the server was \(Self.format(record.outdatedFor)) behind"
-            remarks.append(record.isOutdated ? ("stale", text, .anomaly) : ("lag", text, .change))
+        if let (index, isCached) = record.details?.missedWrite, !record.hasFailed {
+            let origin =
+                isCached ? "the agent's cache" : "the server was \(Self.format(record.outdatedFor)) behind, and"
+            let text = "stale: \(origin) lacked index \(index)"
+            remarks.append(isCached || record.isOutdated ? ("stale", text, .anomaly) : ("lag", text, .change))
+        }
+        if record.details?.awaitsDelivery == true, record.endedAt != nil, !record.hasFailed {
+            remarks.append(("unread", "but the client has not received it", .routine))
         }
         if !record.rule.isEmpty {
             remarks.append(("rule", "affected by a fault", .error))
@@ -154,8 +203,22 @@ struct RequestRows {
         return remarks
     }
 
+    private static func limited(_ text: String) -> String {
+        text.utf8.count > 200 ? text.shortened(to: 1_000).withShortIDs.shortened(to: 200) : text
+    }
+
     private static func format(_ duration: Duration) -> String {
         let milliseconds = duration.milliseconds
         return milliseconds < 1_000 ? "\(milliseconds)ms" : "\(milliseconds / 1_000).\(milliseconds % 1_000 / 100)s"
+    }
+}
+
+extension Cluster {
+    /// Returns the datacenter whose data a request asks for; empty for a call to an instance.
+    func datacenter(of record: JournalRecord) -> String {
+        if let name = QueryParameters.parse(record.query)["dc"], !name.isEmpty {
+            return name
+        }
+        return agents.indices.contains(record.agent) ? agents[record.agent].identity.datacenter : ""
     }
 }

@@ -7,7 +7,6 @@ package final class RunLog {
 
     private let driver: any WorldDriver
     private let admittedFaults: Set<Int>?
-    private let timeline: TimelineRecorder?
     private let start: Instant
     private var faultCount = 0
     private var faults: [SimulationReport.InjectedFault] = []
@@ -23,7 +22,10 @@ package final class RunLog {
         start = driver.world.cluster.now
         evidence = SimulationEvidence(driver.world.cluster)
         commits = CommitTracker(driver.world.cluster)
-        timeline = settings.recordsTimeline ? TimelineRecorder(driver.world, commits: commits) : nil
+        if settings.recordsTimeline {
+            driver.world.history.enable(in: driver.world.cluster)
+            driver.world.recordTimeline(listsInProcessClients: true)
+        }
 
         cluster.faults.isPartOfRun = true
         cluster.journal.hasAllRefusals = true
@@ -45,6 +47,11 @@ package final class RunLog {
             return summary
         }
         faults.append(injected)
+    }
+
+    /// Adds an event of the user's code to the timeline, if this run has one.
+    func note(_ text: String, from process: String?) {
+        driver.world.timeline?.note(text, from: process ?? "test")
     }
 
     /// Adds a request of the user's code to the trace hash.
@@ -108,7 +115,7 @@ package final class RunLog {
             summary: summary,
             evidence: observed,
             gaps: gaps,
-            details: timeline?.details
+            details: driver.world.timeline?.details(with: driver.world.history)
         )
     }
 }

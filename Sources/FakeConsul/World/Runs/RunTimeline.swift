@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// The faults, cluster events and requests of a run, in order.
-struct RunTimeline: Sendable {
+package struct RunTimeline: Sendable {
     /// How likely a row is to explain a failure.
     enum Relevance: Int, Comparable {
         /// A request that succeeded as usual.
@@ -29,29 +29,47 @@ struct RunTimeline: Sendable {
         let text: String
         /// The same for rows that differ only in their values.
         let kind: String
-        let relevance: Relevance
+        var relevance: Relevance
         var isRequest = false
+        /// The position among the rows of the same instant.
+        var order = 0
+        /// For a lost lock, the `order` of the faults that may have caused it; nil for other rows.
+        var suspects: [Int]?
         /// The number of equal requests that the row stands for, and the time of the last one.
         var repetitions: (count: Int, until: Duration)?
-
-        var summary: String {
-            text.shortened(to: 1_000).withShortIDs.shortened(to: 240)
-                + (repetitions.map { " (\($0.count) times until \(RunTimeline.format($0.until)))" } ?? "")
-        }
     }
 
-    let rows: [Row]
+    private(set) var rows: [Row]
     let duration: Duration
     /// The number of early requests and events that were not kept.
     var droppedCount = 0
+    var secrets = SecretFilter()
 
     /// The number of rows in a test's output.
     static let maxRows = 32
     /// The number of requests to keep after an unusual request, to show how its sender reacted.
     private static let reactionLength = 3
+    /// With more rows of faults than this, as in a run that was not shrunk, they would displace their effects.
+    private static let maxFaultRows = 14
+    private static let maxLostLocks = 3
+
+    /// Returns the timeline without the rows after a time.
+    package func ending(at time: Duration) -> Self {
+        var timeline = self
+        timeline.rows = rows.filter { $0.time <= time }
+        return timeline
+    }
+
+    func summary(of row: Row) -> String {
+        secrets.hide(in: row.text.withShortIDs).shortenedInTheMiddle(to: 320)
+            + (row.repetitions.map { " (\($0.count) times until \(Self.format($0.until)))" } ?? "")
+    }
 
     /// The most relevant rows as a table, with `...` where others are left out, and `!` before affected requests.
-    var lines: [String] {
+    /// Empty if there are no rows.
+    package var lines: [String] {
+        guard !rows.isEmpty else { return [] }
+
         let shown = selection(limit: Self.maxRows, minimum: .change)
         let timeWidth = Self.format(duration).count
         let sources = shown.map { rows[$0].source.shortened(to: 24) }
@@ -68,11 +86,11 @@ struct RunTimeline: Sendable {
             let time = Self.format(rows[position].time)
             let columns = [Self.padding(time, to: timeWidth) + time, source + Self.padding(source, to: sourceWidth)]
             let mark = rows[position].isRequest && rows[position].relevance > .routine ? "! " : "  "
-            lines.append(mark + (columns + [rows[position].summary]).joined(separator: "  "))
+            lines.append(mark + (columns + [summary(of: rows[position])]).joined(separator: "  "))
             next = position + 1
         }
 
-        return lines + (next < rows.count ? [gap] : [])
+        return ["Timeline:"] + lines + (next < rows.count ? [gap] : [])
     }
 
     /// Returns the positions of the most relevant rows, in order. Among equals, those closest to a fault or to the end
@@ -110,7 +128,18 @@ struct RunTimeline: Sendable {
         }
 
         let faults = rows.indices.filter { rows[$0].relevance == .fault }.suffix(Self.maxRows)
+        if faults.count > Self.maxFaultRows {
+            for position in rows.indices.filter({ rows[$0].relevance == .fault }).dropLast(Self.reactionLength) {
+                result[position] = .error
+            }
+        }
         raise(rows.indices.suffix(Self.reactionLength), to: .fault)
+
+        for loss in rows.indices.filter({ rows[$0].suspects != nil }).suffix(Self.maxLostLocks) {
+            let suspects = rows[..<loss].indices.filter { rows[loss].suspects?.contains(rows[$0].order) == true }
+            let successor = rows[loss...].firstIndex { $0.kind == DataChanges.acquisition }
+            raise(suspects + [loss, successor ?? loss], to: .fault)
+        }
 
         let senders = Dictionary(grouping: rows.indices.filter { rows[$0].isRequest }) { rows[$0].source }
         for requests in senders.values {

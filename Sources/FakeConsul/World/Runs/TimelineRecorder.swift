@@ -1,51 +1,166 @@
 // SPDX-License-Identifier: MIT
 
-/// Collects the timeline of a run. It only observes, so the run has the same trace with and without it.
-final class TimelineRecorder {
-    private let world: World
-    private let start: Instant
-    private var events: [RunTimeline.Row] = []
-    private var droppedCount = 0
-    private var leaders: LeaderTracker
-    /// The last committed state of each datacenter.
-    private var states: [String: StateSnapshot] = [:]
-    private var lastFaultChange: Instant?
+/// Collects the timeline of a run, also across resets. It only observes, so the run has the same trace without it.
+package final class TimelineRecorder {
+    /// The newest rows of one sort. Each sort has its own limit, so that requests can't displace faults.
+    private struct Buffer {
+        private(set) var rows: [RunTimeline.Row] = []
+        var droppedCount = 0
 
-    private var cluster: Cluster { world.cluster }
-    private static let maxEvents = 10_000
-
-    init(_ world: World, commits: CommitTracker) {
-        self.world = world
-        start = world.cluster.now
-        leaders = LeaderTracker(world.cluster)
-
-        for datacenter in cluster.serverAgents.map(\.identity.datacenter).unique {
-            states[datacenter] = commits.store(of: datacenter)?.tables
+        mutating func append(_ row: RunTimeline.Row) {
+            if rows.count == TimelineRecorder.maxRows {
+                rows.removeFirst(TimelineRecorder.maxRows / 4)
+                droppedCount += TimelineRecorder.maxRows / 4
+            }
+            rows.append(row)
         }
-
-        world.history.enable(in: cluster)
-        cluster.journal.keepsDetails = true
-        cluster.addObserver { [weak self] in self?.record($1) }
-        commits.onCommit = { [weak self] in self?.recordCommit(by: $0, index: $1, term: $2) }
     }
 
-    /// The run up to now.
-    var details: FailureReport.Details {
-        let faultTimes = events.filter { $0.relevance == .fault }.map(\.time)
-        let rows = (events + RequestRows(of: cluster, since: start, faultTimes: faultTimes).rows).sorted {
-            $0.time < $1.time
-        }
-        let dropped = droppedCount + Int(clamping: cluster.journal.dropped)
+    private struct FaultSpan {
+        let id: FaultID
+        let summary: String
+        let agents: [Int]
+        let order: Int
+        let start: Instant
+        var end: Instant?
+    }
 
-        var history = JSONWriter()
+    private var cluster: Cluster
+    private let start: Instant
+    private let log = DetailLog()
+    private var events = Buffer()
+    private var notes = Buffer()
+    /// The requests from before the journal was cleared or replaced.
+    private var earlierRequests = Buffer()
+    /// The number of the journal's requests up to that point.
+    private var earlierTotal: UInt64 = 0
+    private var leaders: LeaderTracker
+    private var commits: CommitTracker?
+    /// The last committed state of each datacenter.
+    private var states: [String: StateSnapshot] = [:]
+    private var faults: [FaultSpan] = []
+    private var lastFaultChange: Instant?
+    private var frozenSince: [Int: Instant] = [:]
+    private var freezes: [RequestRows.Freeze] = []
+
+    private static let maxRows = 10_000
+    /// The limit for `faults` and `freezes`.
+    private static let maxSpans = 200
+    /// The number of last notes that take precedence over failed requests.
+    private static let prominentNotes = 8
+    /// How long gossip may take to declare a node dead.
+    private static let detectionTime = Duration.seconds(15)
+
+    fileprivate init(_ cluster: Cluster, listsInProcessClients: Bool) {
+        self.cluster = cluster
+        start = cluster.now
+        earlierTotal = cluster.journal.total
+        leaders = LeaderTracker(cluster)
+
+        log.listsInProcessClients = listsInProcessClients
+        log.willClear = { [weak self] in self?.keepRequests() }
+        log.newestWrite = { [weak self] record in
+            self.flatMap { $0.states[$0.cluster.datacenter(of: record)] }?.newestWrite(readBy: record) ?? 0
+        }
+        observe()
+    }
+
+    /// Continues with the cluster of a reset or a checkpoint.
+    func follow(_ new: Cluster) {
+        if new.journal !== cluster.journal {
+            keepRequests()
+            add("the simulation is reset", .anomaly)
+            log.removeRequests()
+            earlierTotal = 0
+            faults = []
+            frozenSince = [:]
+        }
+
+        cluster = new
+        leaders = LeaderTracker(new)
+        observe()
+    }
+
+    private func observe() {
+        commits = CommitTracker(cluster)
+        commits?.onCommit = { [weak self] in self?.recordCommit(by: $0, index: $1, term: $2) }
+        for datacenter in cluster.serverAgents.map(\.identity.datacenter).unique {
+            states[datacenter] = commits?.store(of: datacenter)?.tables
+        }
+
+        if let configuration = cluster.agents.first?.configuration {
+            // The values of a real datacenter don't belong in the logs of CI.
+            log.showsValues = configuration.simulation.copy == nil
+            log.secrets.add(configuration.acl.tokens.initialManagement)
+            hideSecrets(in: ConfigurationRecord(configuration).settings)
+        }
+
+        cluster.journal.details = log
+        cluster.addObserver { [weak self] in self?.record($1) }
+        for fault in cluster.faults.active where !fault.isArmed && !faults.contains(where: { $0.id == fault.id }) {
+            record(.fault(fault, isOver: false))
+        }
+    }
+
+    private func hideSecrets(in document: JSONValue) {
+        for secret in TokenMask.secrets(in: document) {
+            log.secrets.add(secret)
+        }
+    }
+
+    // MARK: Reading
+
+    /// The run up to now.
+    package var timeline: RunTimeline {
+        var noteRows = notes.rows
+        for position in noteRows.indices.suffix(Self.prominentNotes) {
+            noteRows[position].relevance = .anomaly
+        }
+
+        let requests = allRequests
+        return RunTimeline(
+            rows: (events.rows + noteRows + requests.rows).sorted { ($0.time, $0.order) < ($1.time, $1.order) },
+            duration: cluster.now - start,
+            droppedCount: events.droppedCount + notes.droppedCount + requests.droppedCount,
+            secrets: log.secrets
+        )
+    }
+
+    /// Returns the timeline with the data for its diagram.
+    func details(with history: History) -> FailureReport.Details {
+        var json = JSONWriter()
         var reader = HistoryReader(from: start)
-        reader.write(world.history, of: cluster, to: &history)
+        reader.write(history, of: cluster, to: &json)
 
         return FailureReport.Details(
-            timeline: RunTimeline(rows: rows, duration: cluster.now - start, droppedCount: dropped),
-            history: JSONValue.reading(history.bytes) ?? .null,
+            timeline: timeline,
+            history: JSONValue.reading(json.bytes) ?? .null,
             raftMultiplier: cluster.agents[0].configuration.performance.raftMultiplier
         )
+    }
+
+    private var allRequests: Buffer {
+        let faultTimes = faults.flatMap { [$0.start - start, ($0.end ?? $0.start) - start] }.sorted()
+        let current = RequestRows(of: cluster, since: start, faultTimes: faultTimes, freezes: freezes)
+
+        var all = earlierRequests
+        all.droppedCount += current.droppedCount + Int(max(cluster.journal.dropped, earlierTotal) - earlierTotal)
+        for row in current.rows {
+            all.append(row)
+        }
+        return all
+    }
+
+    private func keepRequests() {
+        earlierRequests = allRequests
+        earlierTotal = cluster.journal.total
+    }
+
+    // MARK: Recording
+
+    /// Adds an event of the test or of its code.
+    package func note(_ text: String, from source: String) {
+        notes.append(makeRow(text, from: source, kind: nil, .change))
     }
 
     private func record(_ observation: Observation) {
@@ -59,6 +174,13 @@ final class TimelineRecorder {
                 add("\(cluster.name(of: number)) \(exit)", .error)
             } else if lastFaultChange != cluster.now, !isFirstStart {
                 add("\(cluster.name(of: number)) is \(condition)", .error)
+            }
+
+            if condition == .frozen {
+                frozenSince[number] = frozenSince[number] ?? cluster.now
+            } else if let since = frozenSince.removeValue(forKey: number), condition == .running {
+                freezes =
+                    freezes.suffix(Self.maxSpans) + [(cluster.name(of: number), since..<cluster.now, log.nextOrder())]
             }
         default:
             break
@@ -74,13 +196,31 @@ final class TimelineRecorder {
         switch fault.fault {
         case .randomFaults: return
         case .trigger(let action, _, _, _): isInstantaneous = !action.takesTime
+        case .wire: hideSecrets(in: fault.injection.json)
         default: break
         }
         guard !isInstantaneous || !isOver else { return }
 
         lastFaultChange = cluster.now
         let phase = isInstantaneous ? "" : isOver ? "ends: " : "starts: "
-        add(phase + cluster.state(of: fault).summary, from: "fault", .fault)
+        let summary = cluster.state(of: fault).summary.shortened(to: 400)
+        let row = makeRow(phase + summary, from: "fault", kind: nil, .fault)
+        events.append(row)
+
+        if !isOver {
+            let end = isInstantaneous ? cluster.now : nil
+            let span = FaultSpan(
+                id: fault.id,
+                summary: summary,
+                agents: fault.agents,
+                order: row.order,
+                start: cluster.now,
+                end: end
+            )
+            faults = faults.suffix(Self.maxSpans) + [span]
+        } else if let position = faults.lastIndex(where: { $0.id == fault.id }) {
+            faults[position].end = cluster.now
+        }
     }
 
     private func recordCommit(by agent: Agent, index: LogIndex, term: Term) {
@@ -94,8 +234,8 @@ final class TimelineRecorder {
         }
 
         let command: Command? = if case .command(let command) = server.raft.log[index]?.kind { command } else { nil }
-        let id = cluster.journal.takeProposal(at: .init(datacenter: datacenter, index: index, term: term))
-        let request = id.flatMap(cluster.journal.details)
+        let id = log.takeProposal(at: .init(datacenter: datacenter, index: index, term: term))
+        let request = id.flatMap { log[$0] }
         let origin: DataChanges.Origin = request != nil ? .client : id != nil ? .otherRequest : .leader
         let changes = DataChanges(old: old, new: server.store.tables, command: command, origin: origin)
         if changes.hasEffect {
@@ -103,22 +243,97 @@ final class TimelineRecorder {
         }
 
         for change in changes.all {
-            add("\(change.text), index \(index)", kind: change.kind, change.relevance)
+            let suspects = change.loser.map { self.suspects(forEndOf: $0, by: changes) }
+            let names = (suspects ?? []).map { "\($0.summary) (\(RunTimeline.format($0.start - start)))" }
+            let cause = names.isEmpty ? "" : ", probably because of " + names.joined(separator: " or ")
+            var row = makeRow(
+                "\(change.text), index \(index)\(cause)",
+                from: "cluster",
+                kind: change.kind,
+                change.relevance
+            )
+            row.suspects = suspects?.map(\.order)
+            events.append(row)
         }
     }
 
-    private func add(
-        _ text: String,
-        from source: String = "cluster",
-        kind: String? = nil,
-        _ relevance: RunTimeline.Relevance
-    ) {
-        if events.count == Self.maxEvents {
-            events.removeFirst(Self.maxEvents / 4)
-            droppedCount += Self.maxEvents / 4
+    /// Returns the two faults that lasted longest in the time that led to the end of a session. Faults of the
+    /// servers or the whole cluster only count if its own machine had none.
+    private func suspects(forEndOf session: Session, by changes: DataChanges) -> [FaultSpan] {
+        var window = Self.detectionTime
+        var hasExpired = false
+        if case .session = changes.command {
+            // Only a fault destroys a session without a client, and it names no agent.
+            guard changes.origin == .leader else {
+                return faults.last { $0.summary.contains("session") }.map { [$0] } ?? []
+            }
+            hasExpired = true
+            window = ((try? GoDuration.parse(session.ttl)) ?? .zero) * 2
         }
 
-        let time = cluster.now - start
-        events.append(RunTimeline.Row(time: time, source: source, text: text, kind: kind ?? text, relevance: relevance))
+        let (from, now) = (cluster.now - window, cluster.now)
+        let node = cluster.agents.first { $0.identity.nodeName == session.node }?.number
+        let recent = faults.filter { $0.end ?? now >= from }
+        let own = recent.filter { fault in
+            // A fault without agents, such as a wire rule, can stop renewals, but not gossip.
+            fault.agents.isEmpty
+                ? hasExpired : fault.agents.contains { (cluster.applications[$0]?.agent ?? $0) == node }
+        }
+        let shared = recent.filter {
+            $0.agents.isEmpty
+                || $0.agents.contains { cluster.agents.indices.contains($0) && cluster.agents[$0].identity.isServer }
+        }
+
+        func overlap(_ fault: FaultSpan) -> Duration {
+            (fault.end ?? now) - max(fault.start, from)
+        }
+        return Array((own.isEmpty ? shared : own).sorted { overlap($0) > overlap($1) }.prefix(2))
+    }
+
+    private func add(_ text: String, _ relevance: RunTimeline.Relevance) {
+        events.append(makeRow(text, from: "cluster", kind: nil, relevance))
+    }
+
+    private func makeRow(
+        _ text: String,
+        from source: String,
+        kind: String?,
+        _ relevance: RunTimeline.Relevance
+    ) -> RunTimeline.Row {
+        let text = text.utf8.count > 1_000 ? text.shortened(to: 1_000) : text
+        return RunTimeline.Row(
+            time: cluster.now - start,
+            source: source,
+            text: text,
+            kind: kind.map { String($0.prefix(200)) } ?? text,
+            relevance: relevance,
+            order: log.nextOrder()
+        )
+    }
+}
+
+extension World {
+    /// Starts a new timeline, whose times count from now.
+    ///
+    /// - Parameter listsInProcessClients: false to leave out the requests of the simulated clients beside a command.
+    @discardableResult
+    package func recordTimeline(listsInProcessClients: Bool) -> TimelineRecorder {
+        let recorder = TimelineRecorder(cluster, listsInProcessClients: listsInProcessClients)
+        timeline = recorder
+        return recorder
+    }
+
+    /// Ends the recording of a failed command, so that a replay stops at the failure and mentions it.
+    package func endRecording(afterExitWith status: Int32) {
+        if status != 0 {
+            recorder?.end(because: "the command exited with status \(status)")
+        }
+    }
+}
+
+extension Testbed {
+    /// Starts the timeline of a command.
+    package func recordTimeline() -> TimelineRecorder {
+        driver.world.recordTimeline(listsInProcessClients: false)
     }
 }

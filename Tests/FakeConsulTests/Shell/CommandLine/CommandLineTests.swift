@@ -176,7 +176,7 @@ struct CommandLineTests {
 
     @Test func run_setsTheAddresses_forItsCommand() async throws {
         let outcome = try await script(
-            "env | grep ^CONSUL_ | sort",
+            "env | grep ^CONSUL_ | grep -v _ADDR_ | sort",
             "-sim-servers=3",
             "-sim-token=secret"
         )

@@ -74,7 +74,7 @@ struct CommandVerdictTests {
     @Test(arguments: table)
     func command_passesOnlyTheCorrectSubject(subjects: Subjects) async throws {
         folder.write(try divergingRecording(), to: "diverging")
-        try await expectRun(subjects.correct, status: 0, prints: "PASS: ")
+        try await expectRun(subjects.correct, status: 0, prints: subjects.command == "replay" ? "Replayed " : "PASS: ")
         try await expectRun(subjects.buggy, status: 2, prints: "FAIL: ")
         try await expectRun("ALLOW=; " + subjects.idle, status: 3, prints: "INCONCLUSIVE: ")
         try await expectRun("ALLOW=-allow-inconclusive; " + subjects.idle, status: 0, prints: "INCONCLUSIVE: ")

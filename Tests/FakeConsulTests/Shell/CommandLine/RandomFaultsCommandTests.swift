@@ -33,8 +33,8 @@ struct RandomFaultsCommandTests {
 
         let again = try await runScenario(search.output)
         expectEqual(again.status, 2)
-        expect(again.errors, contains: "(seed \(try require(shrunk.seed)), ")
-        expect(again.errors, contains: "always holders of jobs <= 1")
+        expect(again.output, contains: "(seed \(try require(shrunk.seed)), ")
+        expect(again.output, contains: "always holders of jobs <= 1")
     }
 
     @Test(arguments: ["-node=laptop", "-sim-datacenters=dc1=3+2,dc2=1"])

@@ -53,9 +53,9 @@ class CallSite:
     def describe(self, subject: str) -> str:
         return f"{subject} ({self.place})" if self.place else subject
 
-    def failure(self, message: str) -> Failure:
-        text = self.describe(message)
-        return Failure(text, text, self.traceback)
+    def failure(self, message: str, values: str = "") -> Failure:
+        """The values may differ between runs that fail in the same way."""
+        return Failure(self.describe(message + values), self.describe(message), self.traceback)
 
 
 @cache

@@ -171,6 +171,15 @@ class Run(Control):
             self._committed[key] = self._call("committed", **query)
         return self._committed[key]
 
+    def note(self, text: str) -> None:
+        if self.scheduler.has_ended:
+            return
+
+        self.require_inside()
+        if self.description["final"]:
+            valid = text[:2000].encode(errors="replace").decode()
+            self._call("note", text=valid, process=current_process().name)
+
     def change(self, op: str, /, **fields: Any) -> Json:
         """Performs an operation after the earlier actions, and handles its immediate events."""
         self.require_inside()

@@ -49,7 +49,10 @@ extension Cluster {
         then completion: @escaping ClusterCompletion<CommandResult>
     ) {
         if let request {
-            journal.recordProposal(request, at: .init(datacenter: leader.identity.datacenter, index: index, term: term))
+            journal.details?.recordProposal(
+                request,
+                at: .init(datacenter: leader.identity.datacenter, index: index, term: term)
+            )
         }
 
         let startedAt = now
@@ -238,7 +241,8 @@ extension Cluster {
 
                 if server.leadership != nil {
                     countSessions(lostTo: command, sessionCount - server.store.tables.sessions.count)
-                    journal.recordIndex(index, in: agent.identity.datacenter, now: now)
+                    let isNew = entry.term == server.raft.term
+                    journal.recordIndex(index, in: agent.identity.datacenter, isNew: isNew, now: now)
                     raftCallbacks.applied(self)(command, result, agent, server)
                 }
             }

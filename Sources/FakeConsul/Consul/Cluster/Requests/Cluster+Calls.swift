@@ -93,6 +93,7 @@ extension Cluster {
             let cached = caller.agent.cache.agedReply(to: read, by: caller, at: now)
         {
             countCached(type, isHit: true, at: caller.agent)
+            journal.recordSource(caller.id, upTo: cached.readInfo?.appliedIndex ?? .max, isCached: true)
             return finish(.success(cached), for: replyTarget)
         }
 

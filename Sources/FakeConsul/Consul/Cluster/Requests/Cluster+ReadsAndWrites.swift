@@ -170,6 +170,7 @@ extension Cluster: ParkedQueriesDelegate {
 
         guard readInfo.cache != nil else { return finish(reply, readInfo: readInfo, for: replyTarget) }
 
+        readInfo.appliedIndex = server.lastApplied
         let shared = SharedReply(reply, readInfo: readInfo)
         caller.agent.cache.store(shared, to: read, by: caller, at: now)
         finish(.success(shared), for: replyTarget)
@@ -195,6 +196,7 @@ extension Cluster: ParkedQueriesDelegate {
     /// Records the staleness of a read in the journal (the request log). A single server's data is never stale.
     private func recordStaleness(of server: Server, at agent: Agent, for id: RequestID) {
         guard serverAgents.count > 1 else { return }
+        journal.recordSource(id, upTo: server.lastApplied, isCached: false)
         journal.recordRead(id, upTo: server.lastApplied, in: agent.identity.datacenter, now: now)
     }
 
@@ -244,6 +246,7 @@ extension Cluster: ParkedQueriesDelegate {
             return nil
         }
 
+        journal.recordSource(request.replyTarget.caller.id, upTo: cached.readInfo?.appliedIndex ?? .max, isCached: true)
         var readInfo = cached.readInfo
         readInfo?.cache = request.agent.cache.touch(read, by: request.replyTarget.caller, at: now)
         return SharedReply(cached.reply, readInfo: readInfo)

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulTestSupport
+import Foundation
+import Testing
+
+/// A failed command gets the timeline of a simulation test.
+@Suite(.live)
+struct CommandTimelineTests {
+    private let folder = TemporaryDirectory()
+    private static let hasCurl = FileManager.default.isExecutableFile(atPath: "/usr/bin/curl")
+
+    private func run(_ arguments: String, _ script: String? = nil) async throws -> BuiltCommand.Outcome {
+        let words = arguments.split(separator: " ").map(String.init) + (script.map { ["--", "sh", "-c", $0] } ?? [])
+        return try await BuiltCommand.run(words, in: URL(fileURLWithPath: folder.path))
+    }
+
+    @Test(.enabled(if: hasCurl, "needs curl"))
+    func runAndReplay_showWhoLostTheLock_andWhy() async throws {
+        let script = """
+            export CONSUL_HTTP_ADDR=$CONSUL_HTTP_ADDR_C2
+            id=$(curl -sX PUT $CONSUL_HTTP_ADDR/v1/session/create | grep -oE '[-0-9a-f]{36}')
+            fake-consul kv put -acquire -session $id leader b
+            fake-consul sim crash c2 && fake-consul sim advance 30s && exit 7
+            """
+        let failed = try await run("run -sim-servers 1 -sim-clients 2 -sim-seed 1 -sim-record r", script)
+        let replay = try await run("replay r")
+        expectEqual(failed.status, 7, "\(failed)")
+        expectEqual(replay.status, 0, "\(replay)")
+        expect(!replay.output.contains("PASS"))
+
+        for report in [failed.errors, replay.output] {
+            expect(report, contains: "the command exited with status 7")
+            expect(report, contains: "on c2 loses the lock on leader")
+            expect(report, contains: "probably because of crash c2")
+        }
+    }
+
+    @Test(.enabled(if: hasCurl, "needs curl"))
+    func timeline_outlastsResetsAndAClearedJournal() async throws {
+        let script = """
+            fake-consul kv put a 1; fake-consul sim reset
+            fake-consul kv put a 2; curl -fsX DELETE $CONSUL_SIM_ADDR/sim/v1/journal || exit 0
+            fake-consul kv put a 3; exit 1
+            """
+        let report = try await run("run", script).errors
+        expectEqual(report.matches(of: /"(\d)" -> 200/).map(\.1), ["1", "2", "3"], report)
+    }
+
+    @Test func scenarioTimeline_endsAtTheFailure_andHasOnlyTheCommandsRequests() async throws {
+        let scenario = """
+            servers = 1
+            clients = 1
+            load "orders" { writers = 1  keys = "orders/" }
+            step { at = "0s"  crash = "c1"  for = "1h" }
+            """
+        folder.write(Array(scenario.utf8), to: "s.hcl")
+        let script = "fake-consul kv put -http-addr $CONSUL_HTTP_ADDR_S1 own 1; exit 1"
+
+        for report in try await [run("scenario run s.hcl -record r", script).errors, run("replay r").output] {
+            expect(report, contains: "starts: crash c1")
+            expect(report, contains: "PUT /v1/kv/own")
+            expectNil(report.firstMatch(of: /ends:|healed|orders/)?.output, report)
+        }
+    }
+
+    @Test func scenario_saysThatItWaitsForAService_andDoesNotFailWhenThatIsStopped() async throws {
+        folder.write(Array("servers = 1".utf8), to: "s.hcl")
+        let service = "fake-consul kv put a 1; fake-consul sim advance 30s; kill $PPID; exec sleep 600"
+        let outcome = try await run("scenario run s.hcl", service)
+        expectEqual(outcome.status, 3, "\(outcome)")
+        expect(outcome.errors, contains: "waits for the command to exit")
+        expect(outcome.errors, contains: "Let a service exit with status 0 on SIGTERM")
+    }
+
+    @Test func seeds_runTheCommandUntilItFails() async throws {
+        folder.write(Array("servers = 1".utf8), to: "s.hcl")
+        let outcome = try await run("scenario run s.hcl -seeds 3", "fake-consul kv put a 1; mkdir once")
+        expectEqual(outcome.status, 2, "\(outcome)")
+        expect(outcome.errors, contains: "scenario run s.hcl -seed 2 -- ")
+    }
+}
