@@ -22,7 +22,7 @@ extension FakeConsul {
     /// Advances the clock, whether it is running or manual.
     ///
     /// Everything that falls due happens in order: TTLs expire, blocking queries time out, and clients that sleep on
-    /// ``clock`` wake up. A health check that probes a real service runs only once per call.
+    /// ``clock`` wake up. A health check that probes a real service skips most of its runs.
     ///
     /// ```swift
     /// try await consul.advance(by: .seconds(30))                                          // no client sends any

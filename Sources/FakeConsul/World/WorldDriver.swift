@@ -270,6 +270,11 @@ struct PendingControlCommand {
 
 extension FakeConsulError {
     package static let noNextEvent = FakeConsulError("no event is scheduled")
+
+    static func tooManyEvents(_ limit: Int, stoppedAt time: Instant) -> FakeConsulError {
+        let time = Timestamp.rfc3339(nanoseconds: time.nanoseconds)
+        return FakeConsulError("stopped at \(time) after \(limit) events: advance again to continue")
+    }
 }
 
 extension World {
@@ -281,17 +286,18 @@ extension World {
     /// Runs everything that is due until a time, in order.
     ///
     /// - Parameter flush: performs the pending effects.
+    /// - Returns: the number of events.
     /// - Throws: If more events are due than the limit allows. The clock then stops at the last event that ran.
+    @discardableResult
     func advance(
         to target: Instant,
         atMost limit: Int = maxEventsPerAdvance,
         flush: () -> Void
-    ) throws(FakeConsulError) {
+    ) throws(FakeConsulError) -> Int {
         var eventCount = 0
         while let next = cluster.machines.nextDeadline, next <= target {
             if eventCount == limit {
-                let time = Timestamp.rfc3339(nanoseconds: cluster.now.nanoseconds)
-                throw FakeConsulError("stopped at \(time) after \(limit) events: advance again to continue")
+                throw .tooManyEvents(limit, stoppedAt: cluster.now)
             }
 
             eventCount += 1
@@ -303,5 +309,6 @@ extension World {
         }
 
         cluster.advance(to: target)
+        return eventCount
     }
 }

@@ -108,6 +108,26 @@ struct FakeConsulCancellationTests {
         return [advance, client]
     }
 
+    @Test func advanceOverHTTP_letsOtherRequestsThrough_andEndsWhenItsClientDisconnects() async throws {
+        try await withFakeConsul(.init(servers: 3, clients: 1, seed: 1, clock: .manual)) { consul in
+            let port = try TestClient.port(of: consul.simAddress)
+            let start = await consul.now
+            let client = try TestClient(port: port)
+            try client.sendRequest("POST /sim/v1/clock/advance", #"{"by":"8760h"}"#)
+            while await consul.now == start {
+                await Task.yield()
+            }
+
+            try expect(TestClient.exchange("GET /sim/v1/clock", at: port), contains: "paused")
+            await expect(pending(in: consul).isAdvancing)
+
+            // This advance has to wait for the first one.
+            client.endOutput()
+            try await consul.advance(by: .seconds(1))
+            await expectLessThan(consul.now - start, .seconds(365 * 86_400))
+        }
+    }
+
     @Test func advance_stopsMovingTheClock_whenItIsCancelled() async throws {
         try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
             for task in try await startLongAdvance(in: consul) {

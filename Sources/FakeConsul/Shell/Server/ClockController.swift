@@ -32,11 +32,12 @@ package final class ClockController {
         let id: Int
         let goal: Goal
         let heartbeats: Heartbeats
-        /// The maximum number of events between two stops; nil for no limit.
+        /// The number of events between two stops after which the advance fails; nil for no limit.
         let limit: Int?
         let completion: (Result<Void, FakeConsulError>) -> Void
         /// Set when the advance starts.
         var target: Instant?
+        var eventsSinceStop = 0
     }
 
     weak var delegate: (any ClockControllerDelegate)?
@@ -183,7 +184,7 @@ package final class ClockController {
 
     // MARK: Advancing the clock
 
-    /// The number of events after which an unlimited advance gives the event loop a turn, to notice a cancellation.
+    /// The number of events after which an advance yields to the event loop, for requests, signals and cancellation.
     private static let eventsPerSlice = 4_096
 
     var isAdvancing: Bool { !advances.isEmpty }
@@ -223,6 +224,7 @@ package final class ClockController {
     }
 
     private func continueAdvance() {
+        var budget = Self.eventsPerSlice
         while let simulation = delegate, let advance = advances.first, wait == nil {
             guard sleepers.areSettled else { return waitForSleepers() }
 
@@ -231,17 +233,23 @@ package final class ClockController {
                 continue
             }
 
-            do throws(FakeConsulError) {
-                try move(
-                    simulation,
-                    to: min(target, sleepers.next ?? target),
-                    atMost: advance.limit ?? Self.eventsPerSlice
-                )
-            } catch {
-                guard advance.limit != nil else { return loop.later(owner: self) { $0.continueAdvance() } }
+            guard budget > 0 else { return loop.later(owner: self) { $0.continueAdvance() } }
 
-                endAdvance(in: simulation, with: .failure(error))
+            if let limit = advance.limit, advance.eventsSinceStop >= limit {
+                endAdvance(in: simulation, with: .failure(.tooManyEvents(limit, stoppedAt: now)))
                 continue
+            }
+
+            advances[0].eventsSinceStop += budget
+            guard let count = try? move(simulation, to: min(target, sleepers.next ?? target), atMost: budget) else {
+                budget = 0
+                continue
+            }
+
+            // A stop counts too, because timers alone can keep an advance busy.
+            budget -= count + 1
+            if !advances.isEmpty {
+                advances[0].eventsSinceStop = 0
             }
 
             simulation.run()
@@ -284,11 +292,12 @@ package final class ClockController {
         }
     }
 
+    /// Returns the number of events that ran, and throws if more are due than the limit allows.
     private func move(
         _ simulation: any ClockControllerDelegate,
         to target: Instant,
         atMost limit: Int
-    ) throws(FakeConsulError) {
+    ) throws(FakeConsulError) -> Int {
         defer { skip(by: simulation.world.cluster.now - now) }
         let flush = {
             self.skip(by: simulation.world.cluster.now - self.now)
@@ -303,10 +312,10 @@ package final class ClockController {
             eventCount += 1
             simulation.world.cluster.advance(to: next)
             flush()
-            guard sleepers.areSettled else { return }
+            guard sleepers.areSettled else { return eventCount }
         }
 
-        try simulation.world.advance(to: target, atMost: limit, flush: flush)
+        return try eventCount + simulation.world.advance(to: target, atMost: limit - eventCount, flush: flush)
     }
 
     // MARK: Waiting for woken clients

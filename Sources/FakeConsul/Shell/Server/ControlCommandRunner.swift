@@ -9,6 +9,8 @@ final class ControlCommandRunner {
     private var queue: [PendingControlCommand] = []
     /// Pending requests to sleep, with their timers.
     private var sleeps: [RequestID: EventID] = [:]
+    /// Pending requests to advance the clock, with the IDs of their advances.
+    private var advances: [RequestID: Int] = [:]
     /// The requests that were forwarded to agents, keyed by the original control API request.
     private var forwarded: [RequestID: RequestID] = [:]
     /// True while a scenario or a recording is being played.
@@ -31,10 +33,14 @@ final class ControlCommandRunner {
         }
     }
 
-    /// Cancels a client's sleep, forwarded request or stream. Returns false if the ID belongs to none of them.
+    /// Cancels a client's sleep, advance, forwarded request or stream. Returns false for any other ID.
     func cancel(_ id: RequestID, on host: Host) -> Bool {
         if let sleep = sleeps.removeValue(forKey: id) {
             host.clock.cancel(sleep)
+            return true
+        }
+        if let advance = advances.removeValue(forKey: id) {
+            host.clock.cancelAdvance(advance)
             return true
         }
         if let request = forwarded.removeValue(forKey: id) {
@@ -88,10 +94,10 @@ final class ControlCommandRunner {
         case .forward(let request, let agent):
             forward(request, to: agent, for: id, on: host)
         case .advance(let duration, let heartbeats):
-            host.clock.advance(.by(duration), heartbeats, completion: complete)
+            advance(.by(duration), heartbeats, for: id, on: host, completion: complete)
         case .advanceToNextEvent(let heartbeats):
             guard let next = host.nextEvent else { return complete(.failure(.noNextEvent)) }
-            host.clock.advance(.nextEvent(limit: next), heartbeats, completion: complete)
+            advance(.nextEvent(limit: next), heartbeats, for: id, on: host, completion: complete)
         case .sleep(let duration):
             sleeps[id] = host.clock.sleep(until: host.now + duration) { [weak host] reachedDeadline in
                 host?.control.sleeps[id] = nil
@@ -100,6 +106,26 @@ final class ControlCommandRunner {
                     complete(.success(()))
                 }
             }
+        }
+    }
+
+    /// Advances the clock until it reaches the goal, or the client disconnects.
+    private func advance(
+        _ goal: ClockController.Goal,
+        _ heartbeats: Heartbeats,
+        for id: RequestID,
+        on host: Host,
+        completion: @escaping (Result<Void, FakeConsulError>) -> Void
+    ) {
+        var hasEnded = false
+        let advance = host.clock.advance(goal, heartbeats) { [weak self] outcome in
+            hasEnded = true
+            self?.advances[id] = nil
+            completion(outcome)
+        }
+
+        if !hasEnded {
+            advances[id] = advance
         }
     }
 
