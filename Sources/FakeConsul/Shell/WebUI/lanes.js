@@ -93,6 +93,7 @@ export const faultsOf = ({ faults, seconds }) =>
     kind: "fault",
     label: agents.slice(0, 50).map(shortName).join(", ") || detail || what,
     more: kindOf({ what, detail }),
+    detail: what === "fail" ? "" : detail,
     agents,
   }));
 

@@ -297,8 +297,8 @@ export function eventsBefore(run, at, limit) {
       return [{ from, text: `${shortName(name)} ${verbs[kind] ?? `is ${kind}`}` }];
     });
 
-  const faults = all.flatMap(({ from, to, isOngoing, more, agents }) => {
-    const name = nameOfFault({ what: more, agents });
+  const faults = all.flatMap(({ from, to, isOngoing, more, agents, detail }) => {
+    const name = nameOfFault({ what: more, agents, detail });
     if (to === from && !isOngoing) {
       return [{ from, text: `Fault: ${name}` }];
     }
