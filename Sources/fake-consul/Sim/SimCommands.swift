@@ -242,13 +242,11 @@ extension Subcommand {
     static let faultCommands =
         Fault.names.filter { !["fail", "wire", "random_faults"].contains($0) }.map(inject) + [
             randomFaults,
-            sim("undo") { call in
-                let id = try call.requiredArgument("a fault's ID, such as f1")
-                try call.report("DELETE", "/sim/v1/faults/" + id.escaped) { [undone($0)] }
-            },
+            sim("undo") { try undo($0) },
             sim("heal") { call in
                 try call.report("DELETE", "/sim/v1/faults") { response in
-                    response.elements.isEmpty ? ["No active faults"] : response.elements.map(undone)
+                    response.elements.isEmpty
+                        ? ["No active faults"] : response.elements.map { undone($0, warning: lackOfEffect($0)) }
                 }
             },
         ]
@@ -500,10 +498,23 @@ extension Subcommand {
         return "\(value.text("id")) \(value.text("summary"))\(until)\(wait)\(counters)"
     }
 
+    private static func undo(_ call: CommandCall) throws {
+        let id = try call.requiredArgument("a fault's ID, such as f1")
+        let response = try call.send("DELETE", "/sim/v1/faults/" + id.escaped, [])
+        let verdict = lackOfEffect(response.json).map(Verdict.inconclusive)
+        call.print(response) { [undone($0), verdict?.description].compactMap { $0 } }
+        try verdict.map(call.requirePass)
+    }
+
+    /// Returns the reason if a fault is known to have touched nothing.
+    private static func lackOfEffect(_ fault: JSONValue) -> String? {
+        fault.text("verdict") == "inconclusive" ? fault.text("reason") : nil
+    }
+
     /// Describes a fault that was undone. A deployment or an upgrade only stops; it is not rolled back.
-    private static func undone(_ value: JSONValue) -> String {
+    private static func undone(_ value: JSONValue, warning: String? = nil) -> String {
         let line = (isPlanned(value) ? "Stopped: " : "Undone: ") + fault(value)
-        return value.text("verdict") == "inconclusive" ? "\(line)\n\(Verdict.inconclusive(value.text("reason")))" : line
+        return (warning ?? value["warning"]?.text).map { "\(line)\nWarning: \($0)" } ?? line
     }
 }
 

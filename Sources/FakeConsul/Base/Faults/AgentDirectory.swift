@@ -13,7 +13,8 @@ struct AgentDirectory: Sendable {
         var isRunning: Bool
         /// The agent's `node_meta`.
         var meta: [String: String] = [:]
-        /// True for an agent of a copy, unless it has failed in the source.
+        /// True for an agent of a copy, unless it has failed in the source, and for a single agent without a name
+        /// such as `s2`.
         var hasAlias = false
     }
 
@@ -241,6 +242,7 @@ struct SelectorResolver {
     }
 
     /// In a copy, `s2` is the second server and `c1` the first client agent, so that any scenario can run there.
+    /// Likewise, `s1` is a single agent, which has the name of its host.
     private func members(aliased name: String, among candidates: [Int]) -> [Int] {
         guard let letter = name.first, "sc".contains(letter), let number = Int(name.dropFirst()), number > 0 else {
             return []

@@ -12,6 +12,8 @@ struct WireRuleTable {
         fileprivate(set) var applied = 0
         /// The same number without test helpers' requests, and without those that the actions leave alone.
         fileprivate(set) var affected = 0
+        /// The name of the latest earlier rule that has taken a request which this one matches.
+        fileprivate(set) var shadowedBy: String?
         fileprivate var random: SeededRandom
         fileprivate var limiter = WireLimiter()
         fileprivate var responseCache = WireResponseCache()
@@ -104,6 +106,11 @@ struct WireRuleTable {
                 continue
             }
 
+            if let last = matches.last, last.plan.isFinal {
+                entries[index].shadowedBy = last.rule
+                continue
+            }
+
             entries[index].matched += 1
             guard entries[index].matched > entries[index].rule.after,
                 entries[index].random.chance(entries[index].rule.probability),
@@ -113,9 +120,6 @@ struct WireRuleTable {
             }
 
             matches.append(match)
-            if match.plan.isFinal {
-                break
-            }
         }
 
         return matches

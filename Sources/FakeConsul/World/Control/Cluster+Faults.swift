@@ -15,6 +15,7 @@ extension Cluster {
                     isRunning: links[agent.machine] != .dead,
                     meta: agent.identity.nodeMeta,
                     hasAlias: agent.configuration.sourceNode?.hasFailed == false
+                        || agents.count == 1 && Int(agent.name.dropFirst()) == nil
                 )
             }
         )
@@ -200,6 +201,7 @@ extension Cluster {
             state.add(matched: fault.queryCount, applied: fault.queryCount, affected: fault.queryCount)
         } else if let entry = faults.rules.entries.first(where: { $0.serial == fault.ruleSerial }) {
             state.add(matched: entry.matched, applied: entry.applied, affected: entry.affected)
+            state.shadowedBy = state.shadowedBy ?? entry.shadowedBy
             state.hidesRefusals = state.hidesRefusals || entry.refuses && !journal.hasAllRefusals
         }
     }

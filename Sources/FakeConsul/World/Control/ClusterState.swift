@@ -264,6 +264,8 @@ public struct FaultState: Hashable, Sendable, JSONConvertible, JSONWritable {
     var affected = 0
     /// True if a rule of the fault closes a real port, whose refused connections the simulation can't count.
     package var hidesRefusals = false
+    /// An earlier rule that has taken a request which a rule of this fault matches.
+    var shadowedBy: String?
     /// What the fault acts on, such as `session`, if there was none.
     var missingTarget: String?
     /// The requests during a fault that reaches clients through the cluster; nil for other faults.
@@ -308,6 +310,8 @@ public struct FaultState: Hashable, Sendable, JSONConvertible, JSONWritable {
 
         return if applied > 0 {
             "affected no client: it was only applied to test helpers, or it needs a blocking query"
+        } else if let shadowedBy {
+            "was never applied: the earlier rule \(shadowedBy) took its requests; undo that rule, or narrow its filter"
         } else if matched > 0 {
             "was never applied: it matched \(counted(matched, "request")), but let all through; send more"
         } else {

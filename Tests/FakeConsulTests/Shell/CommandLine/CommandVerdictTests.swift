@@ -80,6 +80,20 @@ struct CommandVerdictTests {
         try await expectRun("ALLOW=-allow-inconclusive; " + subjects.idle, status: 0, prints: "INCONCLUSIVE: ")
     }
 
+    @Test(
+        arguments: [
+            ("crash s1; sim undo f1", 0, "Undone: f1 crash s1"),
+            ("fail acl-not-found; sim undo f1", 3, "INCONCLUSIVE: f1"),
+            ("fail acl-not-found; sim undo -allow-inconclusive f1", 0, "INCONCLUSIVE: f1"),
+            ("fail acl-not-found; sim heal", 0, "Warning: f1"),
+            ("fail connection-refused; sim undo f1", 0, "Warning: f1"),
+            (#"fail acl-not-found; sim fail rate-limit; "$0" kv get a; sim undo f2"#, 3, "the earlier rule"),
+        ] as [(String, Int32, String)]
+    )
+    func undo_isInconclusive_onlyIfTheFaultTouchedNothing(script: String, status: Int32, text: String) async throws {
+        try await expectRun(#"sim() { "$0" sim "$@"; }; sim "# + script, status: status, prints: text)
+    }
+
     @Test func everyCommandWithAVerdict_hasSubjects() {
         let withoutVerdict = ["agent", "topology"]
         let withSubjectsPerRule = ["sim", "scenario", "exam", "alerts", "lockstep"]
