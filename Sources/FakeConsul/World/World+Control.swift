@@ -153,7 +153,11 @@ extension World {
             state = cluster.register(fault)
         case .wire(let rule):
             try addRule(rule, as: &fault)
-            state = cluster.register(fault)
+            _ = cluster.register(fault)
+            if rule.includesInFlight, let serial = fault.ruleSerial {
+                applyRuleToRequestsInFlight(serial)
+            }
+            state = cluster.state(of: fault)
         case .trigger(_, _, let skip, _):
             fault.requestsToSkip = skip
             cluster.faults.insert(fault)

@@ -73,17 +73,19 @@ extension World {
         if entry.refuses {
             updateListeners()
         }
+    }
 
-        if rule.includesInFlight {
-            var waiting = wire.waiting
-            for (id, interception) in wire.interceptions where interception.awaitsConsul && !interception.plan.isFinal {
-                waiting[id] = (interception.request, interception.agent)
-            }
+    /// Applies a new rule to the requests that Consul already has. Its fault must be registered, or they don't count as
+    /// affected.
+    func applyRuleToRequestsInFlight(_ serial: UInt64) {
+        var waiting = wire.waiting
+        for (id, interception) in wire.interceptions where interception.awaitsConsul && !interception.plan.isFinal {
+            waiting[id] = (interception.request, interception.agent)
+        }
 
-            for id in waiting.keys.inOrder where cluster.requests.open.contains(id) {
-                if let (request, agent) = waiting[id] {
-                    applyRules(request, id: id, at: agent, only: entry.serial)
-                }
+        for id in waiting.keys.inOrder where cluster.requests.open.contains(id) {
+            if let (request, agent) = waiting[id] {
+                applyRules(request, id: id, at: agent, only: serial)
             }
         }
     }

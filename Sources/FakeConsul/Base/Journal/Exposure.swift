@@ -34,6 +34,21 @@ package struct Exposure: Equatable, Sendable {
         firstRejection = firstRejection ?? other.firstRejection
     }
 
+    /// Returns the counts of the requests since an earlier reading.
+    package func since(_ earlier: Self) -> Self {
+        var rest = self
+        rest.requests -= earlier.requests
+        rest.succeeded -= earlier.succeeded
+        rest.affected -= earlier.affected
+        rest.affectedByRandomFaults -= earlier.affectedByRandomFaults
+        rest.errors -= earlier.errors
+        rest.refusals -= earlier.refusals
+        rest.disconnects -= earlier.disconnects
+        rest.lostSessions -= earlier.lostSessions
+        rest.firstRejection = earlier.firstRejection == nil ? firstRejection : nil
+        return rest
+    }
+
     /// The same counts, without the effects of faults that the user has injected.
     package var toRandomFaults: Self {
         var exposure = self

@@ -50,10 +50,16 @@ final class ExposureTracker {
     private var processes: [String: Cause?] = [:]
     /// The ports that have reopened, with the time by which a client that was refused meanwhile would be back.
     private var reopenedPorts: [Int: (closedAt: Instant, deadline: Instant)] = [:]
+    /// The real connection that carried the latest requests to each receiver.
+    private var connections: [Int: (client: String, firstUse: Instant, lastUse: Instant)] = [:]
+    /// The time at which a port was closed while its connection was in use, until the next request.
+    private var connectionResetAt: Instant?
 
     /// The time that a cluster may need after a fault, to elect a leader and to reconnect.
     private static let recoveryTime = Duration.seconds(30)
     private static let minRetryTime = Duration.seconds(2)
+    /// A connection is in use if it has carried requests for this long, and has not been idle for as long.
+    private static let keepAliveTime = Duration.seconds(5)
     /// The time for which a fault is remembered. No blocking query or TCP timeout takes longer.
     private static let retention = Duration.seconds(1_000)
     private static let maxCauses = 2 * FaultTable.maxActiveFaults
@@ -126,6 +132,25 @@ final class ExposureTracker {
         }
     }
 
+    /// Records that a port has reset its connections. A client that had kept one alive counts as affected at its next
+    /// request, because it may turn to another instance without ever being refused.
+    func portClosed(of receiver: Int, now: Instant) {
+        guard let (_, firstUse, lastUse) = connections.removeValue(forKey: receiver) else { return }
+
+        if lastUse - firstUse >= Self.keepAliveTime, now - lastUse < Self.keepAliveTime {
+            connectionResetAt = now
+        }
+    }
+
+    func connectionUsed(from client: String, to receiver: Int, now: Instant) {
+        let known = connections[receiver].flatMap { $0.client == client ? $0.firstUse : nil }
+        connections[receiver] = (client, known ?? now, now)
+    }
+
+    func expectClient(of receiver: Int) {
+        receivers.insert(receiver)
+    }
+
     func countLostSessions(_ count: Int) {
         total.lostSessions += count
     }
@@ -143,9 +168,20 @@ final class ExposureTracker {
         if !reopenedPorts.isEmpty, let port = reopenedPorts.removeValue(forKey: record.agent),
             record.at <= port.deadline
         {
-            let closers = causes.filter { $0.since <= port.closedAt && $0.end >= port.closedAt }
-            count(&record, asAffectedBy: closers.filter { $0.symptoms.overlaps(.error + .interception) })
+            count(&record, asAffectedBy: causesOfClosedPort(at: port.closedAt))
         }
+
+        if let resetAt = connectionResetAt {
+            connectionResetAt = nil
+            count(
+                &record,
+                asAffectedBy: record.at - resetAt < Self.keepAliveTime ? causesOfClosedPort(at: resetAt) : []
+            )
+        }
+    }
+
+    private func causesOfClosedPort(at time: Instant) -> [Cause] {
+        causes.filter { $0.since <= time && $0.end >= time && $0.symptoms.overlaps(.error + .interception) }
     }
 
     func requestEnded(_ record: inout JournalRecord) {

@@ -45,6 +45,9 @@ final class Journal {
         let isOwn = request.isOwn
         if !isOwn, request.remoteAddress != Request.inProcessAddress {
             coverage.recordSocketClient(of: agent)
+            if !hasAllRefusals {
+                exposure.connectionUsed(from: request.remoteAddress, to: agent, now: now)
+            }
         }
 
         add(id, isOwn: isOwn, isSimulated: request.isSimulated, now: now) { number in
@@ -183,11 +186,19 @@ final class Journal {
         number <= dropped || number < base || records[position(of: number)].endedAt != nil
     }
 
+    func expectSocketClient(of agent: Int) {
+        coverage.recordSocketClient(of: agent)
+        exposure.expectClient(of: agent)
+    }
+
     func recordPort(of agent: Int, isClosed: Bool, now: Instant) {
         if !isClosed, !hasAllRefusals, coverage.socketReceivers.contains(agent),
             let start = coverage.closingTime(of: agent)
         {
             exposure.portReopened(of: agent, closedAt: start, now: now)
+        }
+        if isClosed {
+            exposure.portClosed(of: agent, now: now)
         }
         coverage.recordPort(of: agent, isClosed: isClosed, now: now)
     }
