@@ -16,7 +16,13 @@ PROGRAM = os.path.join(os.path.dirname(os.path.abspath(__file__)), "exam_program
 # The expected findings of each program, in all test cases or only in those about calls.
 CONSUL = {
     "good": [],
-    "bad": ["ignores an index that goes back", "keeps a lost lock", "no back-off", "no timeout"],
+    "bad": [
+        "does not reacquire its lock",
+        "ignores an index that goes back",
+        "keeps a lost lock",
+        "no back-off",
+        "no timeout",
+    ],
 }
 CALLS = {
     "keep-alive": [],

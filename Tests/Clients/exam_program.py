@@ -30,6 +30,8 @@ import time
 FLAW = sys.argv[1]
 GOOD = FLAW != "bad"
 TTL = 15
+# How long the program works after a renewal. It must be shorter than the lock-delay of 15 seconds.
+LEASE = 13
 instances = {}
 
 
@@ -143,17 +145,17 @@ def take_lock():
 
 
 def work():
-    """Writes its progress each second, and renews its session every five seconds."""
+    """Writes its progress each second, and renews its session every four seconds."""
     while True:
         session = take_lock()
         renewed = time.monotonic()
         turn = 0
-        while not GOOD or time.monotonic() - renewed < TTL:
+        while not GOOD or time.monotonic() - renewed < LEASE:
             time.sleep(1)
             turn += 1
             try:
                 request_consul("PUT", "/v1/kv/jobs/progress", str(turn))
-                if turn % 5 == 0:
+                if time.monotonic() - renewed >= 4:
                     request_consul("PUT", "/v1/session/renew/" + session)
                     renewed = time.monotonic()
             except OSError as error:

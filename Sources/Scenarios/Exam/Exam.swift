@@ -329,6 +329,8 @@ public struct ExamRule: Sendable {
         var message = ""
         /// The reason why the real value may be higher, and how to measure it; nil if the value is certain.
         var gap: String?
+        /// The same, if the exam can't measure it for an ordinary program. The rule can still pass.
+        var warning: String?
     }
 
     /// Returns nil if the rule is disabled, or does not apply to the test case.
@@ -347,7 +349,7 @@ public struct ExamRule: Sendable {
         return ExamReport.RuleResult(
             rule: self,
             verdict: verdict,
-            warning: verdict.isPass && found.value > warningThreshold ? problem : nil,
+            warning: verdict.isPass ? (found.value > warningThreshold ? problem : found.warning) : nil,
             value: found.value,
             message: found.message
         )
@@ -380,16 +382,22 @@ public struct ExamRule: Sendable {
         }
     }()
 
+    /// The name of the rule for which the exam changes keys.
+    static let missesUpdates = "misses updates"
+
     private static let measurements: [String: Meter] = [
         "exits": ({ $0.exit }, .requests),
         "no back-off": ({ $0.retries }, .requests),
         "no timeout": ({ $0.longestRequestWait }, .requests),
         "ignores an index that goes back": ({ $0.lostIndex }, .requests),
         "keeps a lost lock": ({ $0.lostLock }, .requests),
+        "does not reacquire its lock": ({ $0.reacquisitionDelay }, .requests),
         "registers once": ({ $0.reregistrationDelay }, .requests),
+        "does not restore its checks": ({ $0.checkRecoveryDelay }, .requests),
         "misses heartbeats": ({ $0.missedHeartbeats }, .requests),
         "recovers slowly": ({ $0.recovery }, .requests),
         "forgets its state": ({ $0.stateLossTime }, .state),
+        missesUpdates: ({ $0.newValueDelay }, .state),
         "stops at one failure": ({ $0.updateDelay }, .requests),
         "trusts dead instances": ({ $0.lossDelay }, .state),
         "ignores health checks": ({ $0.unhealthyInstanceDelay }, .requests),

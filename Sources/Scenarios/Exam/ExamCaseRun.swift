@@ -48,12 +48,16 @@ final class ExamCaseRun {
     private var running: RunningScenario?
     private var run: ScenarioRun?
     private var rival: Rival?
-    /// The IDs of the agent's checks before the program started.
-    private var foreignChecks: Set<String>?
+    /// The locks that were held before the program started.
+    private var foreignLocks: Set<ClusterInspector.HeldLock> = []
+    /// The changes of watched keys that the exam has yet to make.
+    private var edits: [ValueChange.Edit] = []
     private var isQueryingState = false
     private var hasStateCommandFailed = false
     /// The newest request before the program started.
     private var lastRequest: UInt64
+    /// The counts of the requests of the setup, which are not the program's.
+    private var exposureOfSetup = Exposure()
 
     /// How long a program may take to send its first request, or to reach a stable state after the baseline period.
     private static let startupTimeout = Duration.seconds(30)
@@ -62,8 +66,8 @@ final class ExamCaseRun {
     private static let interval = Duration.milliseconds(250)
     /// How long a program has to recover.
     private static let recovery = Duration.seconds(40)
-    /// The same for a lock holder, which may have to wait for its old session to expire and for the lock-delay.
-    private static let recoveryWithLock = Duration.seconds(90)
+    /// The limit for the time that a long TTL or lock-delay adds to that.
+    private static let maxRecovery = Duration.seconds(300)
 
     init(
         _ testCase: Scenario,
@@ -107,8 +111,10 @@ final class ExamCaseRun {
     private func startSubject() {
         enter(.starting, at: testbed.now)
         lastRequest = testbed.journal.newestRequest
+        exposureOfSetup = testbed.journal.exposure
+        foreignLocks = Set(testbed.state.locks(in: datacenter))
+        observed.hasForeignLocks = !foreignLocks.isEmpty
         recordResources()
-        recordChecks()
         testbed.holdRequests { [weak self] in self?.prepare(method: $0, path: $1, query: $2) ?? true }
 
         if let simulated = subject.simulated {
@@ -139,6 +145,7 @@ final class ExamCaseRun {
     private func start() {
         guard phase != .finished else { return }
 
+        testbed.journal.expectSocketClient(of: agent)
         subject.start { [self] status, output in
             observed.termination = (testbed.now, status, output)
             if phase == .starting || phase == .baseline {
@@ -194,6 +201,9 @@ final class ExamCaseRun {
             awaitFirstRequest()
         } else if phase == .baseline, subject.simulated == nil {
             awaitEndOfBaseline()
+        } else if phase == .faults, observed.wasAgentDown {
+            // The program misses this change, and has to catch up.
+            changeValues()
         }
 
         testbed.after(Self.interval) { [self] in sample() }
@@ -242,6 +252,7 @@ final class ExamCaseRun {
 
         skipIfNotApplicable()
         if phase == .baseline {
+            planValueChange()
             startScenario(nil)
         }
     }
@@ -260,14 +271,15 @@ final class ExamCaseRun {
     }
 
     private func recordResources() {
-        let locks = testbed.state.lockedKeys(in: datacenter)
+        let locks = testbed.state.locks(in: datacenter).filter { !foreignLocks.contains($0) }
         if rival == nil, let lost = observed.resources.last?.found.locks.first(where: { !locks.contains($0) }) {
             startRival(for: lost)
         }
 
         let found = Observations.Resources(
-            locks: locks.filter { rival?.isActive != true || $0 != rival?.key },
-            services: services.registered
+            locks: locks.filter { rival?.isActive != true || $0.key != rival?.key },
+            services: services.registered,
+            checks: services.checks
         )
         if found != observed.resources.last?.found {
             observed.resources.append((testbed.now, found))
@@ -275,37 +287,30 @@ final class ExamCaseRun {
     }
 
     /// Starts a rival if a step has destroyed the sessions. Other faults would affect the rival too.
-    private func startRival(for key: String) {
+    private func startRival(for lock: ClusterInspector.HeldLock) {
         guard let running,
             running.timeline.steps.contains(where: { running.scenario.steps[$0.step].action.isFailure(.sessionGone) })
         else { return }
 
-        let path = Client.path(of: key)
+        let path = Client.path(of: lock.key)
         let request = testbed.journal.requests(after: lastRequest).last {
             $0.path == path && $0.query.contains("acquire=")
         }
-        rival = Rival(for: key, query: request?.query ?? "", on: testbed, agent: agent)
+        rival = Rival(for: lock, query: request?.query ?? "", on: testbed, agent: agent)
     }
 
     /// Records the program's TTL checks, unless there are faults, which may make them expire.
     private func recordChecks() {
         guard !testCase.steps.contains(where: \.action.isDisruptive) else { return }
 
-        let token = testbed.state.managementToken
-        testbed.send("GET", "/v1/agent/checks", token: token, to: agent, within: .seconds(1)) { [self] response in
-            let checks = response.json.members
-            let foreign = foreignChecks ?? Set(checks.map(\.name))
-            foreignChecks = foreign
-            for (id, check) in checks where check.text("Type") == "ttl" && !foreign.contains(id) {
-                guard services.serviceOfInstance[check.text("ServiceID")] == nil else { continue }
-                observed.ttlChecks[id] = observed.ttlChecks[id] == true || check.text("Output").hasPrefix("TTL expired")
-            }
+        for check in observed.resources.last?.found.checks ?? [] where check.hasTTL {
+            observed.ttlChecks[check.id] = observed.ttlChecks[check.id] == true || check.hasExpired
         }
     }
 
     private func sampleState() {
         if subject.simulated != nil, let client = running?.clients.first {
-            recordLockClaim(client.holdsLock)
+            observed.lockClaims.append((testbed.now, client.holdsLock))
             if !client.stateDescription.isEmpty || !observed.states.isEmpty {
                 recordState(client.stateDescription)
             }
@@ -314,10 +319,13 @@ final class ExamCaseRun {
         guard !isQueryingState, let queryState = subject.queryState else { return }
 
         isQueryingState = true
+        let queriedAt = testbed.now
         queryState { [self] status, output in
             hasStateCommandFailed = status != 0
             if status == 0 {
-                recordLockClaim(StateText.claimsLock(output))
+                // The output can be from any moment of the command's run, so assume the one at which a claim is right.
+                let holdsLock = observed.resources.last?.found.locks.isEmpty == false
+                observed.lockClaims.append((holdsLock ? testbed.now : queriedAt, StateText.claimsLock(output)))
             }
 
             recordState(status == 0 ? output : "the state command exited with status \(status)")
@@ -325,15 +333,10 @@ final class ExamCaseRun {
         }
     }
 
-    private func recordLockClaim(_ isClaimed: Bool) {
-        if isClaimed != observed.lockClaims.last?.isClaimed {
-            observed.lockClaims.append((testbed.now, isClaimed))
-        }
-    }
-
     private func recordState(_ state: String) {
         observed.stateSampleCount += 1
-        let state = state.split(whereSeparator: \.isNewline).joined(separator: " ")
+        let line = state.split(whereSeparator: \.isNewline).joined(separator: " ")
+        let state = observed.valueChange?.record(line, at: testbed.now) ?? line
         if state != observed.states.last?.text {
             observed.states.append((testbed.now, state))
         }
@@ -351,6 +354,38 @@ final class ExamCaseRun {
         observed.serviceOfInstance = services.serviceOfInstance
         if healthy != observed.health.last?.instances {
             observed.health.append((testbed.now, healthy))
+        }
+    }
+
+    // MARK: Watched keys
+
+    /// Plans no change if the test case has expectations, which may depend on the data.
+    private func planValueChange() {
+        guard let state = observed.states.last?.text, testCase.expectations.isEmpty,
+            rules.contains(where: { $0.name == ExamRule.missesUpdates && !$0.isDisabled })
+        else { return }
+
+        let requests = testbed.journal.requests(after: lastRequest)
+        edits = ValueChange.edits(for: requests, state: state, in: testbed.state, datacenter: datacenter)
+    }
+
+    /// Makes the planned changes, except to keys that a step or the program has written since.
+    private func changeValues() {
+        guard !edits.isEmpty, let leader = testbed.state.leader(of: datacenter) else { return }
+
+        let due = edits.filter { testbed.state.value(of: $0.key, in: datacenter) ?? $0.value == $0.value }
+        edits = []
+        observed.valueChange = due.isEmpty ? nil : ValueChange(due, at: testbed.now)
+
+        let token = testbed.state.managementToken
+        for edit in due {
+            let target = "\(Client.path(of: edit.key))?flags=\(edit.flags)"
+            testbed.send("PUT", target, Array(edit.newValue.utf8), token: token, to: leader, within: .seconds(10)) {
+                [self] response in
+                if response.status != 200 {
+                    observed.valueChange?.error = "the exam could not change \(edit): status \(response.status)"
+                }
+            }
         }
     }
 
@@ -457,19 +492,31 @@ final class ExamCaseRun {
 
         phase = .recovery
         completeObservations()
-        let hasRecovered =
-            [observed.recovery, observed.stateLossTime].allSatisfy { $0?.value != .infinity }
-            && observed.recovery?.gap == nil && rival?.isActive != true
-            && (observed.lostLock?.gap == nil || observed.resources.last?.found.locks.isEmpty == false)
-        let waited = testbed.now - (observed.faultWindow?.upperBound ?? observed.start)
         // Simulated clients have stopped by now.
-        let mayAwaitLock = subject.simulated == nil && !observed.resourcesBeforeFaults.locks.isEmpty
-
-        if hasRecovered || waited >= (mayAwaitLock ? Self.recoveryWithLock : Self.recovery)
-            || observed.termination != nil
-        {
+        guard observed.termination == nil, subject.simulated == nil, let faultEnd = observed.faultWindow?.upperBound,
+            testbed.now - faultEnd < Self.maxRecovery
+        else {
             return conclude()
         }
+
+        let lockedAt = observed.lockOutcome?.back
+        let recovery = observed.recovery
+        let hasRecovered =
+            [recovery, observed.stateLossTime].allSatisfy { $0?.value != .infinity } && recovery?.gap == nil
+        let isRecovering =
+            !hasRecovered && testbed.now < max(faultEnd, lockedAt ?? faultEnd) + Self.recovery
+            || [observed.reacquisitionDelay, observed.checkRecoveryDelay].contains { $0?.gap != nil }
+            || rival?.isActive == true
+            // The program's state follows its lock with a delay.
+            || lockedAt.map { testbed.now - $0 < Observations.minStableTime } == true
+
+        // If instances have changed, the rules take any change of the state as the reaction to that.
+        if !isRecovering, hasRecovered, !observed.affectsInstances, observed.instanceAddedAt == nil {
+            changeValues()
+        }
+
+        let awaitsValue = observed.newValueDelay?.gap != nil && observed.valueChange?.error == nil
+        guard isRecovering || awaitsValue else { return conclude() }
 
         testbed.after(.seconds(5)) { [self] in awaitRecovery() }
     }
@@ -537,13 +584,24 @@ final class ExamCaseRun {
             return fail(explain(termination.status, termination.output))
         }
 
-        let verdict = verdictOfRun
+        let exposure = testbed.journal.exposure.since(exposureOfSetup)
+        let problem = problemOfRun
+        if problem == nil, exposure.affected == 0, let evidence = Verdict.Evidence(exposure.succeeded, "request"),
+            observed.workedDuringFault
+        {
+            let results = rules.compactMap { $0.evaluate(observed, run: .passed(evidence)) }
+            if results.allSatisfy(\.verdict.isPass) {
+                return endUnlessOverloaded(with: .unaffected(warnings: results.filter { $0.warning != nil }))
+            }
+        }
+
+        let verdict = problem ?? observed.verdict(on: exposure)
         let results = rules.compactMap { $0.evaluate(observed, run: verdict) }
         endUnlessOverloaded(with: .evaluated(results, run: verdict))
     }
 
-    /// The verdict apart from the rules: whether the test case ran as written, and the program met its faults.
-    private var verdictOfRun: Verdict {
+    /// The verdict if the test case did not run as written, or violated an expectation.
+    private var problemOfRun: Verdict? {
         let findings = run?.findings ?? []
         if let violation = run?.violations.first(where: { !findings.contains($0.text) }) {
             return .failed(violation.text)
@@ -563,6 +621,14 @@ final class ExamCaseRun {
         if run?.isIncomplete == false, let step = testCase.steps.indices.first(where: { !ran.contains($0) }) {
             gaps.append("step \(step + 1) never ran: increase the test case's duration")
         }
+        // In a custom test case, a rule that never applied probably has a wrong filter.
+        for fault in Scenario.examCaseNames.contains(testCase.title) ? [] : run?.timeline.faults ?? [] {
+            if let state = fault.state.flatMap({ testbed.faultState($0.id) }), state.applied != nil, fault.step != nil,
+                case .inconclusive(let reason)? = state.verdict
+            {
+                gaps.append(reason)
+            }
+        }
         if !testCase.loads.isEmpty {
             gaps.append("the requests of simulated clients count as the program's: remove the test case's loads")
         }
@@ -570,7 +636,7 @@ final class ExamCaseRun {
             gaps.append("the journal kept only \(subject.journalCapacity) requests: give the program less work")
         }
 
-        return gaps.isEmpty ? observed.exposure : .inconclusive(gaps.joined(separator: "; "))
+        return gaps.isEmpty ? nil : .inconclusive(gaps.joined(separator: "; "))
     }
 
     private func fail(_ reason: String) {
@@ -589,6 +655,7 @@ final class ExamCaseRun {
         var result = ExamReport.ExamCase(run?.scenario ?? testCase, outcome)
         if result.wasEvaluated, let run {
             result.hidesRetries = observed.hidesRetries
+            result.hadFaults = !observed.faults.isEmpty
             result.failedExpectations = run.expectationChecks.filter(\.verdict.isFailure).map(\.name)
             result.diagram = run.diagram(of: observed)
             result.raftMultiplier = run.agents.count > 1 ? run.raftMultiplier : nil

@@ -10,15 +10,15 @@ public struct ExamReport: Sendable {
         public let rule: ExamRule
         /// Failed if the value is above ``ExamRule/failureThreshold``.
         public let verdict: Verdict
-        /// The program's behaviour if the rule passed with a value above ``ExamRule/warningThreshold``; otherwise nil.
+        /// For a pass, the behaviour that is above ``ExamRule/warningThreshold``, or that the exam could not check.
         public let warning: String?
         /// The measured value; infinite if the program never did what it should.
         public let value: Double
         /// The program's behaviour, such as `retries after 1s, 2s, 4s`.
         public let message: String
 
-        /// True if the rule failed, or passed with a warning.
-        var isFinding: Bool { verdict.isFailure || warning != nil }
+        /// True if the rule failed, or passed with a value above its warning threshold.
+        var isFinding: Bool { verdict.isFailure || verdict.isPass && value > rule.warningThreshold }
     }
 
     /// The result of one test case.
@@ -27,6 +27,8 @@ public struct ExamReport: Sendable {
             /// `run` is the verdict apart from the rules. Its evidence becomes that of the test case.
             case evaluated([RuleResult], run: Verdict)
             case skipped(String)
+            /// The program kept working, and the faults affected none of its requests.
+            case unaffected(warnings: [RuleResult])
             case couldNotRun(String)
             case idle
             case overloaded
@@ -36,7 +38,7 @@ public struct ExamReport: Sendable {
         public let name: String
         /// A one-sentence description of the test case.
         public let summary: String
-        /// Passed if the program met the faults, and every rule that applies passed; nil if the test case was skipped.
+        /// Passed if the faults affected the program, and every rule that applies passed; nil if it was skipped.
         public private(set) var verdict: Verdict?
         /// True if the test case ran to its end.
         public private(set) var wasEvaluated = false
@@ -47,6 +49,8 @@ public struct ExamReport: Sendable {
         /// The reason why the test case could not run, for example because the program did not start; nil if it ran.
         public private(set) var failure: String?
         private(set) var wasOverloaded = false
+        private(set) var wasUnaffected = false
+        var hadFaults = false
         /// True if the program may have retried at a closed port.
         var hidesRetries = false
         var failedExpectations: [String] = []
@@ -64,6 +68,12 @@ public struct ExamReport: Sendable {
                 verdict = Self.verdict(of: results, run: run)
             case .skipped(let reason):
                 skipReason = reason
+            case .unaffected(let warnings):
+                ruleResults = warnings
+                wasUnaffected = true
+                skipReason = (["the fault affected none of the program's requests"] + self.warnings).joined(
+                    separator: "; warning: "
+                )
             case .couldNotRun(let reason):
                 failure = reason
                 verdict = .inconclusive("could not run: \(reason)")
@@ -98,7 +108,8 @@ public struct ExamReport: Sendable {
             guard verdict.isPass else { return verdict.reason }
 
             let behavior = warnings.isEmpty ? ruleResults.map(\.message) : warnings.map { "warning: " + $0 }
-            return ([verdict.reason] + behavior).filter { !$0.isEmpty }.joined(separator: "; ")
+            let limit = hidesRetries ? " (refused connections are not visible, so back-off is not checked)" : ""
+            return ([verdict.reason + limit] + behavior).filter { !$0.isEmpty }.joined(separator: "; ")
         }
     }
 
@@ -139,7 +150,8 @@ public struct ExamReport: Sendable {
         return findings.filter(\.verdict.isFailure) + findings.filter(\.verdict.isPass)
     }
 
-    /// Passed if at least one test case applies to the program, and all that apply have passed.
+    /// Passed if at least one test case applies to the program, all that apply have passed, and at least half of
+    /// their faults have affected it.
     public var verdict: Verdict {
         let verdicts = testCases.compactMap(\.verdict)
         let passed = verdicts.count { $0.isPass }
@@ -157,10 +169,19 @@ public struct ExamReport: Sendable {
         let summary = "\(counted(testCases.count, "test case")), \(detail)"
         return Verdict(
             violation: failed > 0 ? summary : nil,
-            gaps: passed < verdicts.count ? [summary] : [],
+            gaps: passed < verdicts.count ? [summary] : lackOfEffect,
             evidence: passed > 0 ? Verdict.Evidence(testCases.count, "test case", detail: detail + limit) : nil,
             otherwise: "no test case applies to the program: select others, or increase -baseline-duration"
         )
+    }
+
+    /// A gap if most faults have not affected the program.
+    private var lackOfEffect: [String] {
+        let unaffected = testCases.filter(\.wasUnaffected).map(\.name)
+        guard unaffected.count > testCases.count(where: \.hadFaults) else { return [] }
+        return [
+            "\(unaffected.joined(separator: ", ")) affected no request: give the program more work, or select other test cases"
+        ]
     }
 
     private var raftMultipliers: [Int] { testCases.compactMap(\.raftMultiplier) }
@@ -187,7 +208,7 @@ public struct ExamReport: Sendable {
         let worse = testCases.filter { $0.isWorse(than: before) }.map(\.name)
         return Verdict(
             violation: worse.isEmpty ? nil : "regressions in \(worse.joined(separator: ", "))",
-            gaps: undecided.isEmpty ? [] : ["\(undecided.joined(separator: ", ")) may hide a regression"],
+            gaps: undecided.isEmpty ? lackOfEffect : ["\(undecided.joined(separator: ", ")) may hide a regression"],
             evidence: Verdict.Evidence(testCases.count { $0.wasEvaluated }, "test case", detail: "no regressions"),
             otherwise: verdict.reason
         )
@@ -221,7 +242,7 @@ extension ExamReport.ExamCase {
     fileprivate func isWorse(than baseline: [JSONValue]) -> Bool {
         let old = baseline.first { $0.text("name") == name } ?? .null
         let wasDecided = ["passed", "failed"].contains(old.text("verdict"))
-        guard let verdict else { return wasDecided }
+        guard let verdict else { return wasDecided && !wasUnaffected }
         guard wasDecided, !isInconclusive else { return verdict.isFailure }
 
         if !Set(failedExpectations).isSubset(of: old.list("failed_expectations").map(\.text)) {

@@ -10,7 +10,8 @@ extension Observations {
         let how =
             termination.status == 0
             ? "exited" : termination.status < 0 ? "killed by a signal" : "exited with status \(termination.status)"
-        return Measurement(value: 1, message: "\(how) after \(time(seconds))")
+        let change = valueChange.flatMap { $0.at < termination.at ? " (the exam had changed \($0.edits[0]))" : nil }
+        return Measurement(value: 1, message: "\(how) after \(time(seconds))\(change ?? "")")
     }
 
     /// The time until the program re-registers a service that its agent has lost.
@@ -79,7 +80,13 @@ extension Observations {
         let limit = max(faultWindow.upperBound, faultWindow.lowerBound + .seconds(30))
         guard isHealthSteady(during: faultWindow.lowerBound...limit) else { return nil }
 
-        let later = states.filter { $0.at > faultWindow.lowerBound }
+        var later = states.filter { $0.at > faultWindow.lowerBound }
+        // A new value may also change other parts of the state, such as an index.
+        if let shownAt = valueChange?.shownAt, later.last?.text != known {
+            later = later.filter { $0.at < shownAt }
+            later += later.last?.text == known ? [] : [(shownAt, known)]
+        }
+
         guard let change = later.first(where: { $0.text != known && $0.at <= limit }) else {
             let sawErrors = requests.contains { $0.hasFailed && $0.at >= faultWindow.lowerBound }
             return Measurement(value: 0, message: sawErrors && lockEnd == nil ? "keeps its state" : "")

@@ -33,6 +33,8 @@ struct Observations: Sendable {
     var isSimulated = false
     /// True if the program's agent was frozen at some time.
     var wasAgentFrozen = false
+    /// True if other sessions held locks before the program started.
+    var hasForeignLocks = false
     /// The period in which a rival held the program's lock; nil if none did.
     var rivalPeriod: ClosedRange<Instant>?
     /// The IDs of the program's TTL checks, and whether each has expired. Only recorded in test cases without faults.
@@ -41,23 +43,25 @@ struct Observations: Sendable {
     var instanceAddedAt: Instant?
     /// The time at which a service permanently lost all its instances; nil if none did.
     var serviceLostAt: Instant?
-    /// Each change of the program's locks and services.
+    /// Each change of the program's locks, services and checks.
     var resources: [(at: Instant, found: Resources)] = []
     /// Each change of the state that the program itself reports.
     var states: [(at: Instant, text: String)] = []
     /// How often the program's state was read.
     var stateSampleCount = 0
-    /// Each change in whether the program reports that it holds a lock.
+    /// For each sample of its state, whether the program reported that it holds a lock.
     var lockClaims: [(at: Instant, isClaimed: Bool)] = []
+    /// The exam's change of the values that the program shows; nil if it made none.
+    var valueChange: ValueChange?
     /// The program's exit, if it exited by itself.
     var termination: (at: Instant, status: Int32, output: String)?
 
-    /// A program's locks and services in Consul.
+    /// A program's locks, services and checks in Consul.
     struct Resources: Equatable, Sendable {
-        /// The keys that sessions hold.
-        var locks: [String] = []
+        var locks: [ClusterInspector.HeldLock] = []
         /// The names of the services that the program has registered with its agent.
         var services: [String] = []
+        var checks: [ClusterInspector.LocalCheck] = []
     }
 
     /// How long the program's state must have been unchanged before the faults.
@@ -208,6 +212,8 @@ extension JournalEntry {
     /// The time at which the request completed or was abandoned; nil if it is still pending.
     var endedAt: Instant? { duration.map { at + $0 } }
     var lookup: Lookup? { Lookup(method: method, path: path, query: query) }
+    /// The key or prefix of a KV request; nil for other requests.
+    var key: String? { path.hasPrefix("/v1/kv/") ? Lookup.decode(path.dropFirst("/v1/kv/".count)) : nil }
     var isRead: Bool { method == "GET" || method == "DNS" }
     var isHeartbeat: Bool { ["pass", "warn", "fail", "update"].contains { path.hasPrefix("/v1/agent/check/" + $0) } }
 
@@ -315,22 +321,29 @@ extension Observations {
     /// The longest time for which the program waited for a response that Consul never sent.
     var longestRequestWait: Measurement? {
         let measured = longestRequestWait(in: requests, "request")
-        guard let request = requestThatOutlastedFreeze else { return measured }
+        let outlasting = requestsThatOutlastedFreeze
+        guard let request = outlasting.first(where: { $0.longestWait == .zero }) ?? outlasting.first else {
+            return measured
+        }
 
-        let gap =
-            "the freeze ended before \(request.shape) had to time out: "
-            + "use a wait of 10s, or a copy of this test case with a longer fault"
-        return Measurement(value: measured?.value ?? 0, message: measured?.message ?? "", gap: gap)
+        var result = measured ?? Measurement()
+        let problem = "the freeze ended before \(request.shape) had to time out"
+        if request.longestWait == .zero {
+            result.gap = "\(problem): use a copy of this test case with a longer fault"
+        } else {
+            result.warning = "\(problem), so its timeout is not checked: use a wait of 10s to check it"
+        }
+        return result
     }
 
-    /// A request that was waiting when the agent's freeze ended, while none of its kind timed out. If others did, it
-    /// must have waited for most of the freeze.
-    private var requestThatOutlastedFreeze: JournalEntry? {
-        guard wasAgentFrozen, let faultWindow else { return nil }
+    /// The requests that were waiting when the agent's freeze ended, while none of their kind timed out. If others did,
+    /// they must have waited for most of the freeze.
+    private var requestsThatOutlastedFreeze: [JournalEntry] {
+        guard wasAgentFrozen, let faultWindow else { return [] }
 
         let middle = faultWindow.lowerBound + (faultWindow.upperBound - faultWindow.lowerBound) / 2
         let timedOut = Set(requests.filter { $0.status == nil && faultWindow.contains($0.endedAt ?? end) }.map(\.shape))
-        return requests.first {
+        return requests.filter {
             $0.canTimeOut && $0.at < (timedOut.isEmpty ? faultWindow.upperBound : middle)
                 && ($0.endedAt ?? end) >= faultWindow.upperBound
                 && !timedOut.contains($0.shape)
@@ -378,8 +391,8 @@ extension Observations {
         var recurring: Set<String> = []
         let usesLocks = requests.contains { $0.path.hasPrefix("/v1/session/") }
         for request in baselineRequests where request.isHeartbeat || !PathShape.hasID(request.path) {
-            // Other writes may depend on a lock.
-            guard request.isRead || request.isHeartbeat || !usesLocks else { continue }
+            // Other writes may depend on a lock. A request that is denied without a fault can't recover.
+            guard request.isRead || request.isHeartbeat || !usesLocks, request.status != 403 else { continue }
 
             if request.longestWait > .zero {
                 recurring.insert(request.queryKey)
@@ -443,8 +456,7 @@ extension Observations {
         }
 
         // Queries for keys may depend on a lock, which no client can reacquire during the lock-delay.
-        let lockedUntil = rivalPeriod?.upperBound ?? lockEnd.map { $0 + Self.lockDelay }
-        let lockIsFreeAt = max(faultWindow.upperBound, lockedUntil ?? faultWindow.upperBound)
+        let lockIsFreeAt = lockIsFreeAt ?? faultWindow.upperBound
         let delays = recurring.sorted().map { queryKey in
             let start = queryKey.hasPrefix("GET /v1/kv/") ? lockIsFreeAt : faultWindow.upperBound
             return (queryKey, succeededAt[queryKey].map { max(0, elapsed(from: start, to: $0)) } ?? .infinity)

@@ -14,23 +14,24 @@ final class Rival {
 
     private let testbed: Testbed
     private let agent: Int
-    private let lostAt: Instant
+    /// The end of the lock-delay. The exam detects the loss up to 250 ms late, so the real end can be earlier.
+    private let freeAt: Instant
     /// The program's `flags` parameter. Consul's Go client rejects a lock that has other flags.
     private let flags: String
     private var session: String?
 
-    private static let minHoldTime = Duration.seconds(15)
-    /// Slightly more than the longest lock-delay that Consul allows.
-    private static let timeout = Duration.seconds(65)
+    private static let holdTime = Duration.seconds(15)
+    /// How long the rival keeps trying after the lock-delay.
+    private static let timeout = Duration.seconds(5)
 
     /// Starts to contend for a lock.
     ///
     /// - Parameter query: the query with which the program acquired the lock.
-    init(for key: String, query: String, on testbed: Testbed, agent: Int) {
-        self.key = key
+    init(for lock: ClusterInspector.HeldLock, query: String, on testbed: Testbed, agent: Int) {
+        key = lock.key
         self.testbed = testbed
         self.agent = agent
-        lostAt = testbed.now
+        freeAt = testbed.now + lock.lockDelay
         flags = query.split(separator: "&").first { $0.hasPrefix("flags=") }.map(String.init) ?? "flags=0"
 
         // The cluster may be in the middle of handling a request.
@@ -42,26 +43,24 @@ final class Rival {
         }
     }
 
-    /// Returns true if a request has to wait so that the rival is first. A lock-delay ends a whole number of seconds
-    /// after the loss, which the exam detects up to 250 ms late.
+    /// Returns true if a request has to wait so that the rival is first.
     func delaysRequest(withQuery query: String) -> Bool {
         guard isActive, period == nil, query.contains("acquire="), session.map({ query.contains($0) }) != true else {
             return false
         }
 
-        return !(200..<700).contains((testbed.now - lostAt).milliseconds % 1_000)
+        return testbed.now >= freeAt - .milliseconds(500)
     }
 
     private func acquire() {
-        let isTaken = testbed.state.lockedKeys(in: testbed.agents[agent].datacenter).contains(key)
-        guard let session, !isTaken, testbed.now < lostAt + Self.timeout else { return leave() }
+        let isTaken = testbed.state.locks(in: testbed.agents[agent].datacenter).contains { $0.key == key }
+        guard let session, !isTaken, testbed.now < freeAt + Self.timeout else { return leave() }
 
         send("PUT", "\(Client.path(of: key))?acquire=\(session)&\(flags)", "rival") { [self] response in
             guard response.text.hasPrefix("true") else { return testbed.after(.milliseconds(100), acquire) }
 
-            let end = max(testbed.now, lostAt + Observations.lockDelay) + Self.minHoldTime
-            period = testbed.now...end
-            testbed.after(end - testbed.now) { [self] in
+            period = testbed.now...(testbed.now + Self.holdTime)
+            testbed.after(Self.holdTime) { [self] in
                 send("DELETE", Client.path(of: key)) { [self] _ in leave() }
             }
         }

@@ -18,8 +18,9 @@ final class ServiceTracker {
     private var instanceCount = 0
     /// The services that a program finds if it lists all of them.
     private var listed: [String] = []
-    /// The IDs of the services that the agent had before the program started.
+    /// The IDs of the services and checks that the agent had before the program started.
     private let foreignIDs: Set<String>
+    private let foreignCheckIDs: Set<String>
     /// The services whose new instances are not in the catalog yet, and how long lookups wait for them.
     private var deadlines: [String: Instant] = [:]
 
@@ -33,6 +34,7 @@ final class ServiceTracker {
         self.agent = agent
         datacenter = testbed.agents[agent].datacenter
         foreignIDs = Set(testbed.state.localServices(of: agent).map(\.id))
+        foreignCheckIDs = Set(testbed.state.localChecks(of: agent).map(\.id))
         updateInstances()
         listed = Array((instances.keys.sorted() + ["web", "api"]).unique.prefix(2))
     }
@@ -102,6 +104,15 @@ final class ServiceTracker {
         return Set(own.map(\.name)).sorted()
     }
 
+    /// The checks that the program has registered with its agent.
+    var checks: [ClusterInspector.LocalCheck] {
+        updateInstances()
+        return testbed.state.localChecks(of: agent).filter {
+            !foreignCheckIDs.contains($0.id) && !foreignIDs.contains($0.serviceID)
+                && serviceOfInstance[$0.serviceID] == nil
+        }
+    }
+
     /// The IP address of each simulated instance.
     var addressOfInstance: [String: String] {
         let pairs = instances.values.joined().map { ($0.name, String($0.address.prefix { $0 != ":" })) }
@@ -166,7 +177,7 @@ extension Lookup {
         self.init(service: name, tags: tags.compactMap { Self.decode($0.dropFirst(4)) })
     }
 
-    private static func decode(_ text: Substring) -> String? {
+    static func decode(_ text: Substring) -> String? {
         PercentEncoding.decodePath(Array(text.utf8)).map { String(decoding: $0, as: UTF8.self) }
     }
 }

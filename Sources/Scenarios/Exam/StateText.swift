@@ -36,4 +36,47 @@ enum StateText {
                 || ["leader", "isleader"].contains(name) && ["true", "yes"].contains(value)
         }
     }
+
+    // MARK: Words
+
+    /// Splits a text into words, such as `web-1` or `10.0.0.1`, and the separators between them.
+    private static func parts(of text: String) -> [(text: String, isWord: Bool)] {
+        var parts: [(text: String, isWord: Bool)] = []
+        for character in text {
+            let isWord = character.isLetter || character.isNumber || "._-".contains(character)
+            if parts.last?.isWord == isWord {
+                parts[parts.count - 1].text.append(character)
+            } else {
+                parts.append((String(character), isWord))
+            }
+        }
+        return parts
+    }
+
+    /// Returns the words of a state, except for those that say whether the program is the leader.
+    static func valueWords(in state: String) -> Set<String> {
+        let words = parts(of: state).filter(\.isWord).map(\.text)
+        return Set(zip([""] + words, words).filter { !claimsLock($0.0 + " true") }.map(\.1))
+    }
+
+    /// Returns the words of a key's value with their field names, as in JSON, YAML or `name=value`.
+    ///
+    /// - Parameter name: the name for words that follow no field name.
+    static func fields(of value: String, named name: String) -> [(name: String, word: String)] {
+        let parts = parts(of: value)
+        var name = name
+        var fields: [(name: String, word: String)] = []
+        for (index, part) in parts.enumerated() where part.isWord {
+            if index + 2 < parts.count, parts[index + 1].text.contains(where: { $0 == ":" || $0 == "=" }) {
+                name = part.text
+            } else if part.text.contains(where: { $0.isLetter || $0.isNumber }) {
+                fields.append((name, part.text))
+            }
+        }
+        return fields
+    }
+
+    static func replacing(word: String, with other: String, in text: String) -> String {
+        parts(of: text).map { $0.text == word ? other : $0.text }.joined()
+    }
 }

@@ -33,11 +33,19 @@ rule "ignores an index that goes back" {
 }
 
 rule "keeps a lost lock" {
-  metric = "seconds for which the program keeps working, or reports that it is the leader, after losing its lock"
-  warn   = 15
-  fail   = 20
-  impact = "After the lock-delay of 15 seconds, another client can acquire the lock, and both do the same work."
-  advice = "Renew the session at least twice per TTL. Stop working if a renewal returns 404, or if none has succeeded for one TTL. Then reacquire the lock with a new session."
+  metric = "seconds for which the program keeps working, or reports that it is the leader, after the lock-delay of a lost lock"
+  warn   = 0
+  fail   = 1
+  impact = "After the lock-delay, another client can acquire the lock, and both do the same work."
+  advice = "Stop working if a renewal returns 404, and before the last successful one is as old as the lock-delay (15 seconds by default). A longer TTL gives you no more time, because a failed node loses its sessions at once."
+}
+
+rule "does not reacquire its lock" {
+  metric = "seconds until the program holds its lock again, once its TTL and lock-delay allow that"
+  warn   = 35
+  fail   = 60
+  impact = "Once every replica has lost its session, none does the work."
+  advice = "Keep contending for the lock. Create a new session if Consul no longer knows the old one, and destroy a session that you abandon."
 }
 
 rule "registers once" {
@@ -46,6 +54,14 @@ rule "registers once" {
   fail   = 90
   impact = "Other programs can't discover the service until it is restarted."
   advice = "Send heartbeats to a TTL check, and re-register if one returns 404."
+}
+
+rule "does not restore its checks" {
+  metric = "seconds from the end of the fault until the program's checks pass again"
+  warn   = 35
+  fail   = 60
+  impact = "With a critical check, the service gets no traffic. Without its check, it gets traffic even after a crash."
+  advice = "Re-register the service together with its checks, and keep sending heartbeats after errors."
 }
 
 rule "misses heartbeats" {
@@ -69,7 +85,15 @@ rule "forgets its state" {
   warn   = 0.5
   fail   = 90
   impact = "The last known state is almost always better than none."
-  advice = "Keep the last successful response until there is a new one. If a list suddenly becomes empty, keep the old one for a minute. Keep a lock after a single error, too: give it up when its session is gone, or could not be renewed for one TTL."
+  advice = "Keep the last successful response until there is a new one. If a list suddenly becomes empty, keep the old one for a minute. Keep a lock after a single error, too: give it up when its session is gone, or could not be renewed for almost its lock-delay."
+}
+
+rule "misses updates" {
+  metric = "seconds until the program's state shows the new value of a key that it watches"
+  warn   = 35
+  fail   = 60
+  impact = "The program uses an outdated value until it is restarted."
+  advice = "Apply every response, including the first one after an error. If the program is right to reject the exam's value, disable this rule."
 }
 
 rule "stops at one failure" {

@@ -1,4 +1,4 @@
-summary          = "The program's session is invalidated, which releases its lock. A rival then holds the lock for at least 15 seconds."
+summary          = "The program's session is invalidated, which releases its lock. A rival then holds the lock for 15 seconds."
 servers          = 1
 required_feature = "locks"
 duration         = "45s"

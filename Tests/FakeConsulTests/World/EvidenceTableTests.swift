@@ -10,7 +10,7 @@ import Testing
 @Suite(.live)
 struct EvidenceTableTests {
     enum Tool: CaseIterable {
-        case simulate, scenarioInSimulate, lockstep, fixture, scenario, run
+        case simulate, scenarioInSimulate, lockstep, fixture, scenario, run, exam
     }
 
     /// A program that writes a key before, during and after the faults, unless its name says otherwise.
@@ -28,6 +28,7 @@ struct EvidenceTableTests {
             case .fixture: try await fixture(subject)
             case .scenario: try scenario(subject)
             case .run: try await run(subject)
+            case .exam: try exam(subject)
             }
 
         let expected =
@@ -148,6 +149,29 @@ struct EvidenceTableTests {
         running.commandExited(with: worker.hasGivenUp ? 1 : 0)
         _ = withExtendedLifetime(running) { testbed.advance(within: .seconds(600)) { result != nil } }
         let verdict = try require(result).verdict
+        return (verdict.name, verdict.reason)
+    }
+
+    private func exam(_ subject: Subject) throws -> Outcome {
+        let testbed = try EmbeddedTestbed(simulation: .null, configuration: subject.settings, seed: 1)
+        defer { testbed.cancelTimers() }
+
+        let testCase = try Scenario(examCase: "rpc-limit")
+        var result: ExamReport.ExamCase?
+        ExamCaseRun(testCase, on: testbed, ExamRule.all, .init()) { result = $0 }.begin()
+
+        // The exam starts with the first request, and its fault is over within a minute.
+        let worker = Worker(subject)
+        for second in 0..<600 where result == nil {
+            if worker.sends(at: second < 60 ? min(second, Worker.outage.lowerBound) : second)
+                || second == 0 && subject == .onlyAfter
+            {
+                testbed.send("PUT", subject.path, by: "worker", to: 0, within: .seconds(1)) { worker.record($0.status) }
+            }
+            testbed.advance(by: .seconds(1))
+        }
+
+        let verdict = try require(result?.verdict)
         return (verdict.name, verdict.reason)
     }
 

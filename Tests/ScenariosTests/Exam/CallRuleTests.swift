@@ -63,38 +63,26 @@ struct CallRuleTests {
     }
 
     /// The program calls web-1 until the fault, and then web-2. None of its calls is refused.
-    @Test(arguments: [
-        ("web-1", true, 30, "passed"),
-        ("web-1", false, 30, "inconclusive"),
-        ("web-1", true, 20, "inconclusive"),
-        ("web-3", true, 30, "inconclusive"),
-    ])
-    func refusal_isMet_whenItResetsAConnectionInUse(target: String, keepsAlive: Bool, count: Int, verdict: String) {
-        let start = Instant(nanoseconds: 0)
-        var observed = Observations(start: start, end: start + .seconds(60))
-        observed.serviceOfInstance = ["web-1": "web", "web-2": "web"]
-        observed.calls = (0..<count).map { second in
-            var record = JournalRecord(
-                number: UInt64(second),
-                at: start + .seconds(second),
-                agent: 0,
-                method: .get,
-                path: "/",
-                query: "",
-                client: "127.0.0.1:\(40_000 + (keepsAlive ? second / 20 : second))",
-                userAgent: "",
-                token: .none,
-                requestIndex: 0
-            )
-            record.status = 200
-            record.endedAt = record.at
-            return JournalEntry(record, agent: second < 20 ? "web-1" : "web-2")
-        }
-        observed.requests = [observed.calls[0]]
+    @Test(arguments: [("web-1", true, 30, 1), ("web-1", false, 30, 0), ("web-1", true, 20, 0), ("web-3", true, 30, 0)])
+    func refusal_affectsACall_whenItResetsAConnectionInUse(
+        target: String,
+        keepsAlive: Bool,
+        count: Int,
+        affected: Int
+    ) throws {
+        let testbed = try Scenario(parsing: #"servers = 1  instances "web" { count = 3 }"#).makeTestbed(seed: 1)
+        for second in 0..<count {
+            if second == 20 {
+                try testbed.perform(.inject(Injection(.wire(WireRule("", RequestMatch(agent: target), .refuse)))))
+            }
 
-        let rule = WireRule("", RequestMatch(agent: target), .refuse)
-        observed.faults = [.init(action: .fault(.wire(rule)), period: (start + .seconds(20))...observed.end)]
-        expectEqual(observed.exposure.name, verdict)
+            var request = try require(Request(method: "GET", target: "/", headers: [], body: []))
+            request.remoteAddress = "127.0.0.1:\(40_000 + (keepsAlive ? second / 20 : second))"
+            testbed.driver.send(request, to: Instance.first + second / 20, within: .seconds(1)) { _ in }
+            testbed.advance(by: .seconds(1))
+        }
+
+        expectEqual(testbed.journal.exposure.affected, affected)
     }
 
     @Test func existingInstances_areUsed_whateverTheirNames() throws {

@@ -84,7 +84,7 @@ struct ExamCaseRunTests {
             }
         }
 
-        expect(result.wasEvaluated)
+        expect(result.wasUnaffected)
         expectEqual(statuses, [200])
     }
 
@@ -252,6 +252,7 @@ final class ScriptedProgram {
         testCase.configuration = configuration
         self.testCase = testCase
         testbed = try testCase.makeTestbed(seed: 1)
+        testbed.journal.assumeNoSockets()
         agent = testbed.agents(for: nil)[0]
     }
 

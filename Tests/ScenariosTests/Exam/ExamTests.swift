@@ -72,7 +72,11 @@ struct ExamTests {
         )
 
         let report = try ExamReport(examining: load, in: [Scenario(examCase: "agent-restart")])
-        expectEqual(report.findings.map(\.rule.name), ["keeps a lost lock"], "\(report)")
+        expectEqual(
+            report.findings.map(\.rule.name),
+            ["keeps a lost lock", "does not reacquire its lock"],
+            "\(report)"
+        )
     }
 
     @Test func eachMisbehavior_isFound_andNothingElse() throws {
@@ -84,7 +88,7 @@ struct ExamTests {
         try expectEqual(findings(.watchers(1, service: "web"), .trustsEmptyList), ["forgets its state"])
         try expectEqual(
             findings(.lockers(1, lock: "jobs/lock", holdTime: .seconds(600)), .keepsLostLock),
-            ["keeps a lost lock"]
+            ["keeps a lost lock", "does not reacquire its lock"]
         )
         try expectEqual(findings(.registrars(1, service: "web"), .registersOnce), ["registers once"])
     }

@@ -6,7 +6,8 @@ import Testing
 @testable import FakeConsul
 @testable import Scenarios
 
-private func examine(
+/// Runs a built-in test case with a scripted program.
+func examine(
     _ testCase: String,
     showsState: Bool = false,
     _ main: @escaping (ScriptedProgram) -> Void
@@ -50,6 +51,9 @@ struct ExamRuleSubjectTests {
         },
         "ignores an index that goes back": Row("starts-empty") { $0.watch(resetsIndex: !$1) },
         "keeps a lost lock": Row("session-gone", showsState: true) { $0.lead(stepsDown: !$1) },
+        "does not reacquire its lock": Row("session-gone", showsState: true) { $0.work(bug: $1 ? .keepsSession : nil) },
+        "does not restore its checks": Row("unknown-service") { $0.register(forgetsCheck: $1) },
+        "misses updates": Row("no-leader", showsState: true) { $0.watchKey(bug: $1 ? .keepsFirstValue : nil) },
         "registers once": Row("unknown-service") { $0.register(onlyOnce: $1) },
         "misses heartbeats": Row("baseline") { $0.register(heartbeat: $1 ? 20 : 5) },
         "recovers slowly": Row("no-leader") { $0.readKey(retryDelay: .seconds($1 ? 120 : 5)) },
@@ -220,12 +224,18 @@ struct ExamVerdictTests {
         expect(result.verdict?.description ?? "", contains: "INCONCLUSIVE: the freeze ended before")
     }
 
-    @Test func queryThatOutlastsTheFreeze_isInconclusive() throws {
+    @Test(arguments: [true, false])
+    func queryThatOutlastsTheFreeze_passesWithAWarning(watchesKey: Bool) throws {
         let result = try examine("frozen") { program in
-            program.timeout = .seconds(3_600)
-            program.watch("passing")
+            program.timeout = .seconds(330)
+            if watchesKey {
+                program.watchKey(wait: "5m")
+            } else {
+                program.watch("passing")
+            }
         }
-        expect(result.verdict?.description ?? "", contains: "INCONCLUSIVE: the freeze ended before")
+        expectEqual(result.verdict?.name, "passed", result.message)
+        expect(result.message, contains: "warning: the freeze ended before")
     }
 
     @Test func ttlThatOutlastsTheBaseline_isInconclusive() throws {
@@ -288,7 +298,10 @@ struct ExamVerdictTests {
     @Test func knownFailure_hidesNoOtherRegression() throws {
         func report(_ extra: String) throws -> ExamReport {
             let program = try ScriptedProgram(Scenario(parsing: "servers = 1\n" + extra))
-            let result = try program.examine { program.poll("PUT", "/v1/agent/check/pass/typo") }
+            let result = try program.examine {
+                program.readKey()
+                program.poll("PUT", "/v1/agent/check/pass/typo")
+            }
             return ExamReport(program: "poller", testCases: [result], duration: .zero)
         }
 

@@ -23,6 +23,28 @@ extension ClusterInspector {
         package let isPassing: Bool
     }
 
+    /// A key that a session holds, with the settings of that session.
+    package struct HeldLock: Hashable, Sendable {
+        package let key: String
+        package let session: String
+        /// Zero if the session has no TTL.
+        package let ttl: Duration
+        package let lockDelay: Duration
+    }
+
+    /// A check that is registered with an agent.
+    package struct LocalCheck: Equatable, Sendable {
+        package let id: String
+        package let serviceID: String
+        /// The name of the check's service; empty for a check of the node.
+        package let service: String
+        package let isCritical: Bool
+        package let hasTTL: Bool
+        package let hasExpired: Bool
+        /// The time between two probes; zero for a TTL check.
+        package let interval: Duration
+    }
+
     /// Returns the nodes of a datacenter: those of the agents, and then the external ones.
     package func nodes(in datacenter: String) -> [CatalogNode] {
         guard let catalog = cluster.newestStore(of: datacenter)?.catalog else { return [] }
@@ -83,9 +105,40 @@ extension ClusterInspector {
         cluster.newestStore(of: datacenter)?.appliedIndex ?? 0
     }
 
-    /// Returns the keys that sessions hold, in order.
-    package func lockedKeys(in datacenter: String) -> [String] {
-        cluster.newestStore(of: datacenter)?.kv.pairs.filter { !$0.value.session.isEmpty }.map(\.key.text) ?? []
+    /// Returns the locks, in the order of their keys.
+    package func locks(in datacenter: String) -> [HeldLock] {
+        guard let store = cluster.newestStore(of: datacenter) else { return [] }
+
+        return store.kv.pairs.compactMap { pair in
+            guard !pair.value.session.isEmpty, let session = store.sessions[pair.value.session] else { return nil }
+            return HeldLock(
+                key: pair.key.text,
+                session: session.id,
+                ttl: session.ttlDuration ?? .zero,
+                lockDelay: max(.zero, min(session.lockDelay, Session.maxLockDelay))
+            )
+        }
+    }
+
+    /// Returns the keys that were never used as locks, in order.
+    package func plainKeys(in datacenter: String) -> [(key: String, flags: UInt64)] {
+        let pairs = cluster.newestStore(of: datacenter)?.kv.pairs.filter { $0.value.lockIndex == 0 } ?? []
+        return pairs.map { ($0.key.text, $0.value.flags) }
+    }
+
+    package func localChecks(of agent: Int) -> [LocalCheck] {
+        cluster.agents[agent].local.state.checks.pairs.compactMap { pair -> LocalCheck? in
+            guard !pair.value.isDeleted, let check = pair.value.check else { return nil }
+            return LocalCheck(
+                id: check.id,
+                serviceID: check.serviceID,
+                service: check.serviceName,
+                isCritical: check.status == .critical,
+                hasTTL: check.type == "ttl",
+                hasExpired: check.output.hasPrefix("TTL expired"),
+                interval: (try? GoDuration.parse(check.interval)) ?? .zero
+            )
+        }
     }
 
     /// Returns the services that are registered with an agent.
