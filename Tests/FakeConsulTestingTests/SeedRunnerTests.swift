@@ -128,6 +128,24 @@ struct SeedRunnerTests {
         expectEqual(report.verdict.name, verdict)
     }
 
+    @Test(arguments: [false, true])
+    func codeThatStopsAtItsFirstError_getsAWarning(stops: Bool) async throws {
+        let result = try await run { consul in
+            try await consul.simulate { sim in
+                try await sim.send("PUT", "/v1/kv/a")
+                sim.spawn {
+                    while try await sim.send("PUT", "/v1/kv/a").status == 200 || !stops {
+                        try await sim.clock.sleep(for: .seconds(1))
+                    }
+                }
+
+                try await sim.randomFaults([.fault(.fail(.rpcLimit))], for: .seconds(30))
+                try await sim.clock.sleep(for: .seconds(2))
+            }
+        }
+        expectEqual(result.contains("warning: no request succeeded after"), stops, result)
+    }
+
     @Test(arguments: [
         (1, "inconclusive: The test is inconclusive: 1 of 3 seeds had evidence"), (2, "test: 3 seeds, 201 requests"),
     ])

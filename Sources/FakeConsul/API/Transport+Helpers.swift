@@ -52,27 +52,10 @@ extension FakeConsul.Transport {
         return response.status == 404 ? ResponseValue(.null, of: target) : try ResponseValue(response, of: target)
     }
 
-    /// Returns true if requests use the anonymous token, and that token may read nothing, or not the whole list.
-    ///
     /// This reads the servers' state, because more requests would show up in the journal and trigger wire rules.
     private func isFilteredForAnonymous(in cluster: Cluster, _ isFiltered: ACLCheck) -> Bool {
         let number = agent ?? cluster.agents.firstIndex { cluster.links[$0.machine] == .running } ?? 0
-        let agent = cluster.agents[number]
-        let settings = agent.requests.acl
-        let secret = token.isEmpty ? agent.tokens.user : token
-        guard settings.isEnabled, secret.isEmpty || secret == ACLToken.anonymousSecret else { return false }
-
-        let datacenter = agent.identity.datacenter
-        guard let store = cluster.newestStore(of: datacenter),
-            let primary = cluster.newestStore(of: agent.primaryDatacenter),
-            let anonymous = try? cluster.identity(of: ACLToken.anonymousSecret, in: primary, isPrimary: true)
-        else {
-            return true
-        }
-
-        var watch = WatchSet(isRecording: false)
-        let authorizer = anonymous.authorizer(from: primary.acl, in: datacenter, fallback: settings.fallback)
-        return settings.fallback == .deny && anonymous.isUnprivileged || isFiltered(store, authorizer, &watch)
+        return cluster.isFilteredForAnonymous(token: token, at: cluster.agents[number], isFiltered)
     }
 
     /// Returns a transport to the only agent whose local state has something, unless this one already names an agent.

@@ -191,6 +191,10 @@ extension World {
         guard let fault = cluster.faults[id] else { return }
 
         cluster.undo(id)
+        if fault.fault.isSchedule, cluster.now < fault.until ?? .latest {
+            cluster.faults.hasCutScheduleShort = true
+        }
+
         playbacks[id] = nil
         if case .partition = fault.fault {
             updateListeners()

@@ -494,9 +494,25 @@ package final class World {
         )
     }
 
+    /// Returns true for an empty list that stands for a denial.
+    private func isEmptiedByACLs(_ response: Response, to id: RequestID) -> Bool {
+        guard response.body.count <= "[]\n".utf8.count, cluster.agents.first?.requests.acl.isEnabled == true,
+            let record = cluster.journal.open(id), record.method == .get, record.agent < Instance.first,
+            response.headers[.consulIndex] != nil
+        else {
+            return false
+        }
+
+        return response.headers[.consulResultsFilteredByACLs] == "true"
+            || record.token.isNone && cluster.isFilteredForAnonymous(token: "", at: cluster.agents[record.agent])
+    }
+
     private func record(_ effect: Effect) {
         switch effect {
         case .respond(let id, let response):
+            if isEmptiedByACLs(response, to: id) {
+                cluster.journal.recordFiltered(id)
+            }
             cluster.journal.recordResponse(id, response, now: cluster.now)
         case .begin(let id, let response):
             cluster.journal.recordStreamStart(id, response)

@@ -52,7 +52,11 @@ extension AgentProcess: ResetDelegate {
 
     /// Returns what the user should know about the random faults after the command of `run` has exited.
     func randomFaultsAdvice(status: Int32) -> String? {
-        guard let duration = randomFaultsDuration, randomFaultsStart != nil, status != 0 else { return nil }
+        guard let duration = randomFaultsDuration, randomFaultsStart != nil else { return nil }
+        guard status != 0 else {
+            let warning = "warning: the command ended the random faults early. To keep them, undo its own faults by ID"
+            return Testbed(host).state.hasCutScheduleShort ? warning : nil
+        }
 
         let agents = Testbed(host).agents
         let sizes = agents.map(\.datacenter).unique.map { name in

@@ -193,7 +193,10 @@ struct RecordingTests {
             ([], "not a fake-consul recording"),
             (Array("#!/bin/sh".utf8), "not a fake-consul recording"),
             (Recording.magic, "before its first"),
-            (Array("fake-consul recording 999\n".utf8) + bytes[24...], "unsupported recording format"),
+            (
+                Array("fake-consul recording 999\n".utf8) + bytes[Recording.magic.count...],
+                "unsupported recording format"
+            ),
             (Array(bytes[..<200]) + [0] + bytes[201...], "corrupt"),
         ]
 

@@ -9,6 +9,10 @@ package struct Exposure: Equatable, Sendable {
     package var affected = 0
     /// The number of those that a schedule of random faults has affected.
     var affectedByRandomFaults = 0
+    /// The number of affected requests that have failed.
+    var failedByFaults = 0
+    /// The number of requests that have succeeded after the first of those.
+    var succeededAfterFailure = 0
     /// The number of requests that got an error response, or whose connection broke.
     var errors = 0
     /// The number of requests that found the port closed.
@@ -27,6 +31,8 @@ package struct Exposure: Equatable, Sendable {
         succeeded += other.succeeded
         affected += other.affected
         affectedByRandomFaults += other.affectedByRandomFaults
+        failedByFaults += other.failedByFaults
+        succeededAfterFailure += other.succeededAfterFailure
         errors += other.errors
         refusals += other.refusals
         disconnects += other.disconnects
@@ -41,6 +47,8 @@ package struct Exposure: Equatable, Sendable {
         rest.succeeded -= earlier.succeeded
         rest.affected -= earlier.affected
         rest.affectedByRandomFaults -= earlier.affectedByRandomFaults
+        rest.failedByFaults -= earlier.failedByFaults
+        rest.succeededAfterFailure -= earlier.succeededAfterFailure
         rest.errors -= earlier.errors
         rest.refusals -= earlier.refusals
         rest.disconnects -= earlier.disconnects
@@ -80,6 +88,12 @@ package struct Exposure: Equatable, Sendable {
         let cure =
             firstRejection.map { "\($0); check its token and its URL" } ?? "let it also run before or after the faults"
         return "\(counted(requests, "request")), but none succeeded: \(cure)"
+    }
+
+    /// A warning if the code may have stopped at its first error, after which it can't violate an invariant.
+    var lackOfRecovery: String? {
+        failedByFaults > 0 && succeededAfterFailure == 0
+            ? "no request succeeded after a fault had failed one: check with eventually that the code recovers" : nil
     }
 
     package static let noRequest =

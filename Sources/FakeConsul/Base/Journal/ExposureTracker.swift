@@ -12,6 +12,8 @@ final class ExposureTracker {
         let symptoms: Symptoms
         /// The only agents and instances at which it fails or delays requests; nil for all.
         let receivers: Set<Int>?
+        /// False if it fails and delays no calls to service instances.
+        let reachesInstances: Bool
         var end = Instant.latest
         /// The end of the cluster's recovery. The fault doesn't affect requests that start later.
         var recoveredAt = Instant.latest
@@ -85,11 +87,13 @@ final class ExposureTracker {
         }
 
         let isLocal = fault.fault.isAppliedByCluster && fault.links == nil && servers == 0 && !fault.agents.isEmpty
+        let isOnlyOnServers = servers == fault.agents.count && fault.links == nil
         var cause = Cause(
             id: fault.id,
             since: fault.since,
-            symptoms: fault.fault.symptoms(onlyOnServers: servers == fault.agents.count && fault.links == nil),
-            receivers: isLocal && fault.wholeMachines.isEmpty ? Set(fault.agents) : nil
+            symptoms: fault.fault.symptoms(onlyOnServers: isOnlyOnServers),
+            receivers: isLocal && fault.wholeMachines.isEmpty ? Set(fault.agents) : nil,
+            reachesInstances: !isOnlyOnServers
         )
         if fault.fault.isInstantaneous {
             cause.end = fault.since
@@ -189,6 +193,7 @@ final class ExposureTracker {
         let hasSucceeded = record.hasSucceeded
         if hasSucceeded {
             total.succeeded += 1
+            total.succeededAfterFailure += total.failedByFaults > 0 ? 1 : 0
         } else if record.isRefused {
             total.refusals += 1
         } else if record.isError {
@@ -202,6 +207,8 @@ final class ExposureTracker {
         if !causes.isEmpty, record.rule.isEmpty || record.isRefused {
             attribute(record.symptoms + (last.map { changes(in: record, since: $0) } ?? .none), of: &record)
         }
+
+        total.failedByFaults += record.isAffected && record.hasFailed ? 1 : 0
 
         let isRejected = !hasSucceeded && record.status > 0 && !record.isAffected && last?.isRejected != false
         guard hasSucceeded || isRejected else { return }
@@ -230,7 +237,9 @@ final class ExposureTracker {
             guard start < cause.recoveredAt else { return false }
 
             var possible = start > cause.end ? cause.symptoms - .interception : cause.symptoms
-            if cause.receivers?.contains(receiver) == false {
+            if cause.receivers?.contains(receiver) == false
+                || receiver >= JournalReader.firstInstance && !cause.reachesInstances
+            {
                 possible = possible - .error - .delay
             }
             return possible.overlaps(symptoms)

@@ -261,8 +261,6 @@ final class Journal {
             record.endedAt = now
             record.bytes = response.body.count
             record.isTruncated = !isComplete
-            record.isFiltered =
-                response.body.count <= "[]\n".utf8.count && response.headers[.consulResultsFilteredByACLs] == "true"
             record.details?.record(response, to: record)
 
             if record.isError, isComplete {
@@ -325,6 +323,10 @@ final class Journal {
                 record.blockedFor = now - parkedAt
             }
         }
+    }
+
+    func recordFiltered(_ id: RequestID) {
+        update(id) { $0.isFiltered = true }
     }
 
     func recordRuleMatch(_ id: RequestID, rule: String) {

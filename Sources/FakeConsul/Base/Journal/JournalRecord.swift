@@ -102,6 +102,13 @@ extension JournalRecord {
     /// True if the client got an error or no response, including when it disconnected first.
     var hasFailed: Bool { isError || status == 0 && dnsCode == nil && endedAt != nil }
 
+    /// The time for which the request may block, by Consul's default limits. Consul adds up to a sixteenth to `wait`.
+    var longestWait: Duration {
+        let requested = QueryParameters.parse(query)["wait"].flatMap { try? GoDuration.parse($0) } ?? .zero
+        let wait: Duration = requested > .zero ? min(requested, .seconds(600)) : .seconds(300)
+        return wait + wait / 16
+    }
+
     /// True if the returned data had been overwritten at least a second earlier. Followers always lag slightly.
     var isOutdated: Bool { outdatedFor >= .seconds(1) }
 

@@ -71,7 +71,6 @@ extension FailureMode {
 extension JournalRecord {
     /// A healthy cluster responds within a few milliseconds.
     private static let minDelay = Duration.milliseconds(50)
-    private static let defaultWait = Duration.seconds(300)
 
     /// True if the request was served. Unlike a missing key, an unknown path or session has no index.
     var hasSucceeded: Bool {
@@ -108,9 +107,7 @@ extension JournalRecord {
         guard duration >= Self.minDelay else { return false }
         guard parkedAt != nil else { return true }
 
-        // Consul adds up to a sixteenth to the wait.
-        let wait = QueryParameters.parse(query)["wait"].flatMap { try? GoDuration.parse($0) } ?? Self.defaultWait
-        let longest: Duration = wait + wait / 16
+        let longest = longestWait
         return duration - (blockedFor > .zero ? min(blockedFor, longest) : longest) >= Self.minDelay
     }
 }

@@ -3,7 +3,7 @@
 /// The recorded inputs of a world.
 package struct Recording {
     /// The first bytes of every recording, with the version of the format.
-    static let magic = Array("fake-consul recording 9\n".utf8)
+    static let magic = Array("fake-consul recording 10\n".utf8)
 
     var origin: WorldOrigin
     /// Each input with its virtual time and the trace's hash before it.

@@ -157,11 +157,7 @@ struct RequestRows {
     /// Returns true for a stream, and for a blocking query whose wait time is not over.
     private func waitsAsRequested(_ record: JournalRecord) -> Bool {
         guard record.parkedAt != nil else { return record.status == 200 }
-
-        let requested = QueryParameters.parse(record.query)["wait"].flatMap { try? GoDuration.parse($0) } ?? .zero
-        let wait: Duration = requested > .zero ? min(requested, .seconds(600)) : .seconds(300)
-        let jitter: Duration = wait / 16
-        return end - record.at <= wait + jitter + Self.slowRequest
+        return end - record.at <= record.longestWait + Self.slowRequest
     }
 
     private typealias Remark = (kind: String, text: String, relevance: RunTimeline.Relevance)

@@ -64,6 +64,8 @@ struct RunSummary: Equatable, Sendable {
             (processKills, "process killed", "processes killed"),
             (processExits, "process exited", "processes exited")
         )
+        let warnings =
+            warnings + (exposure.affectedByRandomFaults > 0 ? exposure.lackOfRecovery.map { [$0] } ?? [] : [])
         let parts = [
             counted(runs, "seed"),
             counted(requests, "request") + (outcomes.isEmpty ? "" : " (\(outcomes))"),

@@ -150,6 +150,8 @@ package struct ClusterInspector {
         return instances.contains { $0.port != instances[0].port }
     }
 
+    package var hasCutScheduleShort: Bool { cluster.faults.hasCutScheduleShort }
+
     package func isActive(_ fault: FaultID) -> Bool {
         cluster.faults[fault] != nil
     }

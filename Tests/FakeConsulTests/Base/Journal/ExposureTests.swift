@@ -65,6 +65,17 @@ struct ExposureTests {
         )
     }
 
+    @Test(arguments: ["/v1/health/service/web", "/v1/catalog/services", "/v1/kv/a/?recurse"], ["allow", "deny"])
+    func emptyList_isNoSuccess_whenTheClientMayReadNothing(target: String, policy: String) throws {
+        let settings = #"acl { enabled = true  default_policy = "\#(policy)" }"#
+        let testbed = try EmbeddedTestbed(simulation: .null, configuration: settings, seed: 1, isObserved: false)
+        defer { testbed.cancelTimers() }
+
+        testbed.send("GET", target, by: "app", to: 0, within: .seconds(1)) { _ in }
+        testbed.advance(by: .seconds(1))
+        expectEqual(testbed.journal.exposure.succeeded, policy == "allow" ? 1 : 0)
+    }
+
     @Test(arguments: [(1, "inconclusive"), (9, "inconclusive"), (10, "passed")])
     func search_needsEvidenceInHalfOfItsSeeds(passCount: Int, verdict: String) throws {
         var search = SeedSearch()

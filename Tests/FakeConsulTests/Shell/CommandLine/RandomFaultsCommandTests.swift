@@ -75,7 +75,8 @@ struct RandomFaultsCommandTests {
         expect(failed.output, contains: "f1 random_faults seed 7")
         expect(failed.errors, contains: "dc1=3+0 -- fake-consul sim random-faults -for 2m0s -seed 7 -print")
 
-        let early = try await BuiltCommand.run(run + ["true"])
+        let early = try await BuiltCommand.run(run + ["fake-consul sim heal"])
+        expect(early.errors, contains: "the command ended the random faults early")
         expectEqual(early.status, 3)
         expect(early.errors, contains: "INCONCLUSIVE: the code under test sent no request")
     }
