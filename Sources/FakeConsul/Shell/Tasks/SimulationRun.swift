@@ -420,8 +420,8 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
             guard next <= start + timeLimit else { return fail(.timeLimit(timeLimit, waitSummary)) }
         }
 
-        if !observers.isEmpty || !invariants.isEmpty || evidence.hasConditions {
-            next = min(next, nextPeriodicCheck)
+        if next > host.now + .seconds(1), !observers.isEmpty || !invariants.isEmpty || evidence.hasConditions {
+            next = nextPeriodicCheck
         }
 
         if next > host.now {
