@@ -156,7 +156,7 @@ struct SeedRunnerTests {
                 sim.spawn {
                     for _ in 1..<100 where consul.seed <= activeSeeds {
                         try await sim.clock.sleep(for: .seconds(1))
-                        try await sim.send("PUT", "/v1/kv/a")
+                        try await sim.servers[0].send("PUT", "/v1/kv/a")
                     }
                 }
 

@@ -262,6 +262,9 @@ struct SimDocumentEndpointTests {
             ("DELETE", "/sim/v1/faults", ""),
         ]
 
+        // The journal only warns of a closed port that a socket has used.
+        _ = world.send("GET", "/v1/agent/services")
+
         // The crash of an agent would make its restart impossible.
         let possible = orders.filter { !$0.2.contains("leave") && !$0.2.contains(#""kind":"crash""#) }
         for (method, path, body) in wire + others + possible + others {
