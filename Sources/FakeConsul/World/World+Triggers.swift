@@ -63,7 +63,7 @@ extension World {
             let duration = timeLeft.map { min(lasting, max(Self.nextInstant, $0)) } ?? lasting
             var rule = WireRule(action.rawValue)
             rule.actions = fire(armed, action, for: duration, request, id: id, at: agent)
-            guard !rule.actions.isEmpty, let plan = try? WirePlan(rule) else { return nil }
+            guard !rule.actions.isEmpty, let plan = try? WirePlan(rule, checksValues: false) else { return nil }
             return WireRuleTable.Match(rule: rule.name, serial: 0, plan: plan)
         }
 
@@ -77,7 +77,7 @@ extension World {
         case .halfOpen:
             let wait = request.query["wait"].flatMap { try? GoDuration.parse($0) } ?? Self.defaultQueryWait
             return request.blockingIndex != nil && trigger.until.map { wait <= $0 - cluster.now } ?? true
-        case .pause where trigger.id.owner != nil, .crash where trigger.id.owner != nil:
+        case .pause where trigger.id.hasOwner, .crash where trigger.id.hasOwner:
             // In a schedule, the other processes get the chance to overtake a frozen one.
             return !cluster.faults.active.contains {
                 guard case .trigger(.pause, _, _, _) = $0.fault else { return false }

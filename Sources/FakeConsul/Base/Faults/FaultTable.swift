@@ -239,23 +239,27 @@ extension Ratio {
 /// The ID of an injected fault: `f1`, `f2` ... in the order of injection. The faults that `f2` creates are `f2.1`,
 /// `f2.2` and so on, and end with it.
 public struct FaultID: Hashable, Comparable, Sendable, CustomStringConvertible {
+    /// The last number of the path. It comes first, so that most comparisons don't reach the array.
+    private let last: Int
     let path: [Int]
 
     init(path: [Int]) {
+        last = path.isEmpty ? 0 : path[path.count - 1]
         self.path = path
     }
 
     init(_ number: Int) {
-        path = [number]
+        self.init(path: [number])
     }
 
     init?(_ text: String) {
-        path = text.dropFirst().split(separator: ".").compactMap { Int($0) }
+        self.init(path: text.dropFirst().split(separator: ".").compactMap { Int($0) })
         guard !path.isEmpty, path.allSatisfy({ $0 > 0 }), text == description else { return nil }
     }
 
     /// The fault that has created this one; nil if a user has injected it.
-    package var owner: FaultID? { path.count > 1 ? FaultID(path: Array(path.dropLast())) : nil }
+    package var owner: FaultID? { hasOwner ? FaultID(path: Array(path.dropLast())) : nil }
+    var hasOwner: Bool { path.count > 1 }
 
     func isChild(of other: FaultID) -> Bool {
         path.count == other.path.count + 1 && path.starts(with: other.path)

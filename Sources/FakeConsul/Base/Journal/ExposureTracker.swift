@@ -69,7 +69,7 @@ final class ExposureTracker {
 
     /// Returns zeros for a fault that has an owner, or is too old.
     func exposure(to id: FaultID) -> FaultExposure {
-        guard id.owner == nil, let counter = counters[id.path[0]] else { return FaultExposure() }
+        guard !id.hasOwner, let counter = counters[id.path[0]] else { return FaultExposure() }
 
         let started = counter.startedByEnd ?? total.requests
         return FaultExposure(concurrent: started - counter.endedBefore, affected: counter.affected)
@@ -81,7 +81,7 @@ final class ExposureTracker {
     ///   - servers: the number of servers among the fault's agents.
     ///   - stopped: the names of the application processes among them.
     func faultStarted(_ fault: ActiveFault, servers: Int, stopping stopped: [String]) {
-        if fault.id.owner == nil {
+        if !fault.id.hasOwner {
             counters[fault.id.path[0]] = Counter(endedBefore: endedCount, isSchedule: fault.fault.isSchedule)
             counters[fault.id.path[0] - Self.maxEntries] = nil
         }
@@ -109,8 +109,8 @@ final class ExposureTracker {
     }
 
     func faultEnded(_ id: FaultID, now: Instant) {
-        let isSchedule = id.owner == nil && counters[id.path[0]]?.isSchedule == true
-        if id.owner == nil {
+        let isSchedule = !id.hasOwner && counters[id.path[0]]?.isSchedule == true
+        if !id.hasOwner {
             counters[id.path[0]]?.startedByEnd = total.requests
         }
 

@@ -45,7 +45,9 @@ struct WirePlan {
     static let maxBodySize = 1 << 20
     private static let maxActions = 16
 
-    init(_ rule: WireRule) throws(FakeConsulError) {
+    ///
+    /// - Parameter checksValues: false if the values in the actions are known to be valid. Checking them is slow.
+    init(_ rule: WireRule, checksValues: Bool = true) throws(FakeConsulError) {
         executesRequest = rule.executesRequest
         do throws(FakeConsulError) {
             try rule.match.check()
@@ -66,7 +68,9 @@ struct WirePlan {
         }
 
         for (number, action) in rule.actions.enumerated() {
-            try action.check(at: "actions[\(number)]")
+            if checksValues {
+                try action.check(at: "actions[\(number)]")
+            }
             guard add(action) else {
                 throw FakeConsulError(
                     "conflicts with an earlier action",

@@ -44,9 +44,9 @@ struct WireRuleTable {
 
     var isEmpty: Bool { entries.isEmpty }
 
-    /// Adds a rule after the existing ones. Throws an error if it is invalid.
+    /// Adds the rule of a valid injection after the existing ones.
     mutating func add(_ rule: WireRule, random: SeededRandom) throws(FakeConsulError) -> Entry {
-        let plan = try WirePlan(rule)
+        let plan = try WirePlan(rule, checksValues: false)
         lastSerial += 1
         let entry = Entry(rule: rule, plan: plan, serial: lastSerial, random: random.fork("rule \(lastSerial)"))
         entries.append(entry)

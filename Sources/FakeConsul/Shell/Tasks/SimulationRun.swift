@@ -59,6 +59,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     private var observers: [(deadline: Instant?, wake: () -> Void)] = []
     private var hasMetCondition = false
     private var invariants: [(failure: () -> SimulationFailure, holds: () -> Bool)] = []
+    private var isCheckingInvariants = false
     private var jobsLeft = SimulationRun.maxJobsPerInstant
 
     /// The stream restarts at every instant, so that a change at one instant doesn't shift all later choices.
@@ -244,7 +245,8 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     /// Fails the run and returns false, unless the caller is part of the run. May be called from any thread.
     func admitsCurrentTask(_ action: String, at callSite: CallSite?) -> Bool {
         // The run calls cancellation handlers and invariants without a task.
-        let isInside = scheduler.isCurrent || loop.isCurrent && withUnsafeCurrentTask { $0 == nil }
+        let isInside =
+            loop.isCurrent && (isCheckingInvariants || scheduler.isCurrent || withUnsafeCurrentTask { $0 == nil })
         if !isInside {
             recordEscape(action, at: callSite)
         }
@@ -279,6 +281,9 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     }
 
     private func checkInvariants() {
+        isCheckingInvariants = true
+        defer { isCheckingInvariants = false }
+
         if phase == .running, let violated = invariants.first(where: { !$0.holds() }) {
             fail(violated.failure())
         }

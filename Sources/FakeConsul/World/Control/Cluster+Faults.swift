@@ -177,7 +177,7 @@ extension Cluster {
 
     /// Updates the counts of a fault that is defined by what clients see, although it acts on the cluster.
     func addExposure(to state: inout FaultState) {
-        guard state.id.owner == nil, state.applied == nil else { return }
+        guard !state.id.hasOwner, state.applied == nil else { return }
 
         switch state.fault {
         case .fail(let failure) where !failure.changesData:
@@ -528,12 +528,12 @@ extension Cluster {
             }
             fallthrough
         case .resume:
-            guard new.id.owner != nil else { return }
+            guard new.id.hasOwner else { return }
             isRepair = false
         case .restart(_, _, _, _, let down):
-            isRepair = down == nil && new.id.owner == nil
+            isRepair = down == nil && !new.id.hasOwner
         case .recover:
-            isRepair = new.id.owner == nil
+            isRepair = !new.id.hasOwner
         default:
             return
         }
