@@ -154,7 +154,7 @@ extension RunningScenario {
         }
     }
 
-    /// What the number of the command's requests doesn't show.
+    /// Notes on what the number of the command's requests doesn't show.
     private var limitsOfEvidence: [String] {
         var notes = testbed.journal.mayLackRefusals ? ["refused connections are not visible"] : []
         if isCutShort, let stepsEndedAt,

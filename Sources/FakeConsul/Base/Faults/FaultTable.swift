@@ -309,7 +309,7 @@ struct ActiveFault: Sendable {
     fileprivate(set) var queryCount = 0
     /// The requests that revert a named failure's changes to Consul, such as maintenance mode.
     var undoRequests: [Request] = []
-    /// What a named failure acts on, such as `session`, if there was none.
+    /// The target of a named failure, such as `session`, if there was none.
     var missingTarget: String?
     /// The progress of an upgrade: see `FaultState`.
     var waitsFor: String?

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// What has happened to the requests of the code under test. Every tool takes its evidence from these counts.
+/// The outcomes of the requests of the code under test. Every tool takes its evidence from these counts.
 package struct Exposure: Equatable, Sendable {
     package var requests = 0
     /// The number of requests that Consul or a service has served. A missing key counts, an unknown path doesn't.

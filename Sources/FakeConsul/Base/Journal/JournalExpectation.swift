@@ -22,7 +22,7 @@ public struct JournalVerdict: Sendable, Hashable, CustomStringConvertible, JSONW
     public let count: Int
     /// The first 100 requests that violate the expectation. If there are too few requests, all of them are listed.
     public let violations: [JournalEntry]
-    /// What the check could not see, such as connections to a closed port. The verdict's reason includes it.
+    /// A warning if requests may be missing, as at a closed port. The verdict's reason includes it.
     public internal(set) var warning: String?
 
     /// The verdict with its reason, without the requests.

@@ -45,7 +45,6 @@ struct WirePlan {
     static let maxBodySize = 1 << 20
     private static let maxActions = 16
 
-    ///
     /// - Parameter checksValues: false if the values in the actions are known to be valid. Checking them is slow.
     init(_ rule: WireRule, checksValues: Bool = true) throws(FakeConsulError) {
         executesRequest = rule.executesRequest

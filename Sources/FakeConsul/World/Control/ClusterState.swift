@@ -266,7 +266,7 @@ public struct FaultState: Hashable, Sendable, JSONConvertible, JSONWritable {
     package var hidesRefusals = false
     /// An earlier rule that has taken a request which a rule of this fault matches.
     var shadowedBy: String?
-    /// What the fault acts on, such as `session`, if there was none.
+    /// The fault's target, such as `session`, if there was none.
     var missingTarget: String?
     /// The requests during a fault that reaches clients through the cluster; nil for other faults.
     var exposure: FaultExposure?

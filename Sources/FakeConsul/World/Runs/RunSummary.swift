@@ -19,7 +19,7 @@ struct RunSummary: Equatable, Sendable {
     var processFreezes = 0
     var processKills = 0
     var processExits = 0
-    /// What the runs could not see.
+    /// The limits of the evidence, which don't change the verdict.
     var warnings: [String] = []
     /// The declared goals, and whether each has been reached.
     private var goals: [Goal: Bool] = [:]
