@@ -3,7 +3,8 @@
 /// The recorded inputs of a world.
 package struct Recording {
     /// The first bytes of every recording, with the version of the format.
-    static let magic = Array("fake-consul recording 10\n".utf8)
+    static let magic = Array("\(formatName) 10\n".utf8)
+    private static let formatName = "fake-consul recording"
 
     var origin: WorldOrigin
     /// Each input with its virtual time and the trace's hash before it.
@@ -26,7 +27,7 @@ package struct Recording {
     /// - Throws: `FakeConsulError` if the bytes are not a recording, or are corrupt.
     package init(_ bytes: [UInt8]) throws(FakeConsulError) {
         guard bytes.starts(with: Self.magic) else {
-            let isOther = bytes.starts(with: Self.magic.dropLast(2))
+            let isOther = bytes.starts(with: Self.formatName.utf8)
             throw FakeConsulError(
                 isOther
                     ? "unsupported recording format: it was written by a different version of fake-consul"
