@@ -48,7 +48,8 @@ def test_a_failure_shows_how_to_repeat_it(pytester):
     result.stdout.fnmatch_lines(
         [
             "*fake-consul*",
-            "Seed 42. Reproduce it with: pytest 'test_a_failure_shows_how_to_repeat_it.py::test_fails' --sim-seed=42",
+            "Seed 42. Reproduce it with: "
+            "pytest 'test_a_failure_shows_how_to_repeat_it.py::test_fails' --sim-seed=42",
             "Fault: <f1 crash s2>",
             "Last requests:",
             "*PUT /v1/kv/color*200*",

@@ -114,11 +114,11 @@ def _returns_value(previous: dis.Instruction, step: dis.Instruction) -> bool:
 
 
 def _is_assertion(step: dis.Instruction) -> bool:
-    """Recognizes `assert`, `AssertionError`, methods such as `assertEqual`, and `verify`."""
-    if step.opname == "LOAD_ASSERTION_ERROR" or step.argrepr == "AssertionError":
+    """Recognizes `assert`, `raise`, methods such as `assertEqual`, `fail` and `verify`."""
+    if step.opname == "RAISE_VARARGS":
         return True
     name = step.argval.lower() if step.opcode in dis.hasname else ""
-    return name.startswith("assert") or name == "verify"
+    return name.startswith("assert") or name in ("fail", "verify")
 
 
 def _helpers(function: FunctionType, receiver: object) -> Iterator[object]:
@@ -129,7 +129,9 @@ def _helpers(function: FunctionType, receiver: object) -> Iterator[object]:
         with suppress(ValueError):
             values.append(cell.cell_contents)
 
-    # The objects in a collection usually have one of the module's classes.
-    owners = values + [value for value in module.values() if type(value) is type]
+    owners = values + [item for v in values if type(v) in (list, tuple) for item in v[:10]]
+    # A collection may still be empty. This guess is unsafe for a lambda, whose None may mean false.
+    if function.__name__ != "<lambda>":
+        owners += [value for value in module.values() if type(value) is type]
     values += [inspect.getattr_static(owner, name, None) for owner in owners for name in names]
     return (value for value in values if inspect.isfunction(value) or inspect.ismethod(value))

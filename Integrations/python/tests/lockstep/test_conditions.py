@@ -25,6 +25,18 @@ class Lease:
     async def check_expired_async(self):
         self.check_expired()
 
+    def raise_if_expired(self):
+        if time.monotonic() >= self.end:
+            raise AssertionError("expired")
+
+    def raise_if_negative(self):
+        if self.end < 0:
+            raise ValueError("negative")
+
+    def get(self):
+        """Has the name of a method of `dict`."""
+        assert self.end
+
     def holder(self):
         assert self.end
         if self.end < 0:
@@ -39,6 +51,7 @@ class Lease:
     [
         ("always", lambda: [False, False]),
         ("always", lambda: None),
+        ("always", lambda: {}.get("web")),
         ("always", Lease().forget_return),
         ("sometimes", lambda: "false"),
         ("sometimes", Lease().holder),
@@ -61,12 +74,14 @@ def test_another_result_than_a_boolean_is_an_error(method, condition):
     "bind",
     [
         lambda lease: lease.check_valid,
+        lambda lease: lease.raise_if_expired,
         lambda lease: lambda: lease.check_valid(),
         lambda lease: partial(Lease.check_valid, lease),
     ],
 )
 def test_an_invariant_holds_until_its_assertion_fails(bind):
     async def body(sim):
+        sim.always("positive", Lease().raise_if_negative)
         sim.always("valid", bind(Lease()))
         await asyncio.sleep(10)
 
