@@ -58,6 +58,7 @@ extension World {
             defer { cluster.settle() }
             let result = try execute(operation)
             if let request {
+                recordUndoneFaults(of: operation, result)
                 cluster.effects.append(.respond(request, SimAPI.response(to: operation, result)))
             }
             return result
@@ -66,6 +67,17 @@ extension World {
                 cluster.effects.append(.respond(request, SimAPI.response { throw error }))
             }
             throw error
+        }
+    }
+
+    private func recordUndoneFaults(of operation: ControlOperation, _ result: ControlResult) {
+        switch operation {
+        case .undo, .heal:
+            for fault in result.faults where cluster.faults.undoneByClients.count < FaultTable.maxActiveFaults {
+                cluster.faults.undoneByClients[fault.id] = cluster.journal.exposure.total.requests
+            }
+        default:
+            break
         }
     }
 
@@ -191,10 +203,6 @@ extension World {
         guard let fault = cluster.faults[id] else { return }
 
         cluster.undo(id)
-        if fault.fault.isSchedule, cluster.now < fault.until ?? .latest {
-            cluster.faults.hasCutScheduleShort = true
-        }
-
         playbacks[id] = nil
         if case .partition = fault.fault {
             updateListeners()

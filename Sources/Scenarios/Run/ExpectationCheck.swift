@@ -171,8 +171,11 @@ struct ExpectationCheck {
                 || run.hasPendingRequest(of: condition.load(in: run.scenario), since: time)
         case (_, .within):
             return falseSince.map { $0 <= time } ?? false
-        case (.errors, .end):
-            return !isMet && condition.isUpperLimit
+        case (.errors, _):
+            guard condition.isUpperLimit == expected.mode.hasToHold || condition.comparison == .equal else {
+                return false
+            }
+            return !isMet || run.hasPendingRequest(of: condition.load(in: run.scenario), since: time)
         case (let measure, .end):
             return !isMet && !measure.isCumulative
         default:
@@ -195,8 +198,10 @@ struct ExpectationCheck {
 
     /// The scenario restores its data and its faults after a reset, but not the journal or the state of its clients.
     mutating func clusterWasReset() {
+        let isRestored = [.leaders, .value, .instances].contains(expected?.condition.measure)
+        // The length of an outage is unknown if the reset has ended it.
+        isInterrupted = isInterrupted || !isRestored || falseSince != nil
         falseSince = nil
-        isInterrupted = ![.leaders, .value, .instances].contains(expected?.condition.measure)
     }
 
     /// Evaluates the expectation at the end of the run.

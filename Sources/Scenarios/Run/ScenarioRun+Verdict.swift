@@ -135,6 +135,11 @@ extension RunningScenario {
             gap = gap ?? "it sent no request after the first step"
         }
 
+        let current = faults.filter { $0.finalExposure == nil }.compactMap { $0.state?.id }
+        if current.contains(where: { testbed.state.requestsSinceUndo(of: $0) != nil }) {
+            gap = "it ended a fault of the scenario: let it undo only its own faults, by ID"
+        }
+
         let notes = limitsOfEvidence.map { "; " + $0 }.joined()
         return Verdict(
             violation: nil,
@@ -156,7 +161,9 @@ extension RunningScenario {
 
     /// Notes on what the number of the command's requests doesn't show.
     private var limitsOfEvidence: [String] {
-        var notes = testbed.journal.mayLackRefusals ? ["refused connections are not visible"] : []
+        var notes =
+            testbed.journal.mayLackRefusals
+            ? ["refused connections are not visible, and only count if it uses the agent before and soon after"] : []
         if isCutShort, let stepsEndedAt,
             timeline.faults.contains(where: { $0.step != nil && $0.to ?? now >= stepsEndedAt })
         {

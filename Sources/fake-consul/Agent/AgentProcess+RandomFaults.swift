@@ -25,7 +25,7 @@ extension AgentProcess: ResetDelegate {
         guard let injection = randomFaults else { return }
 
         do {
-            try host.perform(.inject(injection))
+            randomFaultsID = try host.perform(.inject(injection)).faults.first?.id
         } catch {
             Terminal.printError("-sim-random-faults: \(error)")
             return stop(with: 1)
@@ -40,23 +40,23 @@ extension AgentProcess: ResetDelegate {
     func worldDidReset(completion: @escaping () -> Void) {
         if let randomFaults, let randomFaultsStart {
             // This only fails if they have ended.
-            _ = try? Testbed(host).perform(.resumeSchedule(randomFaults, after: host.now - randomFaultsStart))
+            let result = try? Testbed(host).perform(.resumeSchedule(randomFaults, after: host.now - randomFaultsStart))
+            randomFaultsID = result?.faults.first?.id
         }
         completion()
     }
 
     /// Passed if the random faults have tested the command of `run`; nil if there are none.
     var randomFaultsVerdict: Verdict? {
-        randomFaultsStart == nil ? nil : host.exposure.toRandomFaults.verdict
+        if let randomFaultsID, Testbed(host).state.requestsSinceUndo(of: randomFaultsID) ?? 0 > 0 {
+            return .inconclusive("the command ended the random faults early: let it undo only its own faults, by ID")
+        }
+        return randomFaultsStart == nil ? nil : host.exposure.toRandomFaults.verdict
     }
 
     /// Returns what the user should know about the random faults after the command of `run` has exited.
     func randomFaultsAdvice(status: Int32) -> String? {
-        guard let duration = randomFaultsDuration, randomFaultsStart != nil else { return nil }
-        guard status != 0 else {
-            let warning = "warning: the command ended the random faults early. To keep them, undo its own faults by ID"
-            return Testbed(host).state.hasCutScheduleShort ? warning : nil
-        }
+        guard let duration = randomFaultsDuration, randomFaultsStart != nil, status != 0 else { return nil }
 
         let agents = Testbed(host).agents
         let sizes = agents.map(\.datacenter).unique.map { name in

@@ -29,6 +29,7 @@ final class AgentProcess {
     let excludedFaults: [String]
     let randomFaultKinds: [RandomFault]
     var randomFaultsStart: Instant?
+    var randomFaultsID: FaultID?
 
     /// Starts the agents and opens their listeners. They serve requests once `run` is called.
     ///

@@ -25,6 +25,7 @@ async def poll(count):
         ("always faults spawn", "no fault affected any"),
         ("await always faults", "no fault affected any"),
         ("spawn faults always", "declare it before the faults"),
+        ("spawn faults always crash", "declare it before the faults"),
     ],
 )
 def test_the_order_of_the_steps_matters(order, complaint):
@@ -34,6 +35,8 @@ def test_the_order_of_the_steps_matters(order, complaint):
                 sim.spawn(poll(100))
             elif step == "await":
                 await poll(2)
+            elif step == "crash":
+                sim.faults.crash("c1", lifetime=10)
             elif step == "always":
                 sim.always("true", lambda: True)
             else:
@@ -42,3 +45,14 @@ def test_the_order_of_the_steps_matters(order, complaint):
 
     with pytest.raises(InconclusiveError, match=complaint) if complaint else nullcontext():
         simulate(body, servers=3, clients=1, seeds=range(3))
+
+
+def test_one_success_does_not_make_up_for_denied_work():
+    async def body(sim):
+        async with httpx.AsyncClient(verify=False) as client:
+            await client.get("http://localhost:8500/v1/status/leader")
+        await poll(10)
+        await sim.random_faults(seconds=10)
+
+    with pytest.raises(InconclusiveError, match="only 1 succeeded: PUT /v1/kv/a got 403"):
+        simulate(body, seeds=[1], hcl='acl { enabled = true  default_policy = "deny" }')

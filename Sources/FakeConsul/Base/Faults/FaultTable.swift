@@ -99,8 +99,8 @@ final class FaultTable {
     var scheduledFaultCount = 0
     /// True in a simulation test, which judges the random faults of all its seeds together.
     var isPartOfRun = false
-    /// True if a schedule was undone before the end of its lifetime.
-    var hasCutScheduleShort = false
+    /// The first faults that were undone through the control API, with the number of requests under test until then.
+    var undoneByClients: [FaultID: Int] = [:]
     /// The rules of the `wire` faults, with their counters.
     var rules = WireRuleTable()
     /// The pending restarts of agents and service instances, by number.

@@ -21,7 +21,9 @@ package struct Exposure: Equatable, Sendable {
     var disconnects = 0
     /// The number of sessions that have ended because of their TTL, their node or a health check.
     var lostSessions = 0
-    /// The first request that failed without a fault, such as `PUT /v1/kv/a got 403`.
+    /// The number of requests that failed without a fault, and whose method and path had never succeeded.
+    var rejected = 0
+    /// The first of those, such as `PUT /v1/kv/a got 403`.
     var firstRejection: String?
 
     package init() {}
@@ -33,6 +35,7 @@ package struct Exposure: Equatable, Sendable {
         affectedByRandomFaults += other.affectedByRandomFaults
         failedByFaults += other.failedByFaults
         succeededAfterFailure += other.succeededAfterFailure
+        rejected += other.rejected
         errors += other.errors
         refusals += other.refusals
         disconnects += other.disconnects
@@ -49,6 +52,7 @@ package struct Exposure: Equatable, Sendable {
         rest.affectedByRandomFaults -= earlier.affectedByRandomFaults
         rest.failedByFaults -= earlier.failedByFaults
         rest.succeededAfterFailure -= earlier.succeededAfterFailure
+        rest.rejected -= earlier.rejected
         rest.errors -= earlier.errors
         rest.refusals -= earlier.refusals
         rest.disconnects -= earlier.disconnects
@@ -81,19 +85,28 @@ package struct Exposure: Equatable, Sendable {
         )
     }
 
-    /// The complaint if there were requests, and none has succeeded.
+    /// The complaint if no request has succeeded, or next to none while the others were rejected.
     package var lackOfSuccess: String? {
-        guard requests > 0, succeeded == 0 else { return nil }
+        guard requests > 0, succeeded == 0 || rejected >= 10 * succeeded else { return nil }
 
         let cure =
             firstRejection.map { "\($0); check its token and its URL" } ?? "let it also run before or after the faults"
-        return "\(counted(requests, "request")), but none succeeded: \(cure)"
+        return
+            "\(counted(requests, "request")), but \(succeeded == 0 ? "none" : "only \(succeeded)") succeeded: \(cure)"
     }
 
-    /// A warning if the code may have stopped at its first error, after which it can't violate an invariant.
-    var lackOfRecovery: String? {
-        failedByFaults > 0 && succeededAfterFailure == 0
-            ? "no request succeeded after a fault had failed one: check with eventually that the code recovers" : nil
+    /// The signs that the code has not done its work under random faults, so that it could violate no invariant.
+    var warnings: [String] {
+        guard affectedByRandomFaults > 0 else { return [] }
+
+        var warnings: [String] = []
+        if failedByFaults > 0, succeededAfterFailure == 0 {
+            warnings.append("no request succeeded after a fault had failed one: check the recovery with eventually")
+        }
+        if let firstRejection, rejected * 5 >= requests {
+            warnings.append("\(counted(rejected, "request")) failed without a fault: \(firstRejection)")
+        }
+        return warnings
     }
 
     package static let noRequest =

@@ -38,7 +38,7 @@ final class ExposureTracker {
     }
 
     private(set) var total = Exposure()
-    /// The latest time at which a fault began to affect a request.
+    /// The latest time at which a fault began to affect a request. Once random faults have done so, only they count.
     private(set) var lastAffectedAt: Instant?
     /// The agents and service instances that the code under test has used.
     private(set) var receivers: Set<Int> = []
@@ -213,6 +213,7 @@ final class ExposureTracker {
         let isRejected = !hasSucceeded && record.status > 0 && !record.isAffected && last?.isRejected != false
         guard hasSucceeded || isRejected else { return }
 
+        total.rejected += isRejected ? 1 : 0
         if isRejected, total.firstRejection == nil {
             let result = record.isFiltered ? "a list that ACLs have emptied" : "\(record.status)"
             total.firstRejection = "\(record.method.name) \(Redaction.path(record.path)) got \(result)"
@@ -254,12 +255,15 @@ final class ExposureTracker {
         }
 
         record.isAffected = true
-        let time = max(newest.since, min(record.at, newest.end - .nanoseconds(1)))
-        lastAffectedAt = max(time, lastAffectedAt ?? time)
-
         let numbers = causes.map { $0.id.path[0] }.unique
+        let isRandom = numbers.contains { counters[$0]?.isSchedule == true }
+        if isRandom || total.affectedByRandomFaults == 0 {
+            let time = max(newest.since, min(record.at, newest.end - .nanoseconds(1)))
+            lastAffectedAt = max(time, lastAffectedAt ?? time)
+        }
+
         total.affected += 1
-        total.affectedByRandomFaults += numbers.contains { counters[$0]?.isSchedule == true } ? 1 : 0
+        total.affectedByRandomFaults += isRandom ? 1 : 0
         for number in numbers {
             counters[number]?.affected += 1
         }

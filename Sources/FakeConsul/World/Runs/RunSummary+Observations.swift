@@ -9,6 +9,9 @@ extension RunSummary {
             processFreezes += 1
         case .process(let number, .dead) where cluster.applications[number]?.exitSummary != nil:
             processExits += 1
+            if let exit = cluster.applications[number]?.exitSummary, !exit.hasSuffix("status 0") {
+                firstFailedExit = firstFailedExit ?? "\(cluster.name(of: number)) \(exit)"
+            }
         case .process(let number, .dead) where number >= ApplicationProcess.first:
             processKills += 1
         default:

@@ -19,6 +19,8 @@ struct RunSummary: Equatable, Sendable {
     var processFreezes = 0
     var processKills = 0
     var processExits = 0
+    /// The first exit with a status other than 0, which may be a bug that the restarts hide.
+    var firstFailedExit: String?
     /// The limits of the evidence, which don't change the verdict.
     var warnings: [String] = []
     /// The declared goals, and whether each has been reached.
@@ -45,6 +47,7 @@ struct RunSummary: Equatable, Sendable {
         processFreezes += other.processFreezes
         processKills += other.processKills
         processExits += other.processExits
+        firstFailedExit = firstFailedExit ?? other.firstFailedExit
         goals.merge(other.goals) { $0 || $1 }
         warnings = Array((warnings + other.warnings).unique.prefix(Self.maxWarnings))
     }
@@ -64,13 +67,12 @@ struct RunSummary: Equatable, Sendable {
             (processKills, "process killed", "processes killed"),
             (processExits, "process exited", "processes exited")
         )
-        let warnings =
-            warnings + (exposure.affectedByRandomFaults > 0 ? exposure.lackOfRecovery.map { [$0] } ?? [] : [])
+        let warnings = warnings + exposure.warnings
         let parts = [
             counted(runs, "seed"),
             counted(requests, "request") + (outcomes.isEmpty ? "" : " (\(outcomes))"),
             counted(faults, "fault"),
-            events,
+            events + (firstFailedExit.map { " (\($0))" } ?? ""),
             missedConditions.isEmpty ? "" : "never true: " + abbreviated(missedConditions) { $0 },
         ]
         return parts.filter { !$0.isEmpty }.joined(separator: ", ") + warnings.map { "; warning: " + $0 }.joined()

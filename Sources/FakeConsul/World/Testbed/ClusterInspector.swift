@@ -150,7 +150,10 @@ package struct ClusterInspector {
         return instances.contains { $0.port != instances[0].port }
     }
 
-    package var hasCutScheduleShort: Bool { cluster.faults.hasCutScheduleShort }
+    /// Returns the number of requests under test since a client of the control API undid a fault; nil if none did.
+    package func requestsSinceUndo(of fault: FaultID) -> Int? {
+        cluster.faults.undoneByClients[fault].map { cluster.journal.exposure.total.requests - $0 }
+    }
 
     package func isActive(_ fault: FaultID) -> Bool {
         cluster.faults[fault] != nil

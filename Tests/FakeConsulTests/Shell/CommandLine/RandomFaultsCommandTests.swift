@@ -75,10 +75,20 @@ struct RandomFaultsCommandTests {
         expect(failed.output, contains: "f1 random_faults seed 7")
         expect(failed.errors, contains: "dc1=3+0 -- fake-consul sim random-faults -for 2m0s -seed 7 -print")
 
-        let early = try await BuiltCommand.run(run + ["fake-consul sim heal"])
-        expect(early.errors, contains: "the command ended the random faults early")
+        let healed = try await BuiltCommand.run(run + ["fake-consul sim heal; fake-consul members"])
+        expect(healed.errors, contains: "INCONCLUSIVE: the command ended the random faults early")
+
+        let early = try await BuiltCommand.run(run + ["true"])
         expectEqual(early.status, 3)
         expect(early.errors, contains: "INCONCLUSIVE: the code under test sent no request")
+    }
+
+    @Test func scenario_isInconclusive_whenItsCommandHealsIt() async throws {
+        let text = #"servers = 1  duration = "24h"  given { fail = "index-zero" }"#
+        let script = "fake-consul catalog nodes && fake-consul sim heal"
+        let outcome = try await runScenario(text, "--", "sh", "-c", script)
+        expectEqual(outcome.status, 3, "\(outcome)")
+        expect(outcome.errors, contains: "it ended a fault of the scenario")
     }
 
     @Test func reset_keepsTheDataAndFaultsOfAScenario() async throws {
