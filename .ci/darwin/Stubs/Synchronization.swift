@@ -7,3 +7,13 @@ public struct Mutex<Value: ~Copyable>: ~Copyable, @unchecked Sendable {
         _ body: (inout sending Value) throws(E) -> sending Result
     ) throws(E) -> sending Result {}
 }
+
+public struct Atomic<Value>: ~Copyable {}
+
+extension Atomic where Value == UInt {
+    public func exchange(_ desired: consuming Value, ordering: AtomicUpdateOrdering) -> Value { fatalError() }
+}
+
+public struct AtomicUpdateOrdering {
+    public static var acquiring: Self { fatalError() }
+}
