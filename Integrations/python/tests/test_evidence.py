@@ -135,10 +135,10 @@ def test_the_command_exits_with_the_verdict(consul_agent, flags, status, label):
     assert (result.returncode, result.stdout.partition(":")[0]) == (status, label)
 
 
-@pytest.mark.parametrize("command", ["undo f1", "heal"])
-def test_the_command_reports_a_failure_that_was_never_applied(consul_agent, command):
+@pytest.mark.parametrize("command, label", [("undo f1", "INCONCLUSIVE"), ("heal", "Warning")])
+def test_the_command_reports_a_failure_that_was_never_applied(consul_agent, command, label):
     consul_agent.faults.fail("txn-conflict", allow_inconclusive=True)
-    assert "INCONCLUSIVE: f1 (fail txn-conflict) was never" in run("sim", *command.split()).stdout
+    assert f"{label}: f1 (fail txn-conflict) was never" in run("sim", *command.split()).stdout
 
 
 def test_fixtures_start_no_cluster_inside_another(pytester):

@@ -129,7 +129,7 @@ def _helpers(function: FunctionType, receiver: object) -> Iterator[object]:
         with suppress(ValueError):
             values.append(cell.cell_contents)
 
-    owners = values + [item for v in values if type(v) in (list, tuple) for item in v[:10]]
+    owners = values + [item for v in values if isinstance(v, (list, tuple)) for item in v[:10]]
     # A collection may still be empty. This guess is unsafe for a lambda, whose None may mean false.
     if function.__name__ != "<lambda>":
         owners += [value for value in module.values() if type(value) is type]
