@@ -112,6 +112,7 @@ public class FileManager: NSObject {
     public func createSymbolicLink(atPath path: String, withDestinationPath: String) throws {}
     public func enumerator(atPath path: String) -> DirectoryEnumerator? {}
     public func fileExists(atPath path: String) -> Bool {}
+    public func isExecutableFile(atPath path: String) -> Bool {}
     public func removeItem(at url: URL) throws {}
     public func removeItem(atPath path: String) throws {}
     public func subpaths(atPath path: String) -> [String]? {}

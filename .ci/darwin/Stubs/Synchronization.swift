@@ -11,9 +11,9 @@ public struct Mutex<Value: ~Copyable>: ~Copyable, @unchecked Sendable {
 public struct Atomic<Value>: ~Copyable {}
 
 extension Atomic where Value == UInt {
-    public func exchange(_ desired: consuming Value, ordering: AtomicUpdateOrdering) -> Value { fatalError() }
+    public func exchange(_ desired: consuming Value, ordering: AtomicUpdateOrdering) -> Value {}
 }
 
 public struct AtomicUpdateOrdering {
-    public static var acquiring: Self { fatalError() }
+    public static var acquiring: Self {}
 }
