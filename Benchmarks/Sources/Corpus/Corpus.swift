@@ -108,7 +108,7 @@ import Foundation
                 Self.show(printsReports ? failure.report : "  \(failure.headline)")
             }
 
-            // As with the trait, half of the seeds must have evidence.
+            // Half of the seeds must have evidence, as with the trait.
             hasPassed = hasPassed && failures.allSatisfy(\.isInconclusive) && failures.count * 2 <= seeds.count
         }
         return hasPassed

@@ -218,7 +218,7 @@ extension World {
         }
     }
 
-    /// Returns the state of an active fault, or the final state of one that needs evidence.
+    /// Returns a fault's state. An ended fault only has a state if it needs evidence.
     func faultState(_ id: FaultID) -> FaultState? {
         if let fault = cluster.faults[id] {
             return fault.isPart ? nil : cluster.state(of: fault)

@@ -50,7 +50,7 @@ final class ExamCaseRun {
     private var rival: Rival?
     /// The locks that were held before the program started.
     private var foreignLocks: Set<ClusterInspector.HeldLock> = []
-    /// The changes of watched keys that the exam has yet to make.
+    /// The exam's pending changes to watched keys.
     private var edits: [ValueChange.Edit] = []
     private var isQueryingState = false
     private var hasStateCommandFailed = false

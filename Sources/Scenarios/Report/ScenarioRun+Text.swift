@@ -28,7 +28,7 @@ extension ScenarioRun: CustomStringConvertible {
         return lines.joined(separator: "\n")
     }
 
-    /// What led to the failure: the events of the simulated clients, the timeline of the command, or both.
+    /// The history of a failure: the simulated clients' events, the command's timeline, or both.
     private var historyLines: [String] {
         let end = violations.first?.at ?? duration
         var commandLines: [String] = []

@@ -265,7 +265,7 @@ final class TaskScheduler: TaskExecutor, @unchecked Sendable {
                 run(entry, on: actor)
             }
 
-            // As in `add`, a task that has only enqueued itself again continues at once.
+            // A task that has only enqueued itself again continues immediately, as in `add`.
             if let id = entry.task?.id, actor.jobs.last?.task?.id == id {
                 actor.jobs.insert(actor.jobs.removeLast(), at: 0)
                 return orderedJobs.insert(.actor(actor), at: 0)
@@ -318,7 +318,7 @@ final class TaskScheduler: TaskExecutor, @unchecked Sendable {
         onRealSleep = { _ in }
         onUnknownTask = {}
 
-        // Actors must become idle. Otherwise one that outlives the run would be blocked for ever.
+        // An actor may outlive the run, and would block forever unless it becomes idle.
         whileActive {
             for _ in 0..<(capturesUnstructuredTasks ? Self.maxJobsToClose : 0) {
                 guard let job = orderedJobs.popLast() ?? runnable.popLast() else { break }

@@ -110,7 +110,7 @@ final class ClientConnection {
     private func awaitDelivery(of number: UInt64?) {
         guard journal.details != nil else { return }
 
-        // Of pipelined requests, only the last one is followed.
+        // Only the last pipelined request is tracked.
         undelivered?.awaitsDelivery = false
         undelivered = number.flatMap(journal.record)?.details
         undelivered?.awaitsDelivery = true

@@ -2,7 +2,7 @@
 
 /// One end of a TCP connection on the `ClientNetwork`. Its events reach the other end in order.
 ///
-/// As in `TCPNetwork`, it sends nothing new after a loss until a retransmission has been acknowledged.
+/// It sends nothing new after a loss until a retransmission has been acknowledged, as in `TCPNetwork`.
 final class VirtualSocket {
     enum Event {
         case connected(from: VirtualAddress)

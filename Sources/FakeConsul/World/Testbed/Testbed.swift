@@ -63,7 +63,7 @@ package class Testbed {
         return try driver.world.perform(operation)
     }
 
-    /// Returns the state of an active fault, or the final state of one that needs evidence.
+    /// Returns a fault's state. An ended fault only has a state if it needs evidence.
     package func faultState(_ id: FaultID) -> FaultState? {
         driver.world.faultState(id)
     }
