@@ -294,7 +294,7 @@ final class ExamCaseRun {
 
         let path = Client.path(of: lock.key)
         let request = testbed.journal.requests(after: lastRequest).last {
-            $0.path == path && $0.query.contains("acquire=")
+            $0.path == path && $0.isAcquire
         }
         rival = Rival(for: lock, query: request?.query ?? "", on: testbed, agent: agent)
     }

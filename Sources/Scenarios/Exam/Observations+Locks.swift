@@ -68,7 +68,7 @@ extension Observations {
     var lostLock: Measurement? {
         guard let (lock, lost) = lockLoss else {
             let usesLocks =
-                resources.contains { !$0.found.locks.isEmpty } || requests.contains { $0.query.contains("acquire=") }
+                resources.contains { !$0.found.locks.isEmpty } || requests.contains { $0.isAcquire }
             guard usesLocks, faults.contains(where: { $0.action.isFailure(.sessionGone) }) else { return nil }
             return Measurement(
                 gap: "the program held no lock when its session was invalidated: make it hold one longer"
@@ -203,6 +203,6 @@ extension Observations {
 extension JournalEntry {
     /// True for KV writes other than acquiring or releasing a lock.
     fileprivate var isWork: Bool {
-        !isRead && path.hasPrefix("/v1/kv/") && !query.contains("acquire=") && !query.contains("release=")
+        !isRead && path.hasPrefix("/v1/kv/") && !isAcquire && !query.contains("release=")
     }
 }

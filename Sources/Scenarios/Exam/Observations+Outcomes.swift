@@ -62,7 +62,7 @@ extension Observations {
         let next = acquisitions.first { $0.at > faultWindow.upperBound }?.at
 
         if baselineRequests.isEmpty, !hasForeignLocks {
-            return requests.first { $0.query.contains("acquire=") }?.key.map { ($0, acquisitions.first?.at) }
+            return requests.first { $0.isAcquire }?.key.map { ($0, acquisitions.first?.at) }
         }
 
         // A program that takes a lock for each job only has to take one again.
@@ -102,7 +102,7 @@ extension Observations {
             return later.contains { $0.path == renew + lock.session }
         }
 
-        let contends = { (request: JournalEntry) in request.query.contains("acquire=") && request.key == lock.key }
+        let contends = { (request: JournalEntry) in request.isAcquire && request.key == lock.key }
         let known = Set(baselineRequests.filter(contends).map(\.query))
         let attempts = later.filter(contends)
         return attempts.allSatisfy { known.contains($0.query) } || attempts.contains { $0.query.contains(lock.session) }
@@ -116,7 +116,7 @@ extension Observations {
         }
 
         let since = lockIsFreeAt ?? faultWindow?.upperBound ?? start
-        guard let attempt = requests.last(where: { $0.at > since && $0.query.contains("acquire=") && $0.key == key })
+        guard let attempt = requests.last(where: { $0.at > since && $0.isAcquire && $0.key == key })
         else {
             return "it does not try to reacquire \(key)"
         }

@@ -214,6 +214,8 @@ extension JournalEntry {
     var lookup: Lookup? { Lookup(method: method, path: path, query: query) }
     /// The key or prefix of a KV request; nil for other requests.
     var key: String? { path.hasPrefix("/v1/kv/") ? Lookup.decode(path.dropFirst("/v1/kv/".count)) : nil }
+    /// True for an attempt to acquire a lock.
+    var isAcquire: Bool { query.contains("acquire=") }
     var isRead: Bool { method == "GET" || method == "DNS" }
     var isHeartbeat: Bool { ["pass", "warn", "fail", "update"].contains { path.hasPrefix("/v1/agent/check/" + $0) } }
 
