@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: MIT
 """Compares fake-consul with a real Consul, and prints the table of README.md. Needs Linux and wrk.
 
-The agents take turns, so other load on the machine affects them alike. The table shows medians.
+The agents are measured alternately, so other load on the machine affects them alike. The table shows medians.
 """
 
 import argparse
@@ -26,11 +26,11 @@ LOADS = {
 }
 
 
-def medians(turns, measure, subjects):
-    """Measures each subject once per turn, and returns the median of each."""
+def medians(rounds, measure, subjects):
+    """Measures each subject once per round, and returns the median of each."""
     results = [[] for _ in subjects]
     order = list(zip(subjects, results))
-    for _ in range(turns):
+    for _ in range(rounds):
         for subject, own in order:
             own.append(measure(subject))
         # Alternating the order cancels out a steady change in the machine's speed.
@@ -142,7 +142,7 @@ def parse_options():
     parser.add_argument("release", type=existing_path, help="a release build of fake-consul")
     parser.add_argument("consul", type=existing_path, help="a real Consul")
     parser.add_argument(
-        "--turns", type=positive, default=5, help="measurements per value (default: 5)"
+        "--rounds", type=positive, default=5, help="measurements per value (default: 5)"
     )
     parser.add_argument(
         "--seconds", type=positive, default=2, help="duration of each load (default: 2)"
@@ -168,12 +168,12 @@ def main():
                 agent.put("/v1/agent/service/register", json.dumps(service))
 
         for name, request in LOADS.items():
-            rates = medians(options.turns, lambda each: each.rate(request, options.seconds), agents)
+            rates = medians(options.rounds, lambda each: each.rate(request, options.seconds), agents)
             print_row(f"{name}, requests per second", rates)
 
     print_row("Memory of an idle agent, MiB", sizes)
-    # Starts are short and noisy, so they get more turns.
-    times = medians(3 * options.turns, start_milliseconds, binaries)
+    # Starts are short and noisy, so they get more rounds.
+    times = medians(3 * options.rounds, start_milliseconds, binaries)
     print_row("Start until the first accepted write, ms", times)
 
 
