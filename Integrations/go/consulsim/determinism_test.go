@@ -236,6 +236,21 @@ func TestEachRunStartsFresh(t *testing.T) {
 	})
 }
 
+// Some caches stop their goroutines in a finalizer, which would use the run's channel from outside.
+func TestFinalizersDoNotRun(t *testing.T) {
+	Test(t, lenient, func(t *T) {
+		stop := make(chan bool, 2)
+		runtime.SetFinalizer(new([64]byte), func(*[64]byte) { stop <- true })
+		runtime.AddCleanup(new([64]byte), func(chan bool) { stop <- true }, stop)
+		runtime.AddCleanup(new([64]byte), func(int) {}, 0).Stop()
+		for range 3 {
+			runtime.GC()
+			time.Sleep(time.Second)
+		}
+		equal(t, len(stop), 0)
+	})
+}
+
 func TestGarbageIsCollected(t *testing.T) {
 	Test(t, lenient, func(t *T) {
 		var garbage atomic.Pointer[[]byte]

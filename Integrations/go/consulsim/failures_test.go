@@ -5,6 +5,7 @@ package consulsim
 import (
 	"context"
 	"errors"
+	"flag"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -17,6 +18,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -41,6 +43,8 @@ func TestFailures(t *testing.T) {
 			func(t *T) { start(t, "app", 0, func() { go func() { panic("boom") }() }); select {} }},
 		"exit": {`the process "app" exited with status 3 at .*\n.*consulsim.Restart`, nextLine(),
 			func(t *T) { start(t, "app", 0, func() { os.Exit(3) }); select {} }},
+		"signal": {`the process "app" was killed by a signal \(terminated\) from .*\n.*consulsim.Restart`, nextLine(),
+			func(t *T) { start(t, "app", 0, func() { syscall.Kill(os.Getpid(), syscall.SIGTERM) }); select {} }},
 		"fatal error": {"the run crashed at .*: fatal error: sync: unlock of unlocked mutex", nextLine(),
 			func(*T) { mu.Unlock() }},
 		"deadlock": {`did not return within 1h0m0s.*\n.*\(sync.Mutex.Lock\)`, nextLine(),
@@ -83,6 +87,29 @@ func TestErrorOfAProcess(t *testing.T) {
 		t.Process("app", t.Clients()[0], func(context.Context) error { return errors.New("no leader") })
 		time.Sleep(time.Second)
 	}, "failed", `the process "app" returned an error: no leader`)
+}
+
+func TestSecondRegistrationIsExplained(t *testing.T) {
+	var isRegistered atomic.Bool
+	for name, register := range map[string]func() error{
+		"handler": func() error { http.Handle("/health", http.NotFoundHandler()); return nil },
+		"flag":    func() error { flag.Bool("verbose", false, ""); return nil },
+		"error": func() error {
+			if isRegistered.Swap(true) {
+				return errors.New("duplicate metrics collector registration attempted")
+			}
+			return nil
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			expect(t, lenient, func(t *T) {
+				t.Process("app", t.Clients()[0], func(context.Context) error { return register() })
+				time.Sleep(time.Second)
+				t.Inject(fakeconsul.Restart("app"))
+				time.Sleep(time.Minute)
+			}, "failed", "share global variables")
+		})
+	}
 }
 
 // These never continue, so the limit can be short.

@@ -3,6 +3,7 @@
 package consulsim
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -34,17 +35,21 @@ type network struct {
 	escapes []escape
 	// datagramStacks holds the first sender to each address, in case that turns out to be outside.
 	datagramStacks map[netip.AddrPort][]byte
+	// machines holds the simulator's address for each private address.
+	machines map[netip.Addr]netip.Addr
 }
 
 func (n *network) init() {
 	n.sockets, n.datagramStacks = map[int]*socket{}, map[netip.AddrPort][]byte{}
+	n.machines = map[netip.Addr]netip.Addr{}
 }
 
-// open announces a socket to the simulator.
-func (n *network) open(s *socket, kind string, address netip.AddrPort) {
+// open announces a socket to the simulator, and returns its number.
+func (n *network) open(s *socket, kind string, address netip.AddrPort) (number int) {
 	n.lastNumber++
-	s.number, n.sockets[n.lastNumber] = n.lastNumber, s
-	n.actions = append(n.actions, action{Action: kind, Socket: s.number, Process: s.owner.Name}.at(address))
+	n.sockets[n.lastNumber] = s
+	n.actions = append(n.actions, action{Action: kind, Socket: n.lastNumber, Process: s.owner.Name}.at(address))
+	return n.lastNumber
 }
 
 // bind starts to receive connections or datagrams at the socket's local address.
@@ -64,7 +69,13 @@ func (n *network) bind(s *socket) error {
 	if s.isUDP {
 		kind = "bind"
 	}
-	n.open(s, kind, s.local)
+	s.number = n.open(s, kind, s.local)
+
+	// Processes translate the private address when they send to it, but Consul's checks don't.
+	host, private := s.owner.agent.Host, n.privateAddress(s.owner.agent.Host)
+	if !s.remote.IsValid() && private != host && (s.local.Addr() == anyHost || s.local.Addr() == host) {
+		s.privateNumber = n.open(s, kind, netip.AddrPortFrom(private, s.local.Port()))
+	}
 	n.listeners = append(n.listeners, s)
 	n.escapes = slices.DeleteFunc(n.escapes, func(e escape) bool { return s.serves(e.address) })
 	return nil
@@ -158,15 +169,34 @@ func (p *incarnation) sourceAddress(peer netip.Addr) netip.Addr {
 	return p.agent.Host
 }
 
+// InterfaceAddress returns the address of the machine's interface eth0.
+func (p *incarnation) InterfaceAddress() netip.Addr {
+	p.run.mu.Lock()
+	defer p.run.mu.Unlock()
+	return p.run.privateAddress(p.agent.Host)
+}
+
+// privateAddress returns a second address for a machine with a loopback address, which programs skip when they look for
+// their own. That of 127.0.0.4 is 10.127.0.4.
+func (n *network) privateAddress(host netip.Addr) netip.Addr {
+	if !host.Is4() || !host.IsLoopback() {
+		return host
+	}
+	bytes := host.As4()
+	private := netip.AddrFrom4([4]byte{10, 127 + bytes[1], bytes[2], bytes[3]})
+	n.machines[private] = host
+	return private
+}
+
 // canonical returns the address in the simulator's terms. A machine's IPv6 loopback is the same as its IPv4 loopback.
-func canonical(address netip.AddrPort, unspecified netip.Addr) netip.AddrPort {
+func (n *network) canonical(address netip.AddrPort, unspecified netip.Addr) netip.AddrPort {
 	switch host := address.Addr().Unmap(); {
 	case !host.IsValid() || host.IsUnspecified():
 		return netip.AddrPortFrom(unspecified, address.Port())
 	case host == netip.IPv6Loopback():
 		return netip.AddrPortFrom(localhost, address.Port())
 	default:
-		return netip.AddrPortFrom(host, address.Port())
+		return netip.AddrPortFrom(cmp.Or(n.machines[host], host), address.Port())
 	}
 }
 
@@ -177,7 +207,7 @@ func (p *incarnation) Dial(ctx context.Context, isUDP bool, remote netip.AddrPor
 	defer r.mu.Unlock()
 
 	s := p.newSocket(isUDP)
-	s.remote = canonical(remote, localhost)
+	s.remote = r.canonical(remote, localhost)
 	if isUDP {
 		// This sends nothing. It is also the usual way to find the machine's own address.
 		s.local = netip.AddrPortFrom(p.sourceAddress(s.remote.Addr()), 0)
@@ -185,7 +215,7 @@ func (p *incarnation) Dial(ctx context.Context, isUDP bool, remote netip.AddrPor
 	}
 
 	s.stack = debug.Stack()
-	r.open(s, "connect", s.remote)
+	s.number = r.open(s, "connect", s.remote)
 	defer context.AfterFunc(ctx, s.wake)()
 	for !s.isConnected && s.pendingErr == nil && ctx.Err() == nil {
 		s.changed.Wait()
@@ -207,7 +237,7 @@ func (p *incarnation) Listen(isUDP bool, local netip.AddrPort) (any, error) {
 	defer p.run.mu.Unlock()
 
 	s := p.newSocket(isUDP)
-	s.local = canonical(local, anyHost)
+	s.local = p.run.canonical(local, anyHost)
 	if host := s.local.Addr(); host != anyHost && !host.IsLoopback() && host != p.agent.Host {
 		return nil, syscall.EADDRNOTAVAIL
 	}

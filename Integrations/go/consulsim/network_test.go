@@ -210,6 +210,65 @@ func TestCheckReachesListener(t *testing.T) {
 	})
 }
 
+// Frameworks register the first private address that they find, with a check on it.
+func TestInterfaces(t *testing.T) {
+	for name, listensOnAll := range map[string]bool{"all addresses": true, "its own address": false} {
+		t.Run(name, func(t *testing.T) {
+			Test(t, Config{Clients: 2}, func(t *T) {
+				var listener atomic.Value
+				for i, agent := range t.Clients() {
+					start(t, "web-"+agent.Name, i, func() {
+						host := privateAddress(t)
+						l, err := net.Listen("tcp", map[bool]string{false: host}[listensOnAll]+":8080")
+						check(t, err)
+						listener.Store(l)
+						_, err = request("PUT", "http://"+host+":8500/v1/agent/service/register", fmt.Sprintf(
+							`{"Name": "web", "Address": %q, "Check": {"HTTP": "http://%[1]s:8080", "Interval": "5s"}}`, host))
+						check(t, err)
+						http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, agent.Name) }))
+					})
+				}
+				passing := func() []Instance {
+					return slices.DeleteFunc(t.Committed().Instances("web"), func(i Instance) bool { return !i.Passing })
+				}
+
+				t.Eventually("both are healthy", 10*time.Second, func() bool { return len(passing()) == 2 })
+				for _, instance := range passing() {
+					name, err := request("GET", "http://"+instance.Host+":8080", "")
+					check(t, err)
+					equal(t, name, instance.Node)
+				}
+				check(t, listener.Load().(net.Listener).Close())
+				t.Eventually("one is unhealthy", 10*time.Second, func() bool { return len(passing()) == 1 })
+				t.Inject(fakeconsul.Crash("web-" + passing()[0].Node))
+				t.Eventually("both are unhealthy", 10*time.Second, func() bool { return len(passing()) == 0 })
+			})
+		})
+	}
+}
+
+func privateAddress(t *T) string {
+	eth0, err := net.InterfaceByName("eth0")
+	check(t, err)
+	own, err := eth0.Addrs()
+	check(t, err)
+	all, err := net.InterfaceAddrs()
+	check(t, err)
+	equal(t, fmt.Sprint(all), fmt.Sprintf("[127.0.0.1/8 %v]", own[0]))
+
+	address := own[0].(*net.IPNet).IP
+	equal(t, address.IsPrivate(), true)
+	return address.String()
+}
+
+func TestReverseLookupIgnoresTheRealMachine(t *testing.T) {
+	Test(t, lenient, func(t *T) {
+		names, err := net.LookupAddr("127.0.0.1")
+		check(t, err)
+		equal(t, fmt.Sprint(names), "[localhost]")
+	})
+}
+
 func TestDNS(t *testing.T) {
 	config := Config{Clients: 2, Instances: map[string]int{"web": 2}, Hosts: map[string]string{"consul": "localhost", "Other": "c2"}}
 	Test(t, config, func(t *T) {
@@ -291,12 +350,32 @@ func TestProcessesShareNoHTTP2Connection(t *testing.T) {
 	})
 }
 
+// Other clients than net/http have global pools too. Their requests would go to the agent of another machine.
+func TestConnectionOfAnotherProcess(t *testing.T) {
+	expect(t, lenient, func(t *T) {
+		pool := make(chan net.Conn)
+		start(t, "first", 0, func() {
+			conn, err := net.Dial("tcp", "localhost:8500")
+			check(t, err)
+			pool <- conn
+		})
+		start(t, "second", 1, func() { (<-pool).Read(make([]byte, 1)) })
+		time.Sleep(time.Second)
+	}, "failed", `network_test.go:\d+ used a connection of the process "first" in the process "second"`)
+}
+
 func TestAgentGetsNewAddress(t *testing.T) {
 	Test(t, lenient, func(t *T) {
 		old := t.Clients()[1].Addr
 		t.Inject(fakeconsul.Restart("c2").With("wipe_data", true).With("new_address", true))
 		t.Eventually("a new address", time.Minute, func() bool { return t.Clients()[1].Addr != old })
 		_, err := request("GET", "http://"+t.Clients()[1].Addr+"/v1/agent/self", "")
+		check(t, err)
+
+		var host atomic.Value
+		start(t, "app", 1, func() { host.Store(privateAddress(t)) })
+		time.Sleep(time.Second)
+		_, err = request("GET", fmt.Sprintf("http://%s:8500/v1/agent/self", host.Load()), "")
 		check(t, err)
 	})
 }

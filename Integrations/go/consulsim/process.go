@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"sync"
@@ -15,6 +16,17 @@ import (
 
 // firstPID is above the limit of Linux, so no real process can be mistaken for a simulated one.
 const firstPID = 5_000_000
+
+const sharedGlobals = "The processes of a run share global variables, which also survive a restart."
+
+// secondRegistration matches the errors of global registries, such as those of flag, net/http, expvar and Prometheus.
+var secondRegistration = regexp.MustCompile(
+	`(?i)duplicate.*regist|already registered|multiple registrations|called twice|redefined|conflicts with pattern|reuse of`)
+
+// fatalSignals end a Go program that doesn't handle them.
+var fatalSignals = []syscall.Signal{
+	syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGABRT, syscall.SIGKILL, syscall.SIGTERM,
+}
 
 // A Process is a process of your application, which faults can freeze, kill and restart.
 type Process struct {
@@ -66,7 +78,10 @@ func (t *T) Process(name string, on Agent, main func(ctx context.Context) error,
 	}
 	request := object{"op": "process", "name": name, "agent": on.Name}
 	if p.restart != "" {
-		request["restart"], request["restart_delay"] = p.restart, p.restartDelay.String()
+		request["restart"] = p.restart
+	}
+	if p.restart != "" && p.restart != RestartNever {
+		request["restart_delay"] = p.restartDelay.String()
 	}
 
 	r.mu.Lock()
@@ -160,9 +175,15 @@ type incarnation struct {
 	cancel     context.CancelFunc
 
 	// The run's mutex guards these.
-	state           string
-	isTerminating   bool
-	signalReceivers []chan<- os.Signal
+	state          string
+	isTerminating  bool
+	signalHandlers []signalHandler
+}
+
+// A signalHandler is a call of signal.Notify.
+type signalHandler struct {
+	receiver chan<- os.Signal
+	signals  []os.Signal // empty for all
 }
 
 // caller returns the process of the calling goroutine, or nil if that is not part of the run.
@@ -202,7 +223,7 @@ func (p *incarnation) spawn(f func()) {
 
 func (p *incarnation) runMain() {
 	if err := p.main(p.ctx); err != nil {
-		p.exit(1, "returned an error", fmt.Sprintf("returned an error: %v", err))
+		p.exit(1, "returned an error", fmt.Sprintf("returned an error: %v%s", err, p.advice(err)))
 	}
 	if p.restart == "" {
 		<-p.ctx.Done()
@@ -213,14 +234,53 @@ func (p *incarnation) runMain() {
 // terminate delivers SIGTERM. The caller must hold the run's mutex.
 func (p *incarnation) terminate() {
 	p.isTerminating = true
-	for _, receiver := range p.signalReceivers {
-		select {
-		case receiver <- syscall.SIGTERM:
-		default:
-		}
-	}
+	p.handle(syscall.SIGTERM)
 	// Canceling calls context.AfterFunc's functions, which must belong to the process.
 	p.spawn(p.cancel)
+}
+
+// handle passes a signal to the process's handlers, and returns false if it has none. The caller must hold the run's mutex.
+func (p *incarnation) handle(signal os.Signal) bool {
+	var notified []chan<- os.Signal
+	for _, h := range p.signalHandlers {
+		if (len(h.signals) == 0 || slices.Contains(h.signals, signal)) && !slices.Contains(notified, h.receiver) {
+			notified = append(notified, h.receiver)
+			select {
+			case h.receiver <- signal:
+			default:
+			}
+		}
+	}
+	return len(notified) > 0
+}
+
+// Kill implements syscall.Kill. A process can reach only itself.
+func (p *incarnation) Kill(pid int, signal syscall.Signal) error {
+	// Unlike os.Getpid, syscall.Getpid returns the real PID. 0 is the caller's process group.
+	if pid != p.pid && pid != syscall.Getpid() && pid != 0 {
+		return syscall.ESRCH
+	}
+
+	p.run.mu.Lock()
+	isHandled := signal == 0 || signal != syscall.SIGKILL && p.handle(signal)
+	p.run.mu.Unlock()
+	if !isHandled && slices.Contains(fatalSignals, signal) {
+		reason := fmt.Sprintf("was killed by a signal (%v) from %s", signal, callers().place())
+		p.exit(128+int(signal), reason, reason)
+	}
+	return nil
+}
+
+// advice explains a panic or an error that only occurs because processes share global variables. Otherwise, it is empty.
+func (p *incarnation) advice(problem any) string {
+	p.run.mu.Lock()
+	hasOthers := len(p.run.incarnations) > 2 // The test has one too.
+	p.run.mu.Unlock()
+
+	if !hasOthers || !secondRegistration.MatchString(fmt.Sprint(problem)) {
+		return ""
+	}
+	return "\n" + sharedGlobals + " Register that once, before t.Process, or create a registry in the process."
 }
 
 // exit ends the process, or fails the run if the process must not exit. It doesn't return.
@@ -252,7 +312,7 @@ func (p *incarnation) Exit(status int) {
 func (p *incarnation) Panic(value any) {
 	frames := callers()
 	place := frames.place()
-	p.run.fail("panic at "+place, fmt.Sprintf("%v panicked at %s: %v%s", p, place, value, frames.excerpt()))
+	p.run.fail("panic at "+place, fmt.Sprintf("%v panicked at %s: %v%s%s", p, place, value, p.advice(value), frames.excerpt()))
 	select {}
 }
 
@@ -269,16 +329,12 @@ func (p *incarnation) Key() string { return strconv.Itoa(p.pid) + " " }
 func (p *incarnation) Notify(receiver chan<- os.Signal, signals []os.Signal) {
 	p.run.mu.Lock()
 	defer p.run.mu.Unlock()
-
-	wantsSIGTERM := len(signals) == 0 || slices.Contains(signals, os.Signal(syscall.SIGTERM))
-	if wantsSIGTERM && !slices.Contains(p.signalReceivers, receiver) {
-		p.signalReceivers = append(p.signalReceivers, receiver)
-	}
+	p.signalHandlers = append(p.signalHandlers, signalHandler{receiver, slices.Clone(signals)})
 }
 
 // StopNotify implements signal.Stop.
 func (p *incarnation) StopNotify(receiver chan<- os.Signal) {
 	p.run.mu.Lock()
 	defer p.run.mu.Unlock()
-	p.signalReceivers = slices.DeleteFunc(p.signalReceivers, func(c chan<- os.Signal) bool { return c == receiver })
+	p.signalHandlers = slices.DeleteFunc(p.signalHandlers, func(h signalHandler) bool { return h.receiver == receiver })
 }

@@ -143,6 +143,40 @@ func TestHandlersOfSeveralProcessesMayExit(t *testing.T) {
 	})
 }
 
+func TestProcessSignalsItself(t *testing.T) {
+	for name, send := range map[string]func() error{
+		"syscall.Kill": func() error { return syscall.Kill(syscall.Getpid(), syscall.SIGINT) },
+		"os.Process": func() error {
+			self, err := os.FindProcess(os.Getpid())
+			return errors.Join(err, self.Signal(os.Interrupt))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			Test(t, lenient, func(t *T) {
+				app := t.Process("app", t.Clients()[0], func(context.Context) error {
+					signals := make(chan os.Signal, 1)
+					signal.Notify(signals, syscall.SIGHUP)
+					signal.Notify(signals, os.Interrupt)
+					check(t, send())
+					equal(t, <-signals, os.Interrupt)
+					check(t, syscall.Kill(os.Getpid(), syscall.SIGUSR1)) // Go ignores this one.
+					is(t, syscall.Kill(os.Getppid(), 0), syscall.ESRCH)
+
+					time.Sleep(time.Minute)
+					signal.Stop(signals)
+					check(t, send())
+					select {}
+				}, Restart(RestartNever, 0))
+
+				time.Sleep(time.Second)
+				equal(t, app.Running(), true)
+				time.Sleep(time.Minute)
+				equal(t, app.Running(), false)
+			})
+		})
+	}
+}
+
 func TestProcessIdentity(t *testing.T) {
 	Test(t, lenient, func(t *T) {
 		var identities PerProcess[string]

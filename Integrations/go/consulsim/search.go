@@ -23,8 +23,8 @@ const (
 	maxJobs        = 32
 	maxOutputLines = 40
 
-	advice = "Look for state outside the process, such as files, for goroutines that packages start in their " +
-		"initialization, and for maps with pointers as keys."
+	advice = "Look for state outside the process, such as files or metrics of CPU and memory, for goroutines that " +
+		"packages start in their initialization, and for maps with pointers as keys."
 )
 
 // A result is the outcome of a whole test.

@@ -4,6 +4,7 @@ package consulsim
 
 import (
 	"cmp"
+	"fmt"
 	"io"
 	"net"
 	"net/netip"
@@ -35,6 +36,7 @@ type socket struct {
 	changed *sync.Cond
 
 	number                      int
+	privateNumber               int // of a listener at its machine's private address, or 0
 	local, remote               netip.AddrPort
 	isConnected, isClosed       bool
 	readDeadline, writeDeadline time.Time
@@ -136,6 +138,10 @@ func (s *socket) Accept() (any, error) {
 }
 
 func (s *socket) Receive(p []byte) (int, netip.AddrPort, error) {
+	if err := s.checkReader(); err != nil {
+		return 0, netip.AddrPort{}, err
+	}
+
 	s.run.mu.Lock()
 	defer s.run.mu.Unlock()
 	if len(p) == 0 && !s.isUDP && !s.isClosed {
@@ -153,6 +159,21 @@ func (s *socket) Receive(p []byte) (int, netip.AddrPort, error) {
 	n := copy(p, s.input)
 	s.input = s.input[n:]
 	return n, s.remote, nil
+}
+
+// checkReader fails the run if a process reads from another one's connection, whose packets take the other's links.
+// Writes are allowed, because a global pool may close any TLS connection, and a global sink may send any metrics.
+func (s *socket) checkReader() error {
+	reader := caller()
+	if reader == nil || reader == s.owner || reader.Name == "" || s.owner.Name == "" {
+		return nil
+	}
+
+	action := fmt.Sprintf("used a connection of %v in %v", s.owner, reader)
+	if reader.Process == s.owner.Process {
+		action = fmt.Sprintf("used a connection of %v from before its restart", reader)
+	}
+	return reader.reject(action, sharedGlobals+" Create the client in the process.")
 }
 
 // Send never blocks, because the simulated network has no flow control. Without an address, it sends to the peer.
@@ -187,7 +208,7 @@ func (s *socket) sendDatagram(p []byte, to netip.AddrPort) (int, error) {
 		return 0, syscall.EMSGSIZE
 	}
 
-	to = canonical(to, localhost)
+	to = s.run.canonical(to, localhost)
 	if s.run.datagramStacks[to] == nil {
 		s.run.datagramStacks[to] = debug.Stack()
 	}
@@ -226,6 +247,10 @@ func (s *socket) close() {
 	s.isClosed = true
 	s.act(action{Action: "close"})
 	delete(s.run.sockets, s.number)
+	if s.privateNumber != 0 {
+		s.run.actions = append(s.run.actions, action{Action: "close", Socket: s.privateNumber})
+		delete(s.run.sockets, s.privateNumber)
+	}
 	s.run.listeners = slices.DeleteFunc(s.run.listeners, func(other *socket) bool { return other == s })
 	for _, unaccepted := range s.backlog {
 		unaccepted.close()

@@ -2,6 +2,8 @@
 
 package overlay
 
+import "runtime"
+
 // An Edit gives simulation tests one property that stock Go lacks.
 type Edit struct {
 	Reason string
@@ -62,6 +64,8 @@ var Edits = []Edit{
 		Test:   "TestSeedDecides/map",
 		changes: []change{
 			replace("runtime/rand.go", `globalRand\.state\.Init\(\*seed\)`, "simSeedHashes(seed); $0"),
+			// Go 1.26 has drawn the heap's address by then, except with -race. That must not change the keys.
+			{"runtime/alg.go", `\bbootstrapRand\(\)`, "simHashKey(i)", true},
 			prepend("runtime/rand.go", `rand`, "if simSeed != 0 { return simRandOfInstant() }"),
 		},
 	},
@@ -114,6 +118,14 @@ var Edits = []Edit{
 			{"runtime/proc.go", `\bif randomizeScheduler\b`, "if randomizeScheduler && simSeed == 0", true},
 		},
 	},
+	{
+		Reason: "A finalizer would run outside the simulation, where using a channel of the run is a fatal error.",
+		Test:   "TestFinalizersDoNotRun",
+		changes: []change{
+			prepend("runtime/mfinal.go", `SetFinalizer`, "if finalizer != nil && simBubble() != nil { return }"),
+			prepend("runtime/mcleanup.go", `AddCleanup\[T, S any\]`, "if simBubble() != nil { return Cleanup{} }"),
+		},
+	},
 
 	// Processes
 
@@ -162,6 +174,15 @@ var Edits = []Edit{
 		},
 	},
 	{
+		Reason: "Programs shut down by sending themselves a signal, which must not reach a real process.",
+		Test:   "TestProcessSignalsItself",
+		changes: []change{
+			replace(killFile(), `func Kill\(pid int, (\w+) Signal\) \(err error\) \{`,
+				"$0 if p := simProcess(); p != nil { return p.Kill(pid, $1) };"),
+			prepend("os/exec_unix.go", `findProcess`, "if simProcess() != nil { return newPIDProcess(pid), nil }"),
+		},
+	},
+	{
 		Reason: "A subprocess would run in real time, and could reach a real agent.",
 		Test:   "TestFailures/subprocess",
 		changes: []change{
@@ -205,6 +226,15 @@ var Edits = []Edit{
 			prepend("net/conf.go", `\(c \*conf\) lookupOrder`, "if simIsRunning() { return hostLookupFilesDNS, simDNSConfig }"),
 			prepend("net/dnsclient_unix.go", `getSystemDNSConfig`, "if simIsRunning() { return simDNSConfig }"),
 			prepend("net/hosts.go", `lookupStaticHost`, "if p := simProcess(); p != nil { return p.LookupHost(host), host }"),
+			prepend("net/hosts.go", `lookupStaticAddr`, "if simIsRunning() { return simLookupAddr(addr) }"),
+		},
+	},
+	{
+		Reason: "Programs register an address of their interfaces, which must be that of their simulated machine.",
+		Test:   "TestInterfaces",
+		changes: []change{
+			{"net/interface.go", `\binterfaceTable\(`, "simInterfaces(", true},
+			{"net/interface.go", `\binterfaceAddrTable\(`, "simInterfaceAddrs(", true},
 		},
 	},
 	{
@@ -224,6 +254,14 @@ var Edits = []Edit{
 			prepend("net/http/h2_bundle.go", `http2authorityAddr`, "defer func() { addr = simProcessKey() + addr }()"),
 		},
 	},
+}
+
+// killFile returns the file that declares syscall.Kill.
+func killFile() string {
+	if runtime.GOOS == "darwin" {
+		return "syscall/syscall_darwin.go"
+	}
+	return "syscall/zsyscall_" + runtime.GOOS + "_" + runtime.GOARCH + ".go"
 }
 
 // foundation declares what the edits have in common. The files in _std don't compile without it.

@@ -17,6 +17,7 @@ var simDNSConfig = &dnsConfig{servers: []string{"127.0.0.1:53"}, ndots: 1, timeo
 
 type simHooks interface {
 	Key() string
+	InterfaceAddress() netip.Addr
 	LookupHost(name string) []string
 	Dial(ctx context.Context, isUDP bool, remote netip.AddrPort) (any, error)
 	Listen(isUDP bool, local netip.AddrPort) (any, error)
@@ -54,6 +55,43 @@ func simProcessKey() string {
 func simReject(network string) error {
 	if owner, ok := runtime.SimOwner().(interface{ RejectSocket(string) error }); ok {
 		return owner.RejectSocket(network)
+	}
+	return nil
+}
+
+// simInterfaces returns all interfaces, of which the caller picks the one with the index.
+func simInterfaces(index int) ([]Interface, error) {
+	p := simProcess()
+	if p == nil {
+		return interfaceTable(index)
+	}
+
+	mac := append(HardwareAddr{2, 0}, p.InterfaceAddress().AsSlice()[:4]...)
+	return []Interface{
+		{Index: 1, MTU: 65536, Name: "lo", Flags: FlagUp | FlagRunning | FlagLoopback},
+		{Index: 2, MTU: 1500, Name: "eth0", Flags: FlagUp | FlagRunning | FlagBroadcast | FlagMulticast, HardwareAddr: mac},
+	}, nil
+}
+
+// simInterfaceAddrs returns the addresses of one interface, or with nil, those of all.
+func simInterfaceAddrs(ifi *Interface) (addrs []Addr, _ error) {
+	p := simProcess()
+	if p == nil {
+		return interfaceAddrTable(ifi)
+	}
+
+	for i, address := range []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1}), p.InterfaceAddress()} {
+		if ifi == nil || ifi.Index == i+1 {
+			addrs = append(addrs, &IPNet{IP: ParseIP(address.String()), Mask: CIDRMask(8, address.BitLen())})
+		}
+	}
+	return addrs, nil
+}
+
+// simLookupAddr takes the place of /etc/hosts. The resolver asks the agent about other addresses.
+func simLookupAddr(address string) []string {
+	if address == "127.0.0.1" || address == "::1" {
+		return []string{"localhost"}
 	}
 	return nil
 }

@@ -76,6 +76,13 @@ func simSeedHashes(seed *[32]byte) {
 	}
 }
 
+func simHashKey(i int) uint64 {
+	if simSeed == 0 {
+		return bootstrapRand()
+	}
+	return simMix(simMix(simSeed) + uint64(i))
+}
+
 // simRandOfInstant returns a number that depends only on the seed and the virtual time. Maps must not draw from a
 // stream: the number of maps depends on caches, on the garbage collector and on -race, so it would shift the stream.
 //
