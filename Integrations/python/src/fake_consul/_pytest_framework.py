@@ -88,6 +88,9 @@ class PytestFramework(Framework):
             own.mkdir()
         if "recwarn" in self._item.fixturenames:
             warnings.showwarning = self._show_warning
+        # A program would parse pytest's arguments, unless a fixture has replaced them.
+        if sys.argv[1:] == list(self._config.invocation_params.args):
+            del sys.argv[1:]
 
         with self._capturing(folder), self._reporting_unraisable_exceptions():
             yield

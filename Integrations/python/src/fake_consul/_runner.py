@@ -6,7 +6,9 @@ from __future__ import annotations
 import os
 import random
 import shlex
+import socket
 import sys
+import time
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
@@ -88,6 +90,8 @@ def simulate(
     Raises `SimulationFailed` with the shrunk faults and a timeline, `InconclusiveError`, or
     `FakeConsulError` if the cluster can't start.
     """
+    _reject_monkey_patching()
+
     # Only simulation tests pay for these imports.
     from ._forking import usable_cores
     from ._template import Plan, search
@@ -97,6 +101,8 @@ def simulate(
         raise FakeConsulError("simulate() can't be called inside a simulation.")
     if isinstance(seeds, int):
         raise TypeError(f"seeds must be a collection, such as range({seeds}) or [{seeds}].")
+    if not isinstance(hosts or {}, Mapping):
+        raise TypeError('hosts must be a dictionary, such as {"consul": "localhost"}.')
     if not 0 < time_limit <= _MAX_TIME_LIMIT:
         raise ValueError("time_limit must be positive, and at most ten years.")
 
@@ -155,6 +161,16 @@ def _run_once(
         sim = Simulation(run)
         random.seed(run.seed)
         return run.execute(partial(body, sim), time_limit), run.scheduler.failure
+
+
+def _reject_monkey_patching() -> None:
+    for patched in (socket.socket, time.sleep):
+        library = str(getattr(patched, "__module__", "")).partition(".")[0]
+        if library in ("gevent", "eventlet"):
+            raise FakeConsulError(
+                f"{library} has patched the standard library, so it can't follow virtual time. "
+                "Run simulation tests without importing the module that applies the patches."
+            )
 
 
 def _default_framework(body: Body) -> Framework:

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import asyncio
+import inspect
 import math
 import os
 from collections.abc import Awaitable, Iterable, Mapping
@@ -135,8 +136,11 @@ class Simulation(Cluster):
 
         Raises `FakeConsulError` if the name is invalid or taken.
         """
-        if not callable(main):
-            raise TypeError("main must be a function, because it runs after each restart.")
+        _check_main(main)
+        if not isinstance(on, Agent):
+            raise TypeError(f"on must be an agent, such as sim.clients[0], not {on!r}.")
+        if not all(isinstance(text, str) for entry in (env or {}).items() for text in entry):
+            raise TypeError(f"env must have only strings, not {env!r}.")
         if name in self._run.starters:
             raise FakeConsulError(f"{name!r} is already the name of a process.")
 
@@ -344,6 +348,17 @@ class Simulation(Cluster):
 
     def _token(self) -> str:
         return str(self._run.description["token"])
+
+
+def _check_main(main: Callable[[Process], object]) -> None:
+    """With a restart policy, a `main` that can't be called would just exit again and again."""
+    if not callable(main):
+        raise TypeError("main must be a function, because it runs after each restart.")
+    try:
+        with suppress(ValueError):  # Some built-in functions have no signature.
+            inspect.signature(main, follow_wrapped=False).bind(None)
+    except TypeError:
+        raise TypeError("main must take one argument, the process: lambda _: run()") from None
 
 
 def _agent(fields: dict[str, Any]) -> Agent:

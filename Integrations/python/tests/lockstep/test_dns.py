@@ -145,6 +145,11 @@ async def test_declared_hosts_work_for_clients_and_health_checks(sim):
     assert socket.getfqdn("orders") == socket.getnameinfo((sim.agents["c2"].host, 1), 0)[0] == "c2"
 
 
+def test_hosts_must_be_a_dictionary():
+    with pytest.raises(TypeError, match="hosts must be a dictionary"):
+        simulate(lambda sim: None, hosts=["consul"])
+
+
 def test_a_host_needs_a_known_target():
     with pytest.raises(FakeConsulError, match="hosts.'orders'. is invalid.*c9"):
         simulate(lambda sim: None, hosts={"orders": "c9"})

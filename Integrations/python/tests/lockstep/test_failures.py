@@ -2,6 +2,7 @@
 """Every way in which a simulation test doesn't pass."""
 
 import asyncio
+import multiprocessing
 import os
 import re
 import signal
@@ -268,6 +269,9 @@ async def get(url):
         (lambda: subprocess.run(["true"]), "started a subprocess"),
         (lambda: os.system("true"), "started a subprocess"),
         (lambda: asyncio.create_subprocess_exec("true"), "started a subprocess"),
+        (lambda: os.execlp("true", "true"), "replaced itself with another program"),
+        (lambda: multiprocessing.Event().wait(0.1), "Use those of threading"),
+        (lambda: signal.sigwait([signal.SIGTERM]), "Use signal.signal"),
         (lambda: signal.alarm(1), "sends a signal"),
         (lambda: asyncio.BaseEventLoop().run_forever(), "ran an event loop"),
     ],
@@ -289,7 +293,7 @@ def spin():
         time.monotonic()
 
 
-@pytest.mark.parametrize("stall", [spin, lambda: os.read(os.pipe()[0], 1)])
+@pytest.mark.parametrize("stall", [spin, lambda: open(os.pipe()[0]).read()])
 def test_code_that_never_waits_is_reported(monkeypatch, stall):
     async def body(sim):
         monkeypatch.setattr(scheduler, "STALL_TIMEOUT", 0.2)

@@ -5,14 +5,16 @@ import asyncio
 import http.client
 import os
 import platform
+import sys
 import time
+from types import SimpleNamespace
 
 import httpx
 import psutil
 import pytest
 import requests
 
-from fake_consul import SimulationFailed, simulate
+from fake_consul import FakeConsulError, SimulationFailed, simulate
 
 
 @pytest.mark.consul_simulation(clients=2)
@@ -58,3 +60,17 @@ def test_a_process_can_describe_itself(sim):
     assert psutil.Process(os.getpid()) == psutil.Process()
     assert platform.platform()
     assert repr(time.monotonic) == "<built-in function monotonic>"
+
+
+@pytest.mark.parametrize("library", ["gevent", "eventlet"])
+def test_monkey_patching_is_rejected(monkeypatch, library):
+    monkeypatch.setattr(time, "sleep", SimpleNamespace(__module__=f"{library}.hub"))
+    with pytest.raises(FakeConsulError, match=f"{library} has patched the standard library"):
+        simulate(lambda sim: None)
+
+
+def test_the_event_loop_of_gevent_is_rejected(monkeypatch):
+    hub = SimpleNamespace(Hub=type("Hub", (), {}))
+    monkeypatch.setitem(sys.modules, "gevent.hub", hub)
+    with pytest.raises(SimulationFailed, match="used gevent"):
+        simulate(lambda sim: hub.Hub())

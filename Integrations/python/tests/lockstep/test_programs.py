@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: MIT
 """Ordinary programs: plain functions with their own loops, environments and signal handlers."""
 
+import _thread
 import asyncio
 import atexit
 import os
+import platform
+import runpy
 import signal
 import sys
 import threading
@@ -16,7 +19,7 @@ import pytest
 import requests
 import uvicorn
 
-from fake_consul import FakeConsulError
+from fake_consul import FakeConsulError, SimulationFailed, simulate
 
 simulation = pytest.mark.consul_simulation(servers=1, clients=1, allow_inconclusive=True)
 
@@ -49,6 +52,21 @@ async def with_loop():
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stop.set)
     await stop.wait()
     await asyncio.to_thread(deregister)
+
+
+def with_wakeup_descriptor():
+    reader, writer = os.pipe()
+    os.set_blocking(writer, False)
+    signal.signal(signal.SIGTERM, lambda *_: None)
+    assert signal.set_wakeup_fd(writer) == -1
+    assert os.read(reader, 1)[0] == signal.SIGTERM
+    deregister()
+
+
+def with_thread_that_joins_the_main_thread():
+    threading.Thread(target=lambda: threading.main_thread().join() or deregister()).start()
+    signal.signal(signal.SIGTERM, lambda *_: None)
+    signal.pause()
 
 
 def with_uvicorn():
@@ -85,6 +103,8 @@ def ignoring():
         (with_thread, True, True, 1),
         (with_loop, True, True, 0),
         (lambda: asyncio.run(with_loop()), True, True, 0),
+        (with_wakeup_descriptor, True, True, 0),
+        (with_thread_that_joins_the_main_thread, True, True, 0),
         (with_uvicorn, True, True, 0),
         (without_handler, True, False, 0),
         (ignoring, True, False, 30),
@@ -101,6 +121,83 @@ def test_a_graceful_restart_sends_sigterm(sim, program, graceful, deregisters, s
     assert round(time.monotonic() - start) == seconds
     assert bool(sim.committed.instances("api")) != deregisters
     sim.eventually("a restart", lambda: process.is_running, within=6)
+
+
+@simulation
+@pytest.mark.parametrize(
+    "interrupt",
+    [
+        _thread.interrupt_main,
+        lambda: signal.pthread_kill(threading.main_thread().ident, signal.SIGINT),
+        lambda: os.kill(0, signal.SIGINT),
+        lambda: os.killpg(os.getpgid(os.getpid()), signal.SIGINT),
+        lambda: os.killpg(os.getpgrp(), signal.SIGINT),
+    ],
+)
+def test_a_process_interrupts_only_itself(sim, interrupt):
+    def main(process):
+        threading.Timer(1, interrupt).start()
+        time.sleep(1000)
+
+    process = sim.process("worker", main, on=sim.clients[0], restart="never")
+    sim.eventually("an exit", lambda: not process.is_running, within=2)
+
+
+@simulation
+def test_a_process_has_the_name_of_its_machine(sim):
+    names = []
+    sim.process(
+        "worker", lambda _: names.extend([os.uname()[1], platform.node()]), on=sim.clients[0]
+    )
+    time.sleep(1)
+    assert names == ["c1", "c1"]
+
+
+@simulation
+def test_a_program_does_not_get_the_arguments_of_pytest(sim):
+    assert sys.argv[1:] == []
+
+
+@pytest.fixture
+def arguments(monkeypatch):
+    monkeypatch.setattr(sys, "argv", ["app", "--port=80"])
+
+
+@simulation
+def test_a_fixture_can_set_the_arguments(sim, arguments):
+    assert sys.argv[1:] == ["--port=80"]
+
+
+@simulation
+@pytest.mark.parametrize(
+    "mistake, text",
+    [
+        ({"main": deregister}, "main must take one argument"),
+        ({"on": "c1"}, "on must be an agent"),
+        ({"env": {"PORT": 80}}, "env must have only strings"),
+    ],
+)
+def test_an_invalid_process_is_rejected(sim, mistake, text):
+    with pytest.raises(TypeError, match=text):
+        sim.process("worker", **{"main": print, "on": sim.clients[0], **mistake}, restart="always")
+
+
+def test_a_process_that_is_killed_during_an_import_is_reported(tmp_path, monkeypatch):
+    (tmp_path / "slow_settings.py").write_text("import time\ntime.sleep(5)\n")
+    monkeypatch.syspath_prepend(tmp_path)
+
+    def kill_during(load):
+        def body(sim):
+            sim.process("web", lambda _: load("slow_settings"), on=sim.servers[0])
+            time.sleep(1)
+            sim.faults.restart("web", graceful=False)
+            time.sleep(10)
+
+        simulate(body, allow_inconclusive=True)
+
+    kill_during(runpy.run_module)
+    with pytest.raises(SimulationFailed, match="slow_settings.py:2 was still being imported"):
+        kill_during(__import__)
 
 
 @simulation

@@ -31,6 +31,7 @@ class Incarnation:
     state: ProcessState = ProcessState.RUNNING
     signal_handlers: dict[int, Any] = field(default_factory=dict)
     signal_count: int = 0
+    wakeup_descriptor: int = -1
     exit_handlers: list[partial[object]] = field(default_factory=list)
     pools: WeakKeyDictionary[ThreadPoolExecutor, ThreadPoolExecutor | None] = field(
         default_factory=WeakKeyDictionary

@@ -6,10 +6,11 @@ from __future__ import annotations
 import errno
 import ipaddress
 import itertools
+import os
 import socket
 import weakref
 from base64 import b64decode, b64encode
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from functools import lru_cache
 from typing import Any
@@ -40,6 +41,11 @@ def ip_address(text: str) -> str | None:
         return str(ipaddress.ip_address(text))
     except ValueError:
         return None
+
+
+def _file_identity(descriptor: int) -> tuple[int, int]:
+    status = os.fstat(descriptor)
+    return status.st_dev, status.st_ino
 
 
 def outside_cure(address: str) -> str:
@@ -78,6 +84,7 @@ class Network:
         self._domains = tuple("." + normalized(domain) for domain in run["dns_domains"])
         self._agent_ports = [run["agents"][0][key] for key in ("port", "dns_port")]
         self._endpoints: dict[int, Endpoint] = {}
+        self._pipes: set[tuple[int, int]] = set()
         self._actions: list[Json] = []
         self._numbers = itertools.count(1)
         self._free_ports = itertools.cycle(_FREE_PORTS)
@@ -102,6 +109,18 @@ class Network:
         # Later choices must not depend on the number of pieces in which a response has arrived.
         self.scheduler.random.seed(f"{self._seed} {self.scheduler.now} {self.outside.send_count}")
         return True
+
+    # Pipes
+
+    def add_pipe(self, ends: Iterable[int]) -> None:
+        self._pipes.update(map(_file_identity, ends))
+
+    def is_pipe(self, descriptor: int) -> bool:
+        """Returns true for a pipe that this run has created, even after `os.dup`."""
+        try:
+            return bool(self._pipes) and _file_identity(descriptor) in self._pipes
+        except OSError:
+            return False
 
     # Names
 

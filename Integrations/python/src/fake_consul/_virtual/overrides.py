@@ -6,6 +6,7 @@ from __future__ import annotations
 import asyncio
 import concurrent.futures
 import gc
+import multiprocessing
 import os
 import platform
 import queue
@@ -20,11 +21,22 @@ import uuid
 import warnings
 from collections.abc import Iterable, Mapping
 from concurrent.futures import ProcessPoolExecutor
+from multiprocessing import synchronize
 from multiprocessing.process import BaseProcess
 from types import BuiltinMethodType
 from typing import Any, Callable, Union
 
-from . import libraries, names, processes, references, resolvers, selector, sockets, threads
+from . import (
+    adapters,
+    descriptors,
+    libraries,
+    names,
+    processes,
+    references,
+    selector,
+    sockets,
+    threads,
+)
 from .current import current_process, current_run
 from .failures import is_users_function
 from .locks import Lock, RLock
@@ -41,6 +53,7 @@ _real_wrap_future = asyncio.wrap_future
 _real_jobs_as_completed = concurrent.futures.as_completed
 _real_seed = random.Random.seed
 _real_as_completed = asyncio.as_completed
+_real_init_semaphore: Callable[..., None] = synchronize.SemLock.__init__
 
 
 class _Function:
@@ -169,9 +182,19 @@ def _load_certificates(
         _real_load_certificates(context, cafile, *args, **named)
 
 
+def _init_semaphore(*args: Any, ctx: object) -> None:
+    """With the other start methods, even a `ThreadPool` would start a subprocess for cleanup."""
+    _real_init_semaphore(*args, ctx=multiprocessing.get_context("fork"))
+
+
 _subprocess = _rejected(
     "started a subprocess", "It would not follow virtual time. Replace it with a fake."
 )
+_exec = _rejected("replaced itself with another program", "Exit, and let sim.process restart it.")
+_shared_wait = _rejected(
+    "waited for an event or a condition of multiprocessing", "Use those of threading in this test."
+)
+_sigwait = _rejected("waited for a blocked signal", "Use signal.signal in this test.")
 _alarm = _rejected("set a timer that sends a signal", "Use a threading.Timer or a timeout.")
 _tls = _rejected("used TLS, which is not simulated", "Connect with http:// in this test.")
 
@@ -195,7 +218,18 @@ _FUNCTIONS: dict[tuple[Any, str], Callable[..., Any]] = {
     (signal, "alarm"): _alarm,
     (signal, "setitimer"): _alarm,
     (asyncio, "SelectorEventLoop"): Loop,
-    **{(os, name): _subprocess for name in ("system", "fork", "posix_spawn", "posix_spawnp")},
+    **{
+        (signal, name): _sigwait
+        for name in ("sigwait", "sigwaitinfo", "sigtimedwait")
+        if hasattr(signal, name)
+    },
+    **{
+        (os, name): _subprocess
+        for name in ("system", "fork", "forkpty", "posix_spawn", "posix_spawnp")
+    },
+    (os, "execv"): _exec,
+    (os, "execve"): _exec,
+    **descriptors.FUNCTIONS,
     **processes.FUNCTIONS,
     **names.FUNCTIONS,
     **selector.FUNCTIONS,
@@ -209,6 +243,8 @@ _METHODS: dict[tuple[type, str], Callable[..., Any]] = {
     (subprocess.Popen, "__init__"): _subprocess,
     (BaseProcess, "start"): _subprocess,
     (ProcessPoolExecutor, "submit"): _subprocess,
+    (synchronize.Condition, "wait"): _shared_wait,
+    (synchronize.SemLock, "__init__"): _init_semaphore,
     (asyncio.BaseEventLoop, "subprocess_exec"): _subprocess,
     (asyncio.BaseEventLoop, "subprocess_shell"): _subprocess,
     (ssl.SSLContext, "load_verify_locations"): _load_certificates,
@@ -271,7 +307,7 @@ def install(inherited: Mapping[str, str]) -> None:
             setattr(owner, name, _method(real, virtual))
     for (owner, name), attribute in _ATTRIBUTES.items():
         setattr(owner, name, attribute)
-    resolvers.install()
+    adapters.install()
     gc.freeze()
 
 

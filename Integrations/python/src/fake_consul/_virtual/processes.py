@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import _thread
 import asyncio
 import atexit
 import errno
@@ -12,6 +13,7 @@ import signal
 import sys
 import threading
 from collections.abc import Awaitable
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from typing import Any, Callable, NoReturn
@@ -28,6 +30,8 @@ __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 _IGNORED_BY_DEFAULT = (signal.SIGCHLD, signal.SIGCONT, signal.SIGPIPE, signal.SIGWINCH)
 # Their exit handlers would clean up after all processes.
 _INTERPRETER_MODULES = ("weakref", "logging", "multiprocessing.util")
+
+_UNAME = os.uname()
 
 _real_getsignal = signal.getsignal
 
@@ -79,6 +83,7 @@ def _run_async(main: Awaitable[object], process: Incarnation) -> None:
 def _finalize(process: Incarnation) -> None:
     for pool in list(process.pools):
         pool.shutdown()
+    current_thread().is_alive = False  # Other threads may be waiting for that.
     while others := [thread for thread in threading.enumerate()[1:] if not thread.daemon]:
         others[0].join()
 
@@ -144,6 +149,9 @@ def _handle(number: int) -> None:
     process, handler = current_process(), _getsignal(number)
     process.signal_count += 1
     if callable(handler):
+        if process.wakeup_descriptor >= 0:
+            with suppress(OSError):
+                os.write(process.wakeup_descriptor, bytes([number]))
         handler(int(number), sys._getframe())
     elif handler == signal.SIG_DFL and number not in _IGNORED_BY_DEFAULT:
         _exit(128 + number, signal.Signals(number).name)
@@ -167,8 +175,21 @@ def _signal(signalnum: int, handler: Any) -> Any:
     return previous
 
 
+def _set_wakeup_fd(descriptor: int, /, *, warn_on_full_buffer: bool = True) -> int:
+    process = current_process()
+    previous, process.wakeup_descriptor = process.wakeup_descriptor, descriptor
+    return previous
+
+
+def _interrupt_main(number: int = signal.SIGINT) -> None:
+    if callable(_getsignal(number)):
+        _kill(0, number)
+
+
 def _kill(pid: int, number: int) -> None:
+    """Each process is alone in its process group."""
     scheduler, caller = current_run().scheduler, current_thread()
+    pid = abs(pid) or caller.process.pid
     process = next((t.process for t in scheduler.threads if t.process.pid == pid), None)
     if process is None:
         raise os_error(errno.ESRCH)
@@ -201,15 +222,22 @@ def _environment_method(name: str) -> Callable[..., Any]:
 
 
 FUNCTIONS: dict[tuple[Any, str], Callable[..., Any]] = {
+    (_thread, "interrupt_main"): _interrupt_main,
     (atexit, "register"): _register_exit_handler,
     (atexit, "unregister"): _unregister_exit_handler,
     (os, "_exit"): _exit,
+    (os, "getpgid"): lambda pid: pid or current_process().pid,
+    (os, "getpgrp"): lambda: current_process().pid,
     (os, "getpid"): lambda: current_process().pid,
     (os, "getppid"): lambda: 1,
     (os, "kill"): _kill,
+    (os, "killpg"): _kill,
+    (os, "uname"): lambda: os.uname_result((_UNAME[0], current_process().node, *_UNAME[2:])),
     (signal, "getsignal"): _getsignal,
     (signal, "pause"): _pause,
-    (signal, "raise_signal"): lambda number: _kill(os.getpid(), number),
+    (signal, "pthread_kill"): lambda thread, number: _kill(0, number),
+    (signal, "raise_signal"): partial(_kill, 0),
+    (signal, "set_wakeup_fd"): _set_wakeup_fd,
     (signal, "signal"): _signal,
 }
 

@@ -12,6 +12,7 @@ import os
 import random
 import signal
 import threading
+import traceback
 from collections.abc import Awaitable, Iterator, Mapping
 from dataclasses import replace
 from functools import partial
@@ -29,7 +30,7 @@ from .loop import Loop
 from .network import Network
 from .outside import Allowlist
 from .processes import send_signal
-from .scheduler import DEADLOCK, SECOND, Scheduler, Thread, local
+from .scheduler import DEADLOCK, SECOND, Scheduler, Thread, escape, local
 from .tracking import GRACE_PERIOD, Tracker
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
@@ -279,7 +280,22 @@ class Run(Control):
             self.starters[name]()
         self.processes[name].change(state, self.scheduler.now)
         if state is ProcessState.DEAD:
+            for thread in self.scheduler.threads_of(self.processes[name]):
+                self._reject_unfinished_import(thread)
             self.scheduler.kill(self.processes[name])
+
+    def _reject_unfinished_import(self, thread: Thread) -> None:
+        """The module would stay locked, so the next process to import it would wait forever."""
+        frame = thread.frame
+        if frame and any(
+            f.f_code.co_name == "_find_and_load" for f, _ in traceback.walk_stack(frame)
+        ):
+            action = f"was still being imported when {thread.process} died"
+            cure = (
+                "Processes share modules. Import it before you start them, "
+                "or let each run it with runpy.run_module."
+            )
+            self.scheduler.end(escape(action, cure, CallSite(frame)))
 
     def _advance(self, deadline: int) -> None:
         if not self.network.exchange_outside():

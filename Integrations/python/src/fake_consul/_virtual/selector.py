@@ -14,6 +14,7 @@ from typing import Any, Callable, NoReturn
 from .current import current_process, current_run
 from .endpoint import Endpoint
 from .network import Network
+from .scheduler import SECOND
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
@@ -27,6 +28,7 @@ class Selector(selectors.SelectSelector):
         """Ends the current `select`. It replaces the event loop's wake-up socket."""
         self._network = network
         self._watched: dict[int, tuple[Endpoint, int]] = {}
+        self._pipes: dict[int, int] = {}
         self._idle_at: int | None = None
 
     def register(self, fileobj: Any, events: int, data: Any = None) -> selectors.SelectorKey:
@@ -34,14 +36,17 @@ class Selector(selectors.SelectSelector):
         if endpoint := self._network.descriptors.get(key.fd):
             self._watched[key.fd] = (endpoint, events)
             self._idle_at = None
+        elif self._network.is_pipe(key.fd):
+            self._pipes[key.fd] = events
         else:
-            cure = "Create sockets inside the test, and use socket.socketpair in place of a pipe."
+            cure = "Use only sockets and pipes that were created inside the test."
             self._network.scheduler.reject("waited for a real socket, pipe or file", cure)
         return key
 
     def unregister(self, fileobj: Any) -> selectors.SelectorKey:
         key = super().unregister(fileobj)
         self._watched.pop(key.fd, None)
+        self._pipes.pop(key.fd, None)
         return key
 
     def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
@@ -70,6 +75,13 @@ class Selector(selectors.SelectSelector):
                 endpoint.watchers -= 1
 
     def _ready(self) -> list[tuple[int, int]]:
+        ready = self._ready_sockets()
+        for descriptor, wanted in self._pipes.items():
+            if events := _pipe_events(descriptor) & wanted:
+                ready.append((descriptor, events))
+        return ready
+
+    def _ready_sockets(self) -> list[tuple[int, int]]:
         # Most calls find that nothing has happened since the last one.
         if self._idle_at == self._network.changes:
             return []
@@ -81,6 +93,15 @@ class Selector(selectors.SelectSelector):
         ]
         self._idle_at = None if ready else self._network.changes
         return ready
+
+
+def _pipe_events(descriptor: int) -> int:
+    real = _real_poll()
+    real.register(descriptor)
+    flags = dict(real.poll(0)).get(descriptor, 0)
+    is_readable = flags & (select.POLLIN | select.POLLHUP)
+    is_writable = flags & (select.POLLOUT | select.POLLERR)
+    return (EVENT_READ if is_readable else 0) | (EVENT_WRITE if is_writable else 0)
 
 
 def _descriptor(file: Any) -> int:
@@ -124,6 +145,10 @@ class _Epoll(_Poll, AbstractContextManager["_Epoll"]):
 
 def _poll(masks: Mapping[int, int], timeout: float | None) -> list[tuple[int, int]]:
     network = current_run().network
+    if timeout == 0 and masks and all(map(network.is_pipe, masks)):
+        # multiprocessing repeats such a call until the clock has moved.
+        timeout = 1 / SECOND
+
     if timeout == 0 and network.descriptors.keys().isdisjoint(masks):
         # A connection pool finds out that a socket from before the run has been closed.
         real = _real_poll()

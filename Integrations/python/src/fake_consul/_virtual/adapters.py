@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Keeps DNS libraries from using this machine's name servers."""
+"""Keeps libraries from using this machine's name servers, or sockets of their own."""
 
 from __future__ import annotations
 
@@ -44,8 +44,15 @@ def _adapt_pycares(module: Any) -> None:
         setattr(module.Channel, name, reject)
 
 
+def _reject_gevent(*_: object, **__: object) -> None:
+    cure = "It has its own event loop and sockets. Use threads or asyncio in this test."
+    current_run().scheduler.reject("used gevent", cure)
+
+
 _ADAPTERS: dict[str, Callable[[Any], None]] = {
     "dns.resolver": _adapt_dnspython,
+    "gevent.hub": lambda module: setattr(module.Hub, "__init__", _reject_gevent),
+    "gevent.monkey": lambda module: setattr(module, "patch_all", _reject_gevent),
     "pycares": _adapt_pycares,
 }
 
