@@ -147,3 +147,35 @@ package struct Field256: PrimeField {
         return BigEndian.bytes([value.w0, value.w1, value.w2, value.w3], size: size)
     }
 }
+
+// These are in this file because a debug build does not inline across files.
+
+/// Returns the low half of `a + b × c + carry`, and sets `carry` to the high half.
+@inline(__always) func multiplyAdd(
+    _ a: UInt64,
+    _ b: UInt64,
+    _ c: UInt64,
+    _ carry: inout UInt64
+) -> UInt64 {
+    let (high, low) = b.multipliedFullWidth(by: c)
+    let (first, firstCarry) = low.addingReportingOverflow(a)
+    let (second, secondCarry) = first.addingReportingOverflow(carry)
+    carry = high &+ (firstCarry ? 1 : 0) &+ (secondCarry ? 1 : 0)
+    return second
+}
+
+/// Returns `a + b + carry`. The carry is 0 or 1.
+@inline(__always) func addWithCarry(_ a: UInt64, _ b: UInt64, _ carry: inout UInt64) -> UInt64 {
+    let (first, firstCarry) = a.addingReportingOverflow(b)
+    let (second, secondCarry) = first.addingReportingOverflow(carry)
+    carry = (firstCarry ? 1 : 0) &+ (secondCarry ? 1 : 0)
+    return second
+}
+
+/// Returns `a - b - borrow`. The borrow is 0 or 1.
+@inline(__always) func subtractWithBorrow(_ a: UInt64, _ b: UInt64, _ borrow: inout UInt64) -> UInt64 {
+    let (first, firstBorrow) = a.subtractingReportingOverflow(b)
+    let (second, secondBorrow) = first.subtractingReportingOverflow(borrow)
+    borrow = (firstBorrow ? 1 : 0) &+ (secondBorrow ? 1 : 0)
+    return second
+}

@@ -138,11 +138,7 @@ struct JSONParser {
         let container = open.removeLast()
         var value = JSONValue.null
         if open.count < Self.maxRetainedDepth {
-            let elements = values[container.firstValue...]
-            value =
-                container.isObject
-                ? .object(zip(names[container.firstName...], elements).map { (name: $0, value: $1) })
-                : .array(Array(elements))
+            value = container.isObject ? object(container) : .array(Array(values[container.firstValue...]))
         }
 
         values.removeSubrange(container.firstValue...)
@@ -150,6 +146,17 @@ struct JSONParser {
         values.append(value)
         position += 1
         return open.isEmpty ? .nothing : .separatorOrEnd
+    }
+
+    private func object(_ container: Container) -> JSONValue {
+        var members: [(name: String, value: JSONValue)] = []
+        var index = 0
+        // A debug build takes several times as long for `zip` and `map`.
+        while container.firstValue + index < values.count {
+            members.append((names[container.firstName + index], values[container.firstValue + index]))
+            index += 1
+        }
+        return .object(members)
     }
 
     private mutating func skipSpace() {

@@ -64,15 +64,15 @@ package enum Change: Int, CaseIterable, Sendable {
         }
     }
 
-    private static let entries = zip(allCases, BuiltInFile.lines(of: "changes.txt")).map { change, line in
-        assert(line.name == "\(change)", "changes.txt has \(line.name) where \(change) is expected")
-        return Entry(line.text)
-    }
+    private static let lines = BuiltInFile.lines(of: "changes.txt")
+    private static let entries = lines.map { Entry($0.text) }
 
     /// Parses a change marker as it appears in tables: `@namedPorts`.
     package init?(marked word: Substring) {
-        guard let change = Self.allCases.first(where: { "@\($0)" == word }) else { return nil }
-        self = change
+        guard word.hasPrefix("@"), let index = Self.lines.firstIndex(where: { $0.name == word.dropFirst() }) else {
+            return nil
+        }
+        self.init(rawValue: index)
     }
 
     package var span: Range<ConsulRelease.Number> { Self.entries[rawValue].span }

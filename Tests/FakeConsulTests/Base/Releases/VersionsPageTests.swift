@@ -9,6 +9,10 @@ import Testing
 struct VersionsPageTests {
     private static let labels: [Change.Effect: String] = [.rejects: "**Rejected**", .changes: "Changed", .adds: "New"]
 
+    @Test func table_hasEachChange_inTheOrderOfTheCases() {
+        expectEqual(BuiltInFile.lines(of: "changes.txt").map(\.name), Change.allCases.map { "\($0)" })
+    }
+
     /// `docs/reference/versions.md` lists all changes. Set `UPDATE_DOCUMENTS=1` in the environment to regenerate the
     /// list.
     @Test func versionsPage_hasEveryChange() throws {
