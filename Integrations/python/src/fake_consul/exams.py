@@ -47,7 +47,7 @@ def exam(
     state: str = "",
     options: Sequence[str] = (),
 ) -> ExamReport:
-    """Runs a program in about 25 test cases, each against its own simulated Consul.
+    """Runs a program in about 30 test cases, each against its own simulated Consul.
 
     It takes about two minutes, or longer if the machine can't run all test cases at once.
 
