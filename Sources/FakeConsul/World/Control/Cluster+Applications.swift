@@ -9,7 +9,10 @@ extension Cluster {
             throw FakeConsulError("a simulation can have at most \(ApplicationProcess.maxCount) processes")
         }
         guard (try? AgentSelector(name)) == .named(name) else {
-            throw FakeConsulError("\(GoQuote.quote(name)) is not a valid process name: a selector could not name it")
+            throw FakeConsulError(
+                "\(GoQuote.quote(name)) is not a valid process name, because faults reserve it for selecting agents, "
+                    + "or can't parse it. Choose a plain word, such as \"app\""
+            )
         }
         guard applications.named(name) == nil, instances.named(name) == nil, instances.of(name).isEmpty,
             !agents.contains(where: { $0.name == name })
