@@ -24,6 +24,13 @@ public struct LiveTrait: TestTrait, SuiteTrait, TestScoping {
     private static let admission = Admission()
 
     let mayOverlap: Bool
+    var isLast = false
+
+    /// For tests that advance a clock with sleepers. They start when no other live test is waiting.
+    ///
+    /// Such an advance waits for a free thread in the pool, so it would hold up all other live tests until the
+    /// simulations have ended.
+    public var last: Self { LiveTrait(mayOverlap: mayOverlap, isLast: true) }
 
     public var isRecursive: Bool { true }
 
@@ -39,7 +46,7 @@ public struct LiveTrait: TestTrait, SuiteTrait, TestScoping {
             // Unstructured tasks don't inherit the executor, but the priority gets them ahead of the simulations.
             let task = Task(executorPreference: Self.executor, priority: .userInitiated) {
                 guard testCase != nil else { return try await function() }
-                try await Self.admission.run(mayOverlap: mayOverlap, function)
+                try await Self.admission.run(self, function)
             }
 
             try await task.value
@@ -67,11 +74,11 @@ private actor Admission {
 
     private var running = 0
     private var mayOverlap = false
-    private var waiters: [(mayOverlap: Bool, continuation: CheckedContinuation<Void, Never>)] = []
+    private var waiters: [(trait: LiveTrait, continuation: CheckedContinuation<Void, Never>)] = []
 
-    func run(mayOverlap: Bool, _ body: @Sendable () async throws -> Void) async throws {
+    func run(_ trait: LiveTrait, _ body: @Sendable () async throws -> Void) async throws {
         await withCheckedContinuation {
-            waiters.append((mayOverlap, $0))
+            waiters.append((trait, $0))
             admit()
         }
 
@@ -82,13 +89,16 @@ private actor Admission {
         try await body()
     }
 
+    private var nextWaiter: Int? {
+        let isLast = waiters.allSatisfy(\.trait.isLast)
+        return waiters.firstIndex { $0.trait.isLast == isLast && (running == 0 || $0.trait.mayOverlap) }
+    }
+
     private func admit() {
-        while running == 0 || (mayOverlap && running < Self.maxOverlapping),
-            let next = waiters.firstIndex(where: { running == 0 || $0.mayOverlap })
-        {
+        while running == 0 || (mayOverlap && running < Self.maxOverlapping), let next = nextWaiter {
             let waiter = waiters.remove(at: next)
             running += 1
-            mayOverlap = waiter.mayOverlap
+            mayOverlap = waiter.trait.mayOverlap
             waiter.continuation.resume()
         }
     }

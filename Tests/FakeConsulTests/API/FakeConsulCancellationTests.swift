@@ -6,7 +6,7 @@ import Testing
 @testable import FakeConsul
 
 /// Calls that are waiting when their task is cancelled, or the simulation stops.
-@Suite(.live)
+@Suite(.live.last)
 struct FakeConsulCancellationTests {
     /// The things that a waiting call holds in the host.
     private struct Pending: Equatable {

@@ -6,7 +6,7 @@ import Testing
 @testable import FakeConsul
 
 /// Clients that sleep in virtual time.
-@Suite(.live)
+@Suite(.live.last)
 struct FakeConsulClockTests {
     private actor Diary {
         private(set) var entries: [String] = []

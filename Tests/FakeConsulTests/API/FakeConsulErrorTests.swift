@@ -6,7 +6,7 @@ import Testing
 @testable import FakeConsul
 
 /// A caller's mistakes and broken responses are errors, never traps or results.
-@Suite(.live)
+@Suite(.live.last)
 struct FakeConsulErrorTests {
     private static let manual = FakeConsul.Options(seed: 1, clock: .manual)
 

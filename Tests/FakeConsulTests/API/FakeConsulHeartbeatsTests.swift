@@ -8,7 +8,7 @@ import Testing
 @testable import fake_consul
 
 /// Clients that run in real time while the clock is advanced.
-@Suite(.live)
+@Suite(.live.last)
 struct FakeConsulHeartbeatsTests {
     /// Creates a session with a TTL of 10 seconds that holds a lock.
     private func lock(

@@ -7,7 +7,7 @@ import Testing
 @testable import FakeConsul
 
 /// Clients outside `simulate` whose request timeouts use the simulation's clock.
-@Suite(.live)
+@Suite(.liveOverlapping.last)
 struct FakeConsulTimeoutTests {
     enum Route: CaseIterable {
         case transport, socket

@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// A cluster with two releases. The rows are those measured with real ones, as `docs/guides/upgrades.md` lists them.
+/// A cluster with two releases. The rows were measured with real ones (`docs/reference/cluster-behaviour.md`).
 struct MixedReleasesTests {
     private static let all = ["s1", "s2", "s3", "c1", "c2"]
     private static let defaults = #"{"Kind":"service-defaults","Name":"web","MaxRequestHeadersKB":96}"#
