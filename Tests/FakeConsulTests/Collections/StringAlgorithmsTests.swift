@@ -4,7 +4,7 @@ import FakeConsulCollections
 import FakeConsulTestSupport
 import Testing
 
-/// Compares the overloads for strings with the standard library's algorithms, which generic code and most substrings use.
+/// Compares the overloads for strings with the standard library's generic algorithms.
 struct StringAlgorithmsTests {
     @Test(arguments: ["", "0", "42", "+7", "-0", "-1", "4x", "x", "18446744073709551615", "18446744073709551616"])
     func overloads_matchTheStandardLibrary(_ text: String) {
