@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MIT
 
-import FakeConsul
 import FakeConsulTestSupport
 import Scenarios
 import Testing
 
+@testable import FakeConsul
 @testable import fake_consul
 
 struct LockPlanTests {
@@ -178,7 +178,8 @@ struct LockPlanChaosTests {
         expect(scenario.isHandedOver())
     }
 
-    @Test(arguments: Effort.seeds(2))
+    /// With the last seed, both holders give up renewing their sessions.
+    @Test(arguments: Effort.seeds(2) + [1_798_514_884])
     func semaphoreOfTwo_runsTwoCommands_andNeverMore(_ seed: UInt64) throws {
         let scenario = try LockScenario(limit: 2, seed: seed)
         scenario.run()
@@ -216,11 +217,11 @@ private final class LockScenario {
     private func launch() {
         // A semaphore has no lock-delay, so the nodes of its sessions must not fail. Here, only servers do.
         let agent = random.pick(from: testbed.agents(for: limit == 1 ? .all : .clients)) ?? 0
-        let plan = LockPlan(prefix: "jobs/report", sessionName: "report", limit: limit)
+        let plan = LockPlan(prefix: "jobs/report", sessionName: "\(locks.count)", limit: limit)
         let lock = SimulatedPlanRunner(plan, on: testbed, agent: agent)
         lock.onStart = { [unowned self] _, _ in
             starts += 1
-            mostAtOnce = max(mostAtOnce, locks.count(where: \.hasChild) + 1)
+            mostAtOnce = max(mostAtOnce, runningCount + 1)
             let lifetime = random.duration(in: .milliseconds(500) ..< .seconds(20))
             return .init(lifetime: lifetime, grace: random.duration(upTo: .seconds(9)))
         }
@@ -230,6 +231,15 @@ private final class LockScenario {
         }
         locks.append(lock)
         lock.handle(.started)
+    }
+
+    /// The number of commands whose child runs, without those that have lost the session of their semaphore.
+    ///
+    /// As in Consul, a command stops renewing after 15 s of errors, which a fault of 8 s can cause. Its slot is free as
+    /// soon as the session expires, while the child still has five seconds to end. A lock has a lock-delay.
+    private var runningCount: Int {
+        let sessions = testbed.driver.world.cluster.newestStore(of: "dc1")?.sessions.all.map(\.name) ?? []
+        return locks.indices.count { locks[$0].hasChild && (limit == 1 || sessions.contains("\($0)")) }
     }
 
     func run() {
