@@ -27,15 +27,17 @@ extension Trait where Self == FakeConsulTrait {
     ///
     /// - Parameters:
     ///   - options: the cluster's size and settings.
-    ///   - seeds: the seeds to run the test with, until it fails. If the environment variable
-    ///     `FAKE_CONSUL_SEED` is set, only that seed runs. By default, the test runs once.
+    ///   - seeds: the test runs once for each, until it fails. `docs/reference/search.md` describes the runs, and the
+    ///     environment variables that change them. By default, the test runs once.
+    ///   - regressions: schedules to run first. Copy each from `FAKE_CONSUL_SCHEDULE` in a report. Requires `seeds`.
     ///   - parallel: false to start each seed only when the previous one has ended. Use it if the seeds share state.
     public static func fakeConsul(
         _ options: FakeConsul.Options = FakeConsul.Options(),
         seeds: ClosedRange<Int>? = nil,
+        regressions: [String] = [],
         parallel: Bool = true
     ) -> Self {
-        FakeConsulTrait(options: options, seeds: seeds, isParallel: parallel)
+        FakeConsulTrait(options: options, seeds: seeds, regressions: regressions, isParallel: parallel)
     }
 
     /// Starts a cluster with this many servers and client agents for each test, and otherwise default options.
@@ -43,9 +45,15 @@ extension Trait where Self == FakeConsulTrait {
         servers: Int,
         clients: Int? = nil,
         seeds: ClosedRange<Int>? = nil,
+        regressions: [String] = [],
         parallel: Bool = true
     ) -> Self {
-        fakeConsul(FakeConsul.Options(servers: servers, clients: clients), seeds: seeds, parallel: parallel)
+        fakeConsul(
+            FakeConsul.Options(servers: servers, clients: clients),
+            seeds: seeds,
+            regressions: regressions,
+            parallel: parallel
+        )
     }
 }
 
@@ -53,6 +61,7 @@ extension Trait where Self == FakeConsulTrait {
 public struct FakeConsulTrait: TestTrait, SuiteTrait, TestScoping {
     fileprivate let options: FakeConsul.Options
     fileprivate let seeds: ClosedRange<Int>?
+    fileprivate let regressions: [String]
     fileprivate let isParallel: Bool
 
     /// Always true, so that each test of a suite gets its own simulation.
@@ -73,9 +82,21 @@ public struct FakeConsulTrait: TestTrait, SuiteTrait, TestScoping {
         try FakeConsul.checkIsNotEnclosed()
         let summary: String?
         if let seeds {
-            let runner = try SeedRunner(options, seeds: seeds, isParallel: isParallel, name: test.name)
+            // Only the description of a test case has its arguments.
+            let arguments = test.isParameterized ? [String(describing: testCase)] : []
+            let id = ([test.id.moduleName] + test.id.nameComponents + arguments).joined(separator: "/")
+            let runner = try SeedRunner(
+                options,
+                seeds: seeds,
+                regressions: regressions,
+                isParallel: isParallel,
+                name: test.name,
+                id: id
+            )
             summary = try await runner.run { try await run(test, testCase, with: $0, function) }
         } else {
+            guard regressions.isEmpty else { throw FakeConsulError("requires seeds", field: "regressions") }
+
             summary = try await withFakeConsul(options, function: test.name) { consul in
                 try await run(test, testCase, with: consul, function)
                 return consul.summaryIfPassed

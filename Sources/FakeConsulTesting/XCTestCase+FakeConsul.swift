@@ -71,8 +71,8 @@ extension XCTestCase {
     /// }
     /// ```
     ///
-    /// If the environment variable `FAKE_CONSUL_SEED` is set, only that seed runs. Failures and recordings are handled
-    /// as by `startFakeConsul`.
+    /// `docs/reference/search.md` describes the runs, the `regressions`, and the variables that change them.
+    /// Failures and recordings are handled as by `startFakeConsul`.
     ///
     /// If the first seed calls `simulate`, the others start without ports, and their simulations run in parallel,
     /// unless `parallel` is false. The rest of `body` never runs on two threads at once, so it can capture variables.
@@ -83,6 +83,7 @@ extension XCTestCase {
     public func forEachFakeConsul(
         _ options: FakeConsul.Options = FakeConsul.Options(),
         seeds: ClosedRange<Int>,
+        regressions: [String] = [],
         parallel: Bool = true,
         function: String = #function,
         isolation: isolated (any Actor)? = #isolation,
@@ -91,7 +92,14 @@ extension XCTestCase {
         try FakeConsul.checkIsNotEnclosed()
         let observer = await MainActor.run { FailureObserver.shared }
 
-        let runner = try SeedRunner(options, seeds: seeds, isParallel: parallel, name: function)
+        let runner = try SeedRunner(
+            options,
+            seeds: seeds,
+            regressions: regressions,
+            isParallel: parallel,
+            name: function,
+            id: name
+        )
         let test = ObjectIdentifier(self)
         let queue = parallel ? QueueExecutor() : nil
 

@@ -143,7 +143,7 @@ struct FakeConsulTraitFailureTests {
 
         let error = try require(result.failures.last?.error as? FakeConsulError)
         expect(error.reason, contains: "Expectation failed: isUp (FakeConsulTraitTests.swift:\(place.line))")
-        expect(error.reason, contains: "Faults that cause it (1 of ")
+        expect(error.reason, contains: "the server node1 is killed, and down for 1s\n")
         expect(result.lastComment, hasPrefix: "Replay it with: ")
         expectEqual(result.recordings.count, 1)
     }
@@ -216,10 +216,12 @@ struct FakeConsulTraitFailureTests {
 
     @Test func failure_isReported_whenItsSeedIsCancelledBeforeItsTurn() async throws {
         let cancelled = Latch()
-        let result = try await run(seeds: 1...2) { consul in
-            if consul.seed == 1 {
+        let result = try await run(seeds: 0...2) { consul in
+            if consul.seed < 2 {
                 try await consul.simulate { try await $0.kv.put("k", "v") }
-                try await cancelled.wait()
+                if consul.seed == 1 {
+                    try await cancelled.wait()
+                }
             } else {
                 Issue.record("planted")
                 withUnsafeCurrentTask { $0?.cancel() }
@@ -231,13 +233,16 @@ struct FakeConsulTraitFailureTests {
 
     @Test func higherSeeds_leaveNoIssuesOrRecordings() async throws {
         let higherSeed = DispatchSemaphore(value: 0)
-        let result = try await run(seeds: 1...2) { consul in
+        let result = try await run(seeds: 0...2) { consul in
             if consul.seed == 2 {
                 Issue.record("before")
                 Issue.record("warning", severity: .warning)
             }
 
             try await consul.simulate { _ in
+                // The first run overlaps with no other.
+                guard consul.seed > 0 else { return }
+
                 Issue.record("seed \(consul.seed)")
                 if consul.seed == 1 {
                     higherSeed.block()
@@ -289,7 +294,6 @@ struct FakeConsulTraitFailureTests {
 
         var options = FakeConsul.Options(recordingDirectory: folder)
         options.reportDirectory = ""
-        options.reportDirectory = ""
         let trait: FakeConsulTrait = .fakeConsul(options, seeds: seeds)
 
         let test = try require(Test.current)
@@ -302,10 +306,12 @@ struct FakeConsulTraitFailureTests {
         do {
             try await collector.provideScope(for: test, testCase: Test.Case.current) { [trait] in
                 try await SeedRunner.capacity.withValue(SeedCapacity(cores: 4)) {
-                    try await trait.provideScope(for: test, testCase: Test.Case.current) {
-                        let consul = try FakeConsul.current
-                        outcome { $0.simulations.append(consul) }
-                        try await body(consul)
+                    try await SearchVariables.current.withValue(.none) {
+                        try await trait.provideScope(for: test, testCase: Test.Case.current) {
+                            let consul = try FakeConsul.current
+                            outcome { $0.simulations.append(consul) }
+                            try await body(consul)
+                        }
                     }
                 }
             }

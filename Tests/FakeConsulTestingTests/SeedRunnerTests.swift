@@ -147,10 +147,10 @@ struct SeedRunnerTests {
     }
 
     @Test(arguments: [
-        (1, "inconclusive: The test is inconclusive: 1 of 3 seeds had evidence"), (2, "test: 3 seeds, 201 requests"),
+        (2, "inconclusive: The test is inconclusive: 1 of "), (12, "test: 12 runs, 1200 requests"),
     ])
-    func affectedRequests_areNeededInHalfOfTheSeeds(activeSeeds: Int, text: String) async throws {
-        let result = try await run { consul in
+    func affectedRequests_areNeededInSeveralRuns(activeSeeds: Int, text: String) async throws {
+        let result = try await run(seeds: 1...12) { consul in
             try await consul.simulate { sim in
                 try await sim.send("PUT", "/v1/kv/a")
                 sim.spawn {

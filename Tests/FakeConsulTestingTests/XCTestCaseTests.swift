@@ -75,9 +75,9 @@ final class XCTestFailureTests: XCTestCase {
     func testAssertionInSimulate_endsTheRun_andIsShrunk() throws {
         let result = try runPlanted("testAssertsInSimulate")
         XCTAssertEqual(result.status, 1)
-        XCTAssertEqual(result.seeds, ["1"])
+        XCTAssertTrue(result.output.contains("FakeConsul ran with FAKE_CONSUL_SCHEDULE="), result.output)
         XCTAssertTrue(result.output.contains("the agent is dead (XCTestCaseTests.swift:"), result.output)
-        XCTAssertTrue(result.output.contains("Faults that cause it (1 of "), result.output)
+        XCTAssertTrue(result.output.contains("node1 is killed, and down for 1s\n"), result.output)
     }
 
     func testPassedSeeds_printOneLine() throws {
@@ -116,7 +116,10 @@ final class XCTestFailureTests: XCTestCase {
             ? ["FakeConsulTestingTests.PlantedFailures/" + name]
             : ["--testing-library", "swift-testing", "--filter", name]
         process.environment = ProcessInfo.processInfo.environment.merging(
-            ["FAKE_CONSUL_RECORDINGS": folder, "FAKE_CONSUL_SEED": seed, PlantedFailures.variable: "1"]
+            [
+                "FAKE_CONSUL_RECORDINGS": folder, "FAKE_CONSUL_SEED": seed, "FAKE_CONSUL_CACHE": "off",
+                PlantedFailures.variable: "1",
+            ]
         ) { $1 }
         process.standardOutput = pipe
         process.standardError = pipe

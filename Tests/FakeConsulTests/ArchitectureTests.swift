@@ -108,6 +108,13 @@ struct ArchitectureTests {
         }
     }
 
+    @Test(arguments: ["swift run fake-consul agent -dev", "swift test"])
+    func readme_hasItsCommandsOnTheFirstScreen(_ command: String) throws {
+        let screen = SourceFile.text(at: "README.md").split(separator: "\n", omittingEmptySubsequences: false)
+            .prefix(20)
+        expect(screen.contains { $0.hasPrefix(command + " ") })
+    }
+
     @Test(arguments: ["README.md", "docs/reference/compatibility.md"])
     func recordedResponses_matchTheDocumentedCount(_ page: String) throws {
         let claim = try require(SourceFile.text(at: page).firstMatch(of: /more than ([\d,]+) recorded responses/))

@@ -20,8 +20,8 @@ struct PlantedBugTests {
         (PlantedBug.retriesOnlyOn500, "threw ConsulError: status("),
         (.trustsEmptyList, #""the pool is never empty" was violated"#),
         (.missesIndexGoingBack, #""the pool has all three instances" was still false"#),
-        // The race leaves the pool empty, either at the first start or after a restart.
-        (.notifiesWhileStoring, #""the pool is "#),
+        // The race loses an update, so the pool stays outdated.
+        (.notifiesWhileStoring, #""the pool has all three instances" was still false"#),
     ])
     func serviceDiscovery_fails(with bug: PlantedBug, reason: String) async throws {
         try await expectFailure(with: bug, reason: reason) {

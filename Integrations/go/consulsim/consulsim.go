@@ -2,8 +2,9 @@
 
 // Package consulsim runs unchanged Go code in virtual time, against a simulated Consul cluster with random faults.
 //
-// A test runs once for each seed. The seed picks the faults, and decides select statements, the order of maps and
-// random numbers. A failure is reported with the few faults that cause it, and with a command that reproduces it.
+// A test runs once for each seed. The seed decides select statements, the order of maps and random numbers. The first
+// run has no faults, and later ones aim theirs at what the code did. A failure is reported with the few faults that
+// cause it, and with a command that reproduces it.
 //
 // The package is experimental, because it depends on Go's internals. It builds on [testing/synctest], and needs edits to
 // the standard library, which this command applies to one build:
@@ -25,8 +26,11 @@ import (
 
 // Config describes the cluster and the runs of a test. Its zero value is one run with three servers and a client agent.
 type Config struct {
-	// Seeds is the number of seeds, which start at 0. The variable FAKE_CONSUL_SEED selects a single one instead.
+	// Seeds is the number of runs, whose seeds start at 0. docs/reference/search.md describes the runs, and the
+	// environment variables that change them.
 	Seeds int
+	// Regressions holds schedules to run first. Copy each from FAKE_CONSUL_SCHEDULE in a report.
+	Regressions []string
 
 	// Servers is the number of servers. The default is 3, or as many as the configuration files expect.
 	Servers int
@@ -49,7 +53,7 @@ type Config struct {
 	Sequential bool
 	// AllowInconclusive accepts a test that lacks evidence, such as one without requests.
 	AllowInconclusive bool
-	// AllowRetryStorms accepts code that repeats a failing request 1,000 times without a delay.
+	// AllowRetryStorms accepts code that repeats a failing request 100 times without a delay.
 	AllowRetryStorms bool
 	// SimulatesTelemetry makes the agents collect logs and metrics, which takes longer.
 	SimulatesTelemetry bool
@@ -73,7 +77,7 @@ func (c Config) flags() []string {
 func (c Config) timeLimit() time.Duration { return cmp.Or(c.TimeLimit, time.Hour) }
 
 // Test calls body once for each seed, and several more times to shrink a failure. It calls t.Fatal if a run fails, or
-// if the test is inconclusive. Runs use all cores, and the lowest failing seed is reported.
+// if the test is inconclusive. Runs use all cores, and the first one that fails is reported.
 //
 // Each run has a new cluster, and a new process of the test binary. That process executes TestMain and the test function
 // up to this call, in real time, without other tests or subtests. It then calls body, skips the rest of the test

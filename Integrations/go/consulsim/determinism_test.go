@@ -108,14 +108,18 @@ func TestRandomNumbersDiffer(t *testing.T) {
 }
 
 func TestBusyProgramHasOneTrace(t *testing.T) {
-	config := Config{Clients: 2, seeds: slices.Repeat([]int{7}, *repeats)}
-	traces := expect(t, config, func(t *T) {
+	body := func(t *T) {
 		for i, agent := range t.Clients() {
 			t.Process(fmt.Sprint("app-", i), agent, busyProgram)
 		}
 		t.RandomFaults(time.Minute)
-	}, "passed").traces
+	}
 
+	// Within one search, each run would get different faults.
+	var traces []string
+	for range *repeats {
+		traces = append(traces, expect(t, Config{Clients: 2, seeds: []int{7}}, body, "passed").traces...)
+	}
 	equal(t, len(traces), *repeats)
 	equal(t, len(slices.Compact(traces)), 1)
 	t.Log("trace", traces[0])

@@ -166,18 +166,20 @@ func TestFailureIsShrunkAndReproduced(t *testing.T) {
 		}()
 		t.RandomFaults(time.Minute)
 	}
-	found := expect(t, Config{Seeds: 20}, body, "failed", `Faults that cause it \(1 of \d+\)`, "the last words",
-		`FAKE_CONSUL_FAULTS=\d+ go tool consulsim test.* -run '\^TestFailureIsShrunkAndReproduced\$' fakeconsul/consulsim`)
+	found := expect(t, Config{Seeds: 20}, body, "failed", `Faults:\n.* for 1s\nTimeline:`, "the last words",
+		`FAKE_CONSUL_SCHEDULE='\S+' go tool consulsim test.* -run '\^TestFailureIsShrunkAndReproduced\$' fakeconsul/consulsim`)
 
 	_, command, _ := strings.Cut(found.Message, "Reproduce it with: ")
 	for _, word := range strings.Fields(command) {
 		if name, value, ok := strings.Cut(word, "="); ok && strings.HasPrefix(name, "FAKE_") {
-			t.Setenv(name, value)
+			t.Setenv(name, strings.Trim(value, "'"))
 		}
 	}
 	again := expect(t, Config{Seeds: 20}, body, "failed")
 	first, _, _ := strings.Cut(found.Message, "\n")
-	equal(t, strings.HasPrefix(again.Message, first), true)
+	_, failure, _ := strings.Cut(first, " failed after ")
+	equal(t, strings.Contains(again.Message, " failed after "+failure+"\n"), true)
+	equal(t, slices.Contains(found.traces, again.traces[0]), true)
 	equal(t, found.output, "the last words")
 }
 

@@ -14,7 +14,7 @@ import (
 
 // This file is the client of the lockstep protocol, which docs/reference/lockstep.md describes.
 
-const protocolVersion = 1
+const protocolVersion = 2
 
 type object = map[string]any
 
@@ -38,9 +38,10 @@ type agentDescription struct {
 
 // A proceeding is the response to begin, next and end. If it has neither a run nor a result, no run can start yet.
 type proceeding struct {
-	Trace  string
-	Run    *runDescription
-	Result *result
+	Progress string
+	Trace    string
+	Run      *runDescription
+	Result   *result
 }
 
 type stepRequest struct {

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -57,6 +58,8 @@ type run struct {
 	checker     *checker
 	// exit reports an outcome, and ends the process.
 	exit func(outcome)
+	// recoveryTime holds the nanoseconds that RandomFaults has waited for half-open queries, which TimeLimit excludes.
+	recoveryTime atomic.Int64
 
 	// mu guards the other fields, and the state of processes and sockets. Only one goroutine runs at a time, and none
 	// waits while it holds mu, so this lock is never contended. It tells the race detector about that order.
@@ -122,7 +125,7 @@ func (r *run) drive(t *testing.T, body func(*T), feedWatchdog func()) {
 			message := fmt.Sprintf("a busy loop: timers fired %d times in one virtual second", maxTimersPerSecond)
 			r.fail("busy loop", message+describeWaits())
 		}
-		if r.elapsed() >= r.config.timeLimit() {
+		if r.elapsed() >= r.config.timeLimit()+time.Duration(r.recoveryTime.Load()) {
 			message := fmt.Sprintf("the test did not return within %v of virtual time. If it needs more, set TimeLimit.",
 				r.config.timeLimit())
 			r.fail("time limit", message+describeWaits())

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -20,8 +21,9 @@ import (
 )
 
 const (
-	maxJobs        = 32
-	maxOutputLines = 40
+	maxJobs          = 32
+	maxOutputLines   = 40
+	progressInterval = 10 * time.Second
 
 	advice = "Look for state outside the process, such as files or metrics of CPU and memory, for goroutines that " +
 		"packages start in their initialization, and for maps with pointers as keys."
@@ -40,6 +42,7 @@ func (r result) isSkipped() bool { return len(r.skipReasons) == len(r.traces) }
 
 // A coordinator performs the runs that the simulator asks for. The simulator picks the seeds, and shrinks a failure.
 type coordinator struct {
+	t      *testing.T
 	call   callID
 	config Config
 
@@ -47,6 +50,7 @@ type coordinator struct {
 	stallLimit time.Duration
 	changed    *sync.Cond
 	progress   int // increases whenever a waiting job may get a run
+	loggedAt   time.Time
 	finished   bool
 	result     result
 	err        error
@@ -60,8 +64,8 @@ func search(t *testing.T, call callID, config Config) (result, error) {
 			seeds = append(seeds, seed)
 		}
 	}
-	jobs := min(runtime.GOMAXPROCS(0), len(seeds), maxJobs)
-	if config.Sequential {
+	jobs := min(runtime.GOMAXPROCS(0), maxJobs)
+	if config.Sequential || len(seeds) == 1 && !isSet("FAKE_CONSUL_SEEDS", "FAKE_CONSUL_TIME") {
 		jobs = 1
 	}
 
@@ -70,13 +74,15 @@ func search(t *testing.T, call callID, config Config) (result, error) {
 		return result{}, err
 	}
 
-	c := &coordinator{call: call, config: config, stallLimit: cmp.Or(config.stallLimit, defaultStallLimit)}
+	c := &coordinator{t: t, loggedAt: time.Now(), call: call, config: config, stallLimit: cmp.Or(config.stallLimit, defaultStallLimit)}
 	c.changed = sync.NewCond(&c.mu)
 	var first proceeding
 	c.err = simulator.connections[0].call(object{
 		"op":                  "begin",
 		"version":             protocolVersion,
 		"seeds":               seeds,
+		"regressions":         config.Regressions,
+		"cache_key":           fmt.Sprint(buildInfo().Path, call),
 		"name":                t.Name(),
 		"command":             command(t),
 		"advice":              advice,
@@ -141,17 +147,26 @@ func (c *coordinator) perform(conn *connection, run *runDescription) (next proce
 	err = conn.call(outcome.ending, &next)
 	c.update(func() {
 		c.result.traces = append(c.result.traces, next.Trace)
+		if next.Progress != "" && time.Since(c.loggedAt) >= progressInterval {
+			c.loggedAt = time.Now()
+			fmt.Fprintln(c.t.Output(), next.Progress)
+		}
 		if outcome.Skipped && outcome.Failure == nil {
 			c.result.skipReasons = append(c.result.skipReasons, outcome.SkipReason)
 		}
 		if outcome.Failure != nil && outcome.Failure.Identity == stallIdentity {
 			c.stallLimit = cmp.Or(c.config.stallLimit, rerunStallLimit)
 		}
-		if run.Final && outcome.Failure != nil || os.Getenv("FAKE_CONSUL_SEED") != "" {
+		if run.Final && outcome.Failure != nil || isSet("FAKE_CONSUL_SEED", "FAKE_CONSUL_SCHEDULE") {
 			c.result.seed, c.result.output = run.Seed, binary.LastLines(output, maxOutputLines)
 		}
 	})
 	return next, err
+}
+
+// isSet reports whether any of these environment variables has a value.
+func isSet(names ...string) bool {
+	return slices.ContainsFunc(names, func(name string) bool { return os.Getenv(name) != "" })
 }
 
 func (c *coordinator) update(change func()) {

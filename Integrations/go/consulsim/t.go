@@ -150,8 +150,10 @@ func Without(kinds ...string) FaultOption {
 	return func(fault fakeconsul.Fault) { fault["without"] = kinds }
 }
 
-// RandomFaults injects faults that the seed picks for some virtual time, undoes them, and returns. The default is
+// RandomFaults injects faults that the search picks for some virtual time, undoes them, and returns. The default is
 // everything that a correct client must survive. Start your processes first, so that they get faults too.
+//
+// If a blocking query is still half-open at the end, it returns only when that query is overdue.
 func (t *T) RandomFaults(duration time.Duration, options ...FaultOption) {
 	t.Helper()
 	done := t.run.require(fmt.Sprintf("RandomFaults (%s) had not finished when the test returned", t.place()))
@@ -170,6 +172,13 @@ func (t *T) RandomFaults(duration time.Duration, options ...FaultOption) {
 	if _, _, err := t.send(t.ctx, http.MethodDelete, "/sim/v1/faults/"+schedule.ID, nil); err != nil {
 		t.Fatalf("RandomFaults: %v", err)
 	}
+
+	var recovery struct{ Duration time.Duration }
+	if err := t.run.change(object{"op": "recovery"}, &recovery); err != nil {
+		t.Fatalf("RandomFaults: %v", err)
+	}
+	t.run.recoveryTime.Add(int64(recovery.Duration))
+	time.Sleep(recovery.Duration)
 	done()
 }
 

@@ -36,4 +36,4 @@ def test_bug_is_found(bug, client):
     report = str(failure.value)
     print(report)
     assert "Reproduce it with" in report
-    simulate([int(re.match(r"Seed (\d+)", report)[1])], with_faults=False)
+    simulate([int(re.search(r'"seed":(\d+)', report)[1])], with_faults=False)

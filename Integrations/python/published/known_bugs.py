@@ -27,7 +27,7 @@ def finds(failure):
 
 
 def require_backoff(sim, caplog):
-    """Counts logged errors, which is faster than waiting for the plugin's 1,000 retries."""
+    """Counts logged errors, which is faster than waiting for the plugin's 100 retries."""
 
     def is_slow():
         last = caplog.records[-50:]

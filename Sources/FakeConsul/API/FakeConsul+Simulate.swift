@@ -29,7 +29,7 @@ extension FakeConsul {
     /// - Parameters:
     ///   - timeLimit: the virtual time after which a body that hasn't returned fails.
     ///   - allowsInconclusive: true to return the report of a run that lacks evidence, instead of throwing.
-    ///   - allowsRetryStorms: true to accept code that repeats a failing request 1,000 times without a delay.
+    ///   - allowsRetryStorms: true to accept code that repeats a failing request 100 times without a delay.
     ///   - function: the test's name for the command that reproduces a failed run, unless the simulation knows it.
     ///   - fileID: the caller's file, for error messages.
     ///   - line: the caller's line, for error messages.
@@ -49,7 +49,7 @@ extension FakeConsul {
         _ body: @escaping @Sendable (Simulation) async throws -> Void
     ) async throws -> SimulationReport {
         try checkIsUnused()
-        let settings = RunSettings(faults: try RepeatVariables().faults(of: seed))
+        let (search, run) = try options.seedRun.map { ($0.search, $0.run) } ?? makeSingleRun()
 
         isSimulating = true
         defer {
@@ -68,13 +68,23 @@ extension FakeConsul {
         }
 
         options.seedRun?.beginSimulation()
-        let outcome = try await runOnce(body, at: callSite, settings, timeLimit: timeLimit)
-        try await checkEvidence(of: outcome, allowsInconclusive: allowsInconclusive)
-        guard outcome.failure != nil else { return outcome.report }
+        let outcome = try await runOnce(body, at: callSite, run.settings, timeLimit: timeLimit)
+        options.seedRun?.endFirstRun(.init(run: outcome, allowsInconclusive: allowsInconclusive))
+        try await options.seedRun?.turn.wait()
 
-        var diagnosis = Diagnosis(of: outcome, settings)
-        while let settings = diagnosis.nextRun {
-            diagnosis.record(try await runOnce(body, at: callSite, settings, timeLimit: timeLimit))
+        search.record(outcome, of: run)
+        while let rerun = search.nextRerun() {
+            search.record(try await runOnce(body, at: callSite, rerun.settings, timeLimit: timeLimit), of: rerun)
+        }
+
+        guard let diagnosis = search.state({ $0.diagnosis }) else {
+            if options.seedRun == nil {
+                runSummary { $0 = search.snapshot.summary }
+            }
+            if !allowsInconclusive {
+                try checkEvidence(of: outcome, named: search.state { $0.name(of: run, outcome) })
+            }
+            return outcome.report
         }
 
         let name = String((options.testName ?? function).prefix { $0 != "(" })
@@ -120,21 +130,36 @@ extension FakeConsul {
         }
     }
 
-    /// Hands in the first run's summary, waits for the seed's turn, and throws if the run is inconclusive.
-    private func checkEvidence(of outcome: SimulationOutcome, allowsInconclusive: Bool) async throws {
-        if let run = options.seedRun {
-            run.endFirstRun(.init(run: outcome, allowsInconclusive: allowsInconclusive))
-            try await run.turn.wait()
-        } else if outcome.failure == nil {
-            runSummary { $0 = outcome.summary }
-        }
+    /// Runs a test as the trait does, and returns the summary. For `Benchmarks/` only, which has no test framework.
+    @_spi(Benchmarks) public static func search(
+        _ options: Options,
+        seeds: ClosedRange<Int>,
+        parallel: Bool,
+        function: String = #function,
+        _ test: @Sendable (FakeConsul) async throws -> Void
+    ) async throws -> String {
+        try await SeedRunner(options, seeds: seeds, isParallel: parallel, name: function).run(test) ?? ""
+    }
 
-        guard case .inconclusive(let reason) = outcome.report.verdict, !allowsInconclusive else { return }
+    /// Returns the only run of a test without a range of seeds.
+    private func makeSingleRun() throws(FakeConsulError) -> (SharedSearch, SeedSearch.Run) {
+        // A schedule belongs to one seed. A test that sets its own seeds also runs others, which get random faults.
+        var options = try SeedSearch.Options(seeds: [seed])
+        options.reproduction = try SearchVariables.current.get().reproduction().flatMap { $0.seed == seed ? $0 : nil }
+
+        let search = try SharedSearch(options, rememberedAs: nil, .none)
+        guard let run = search.nextRun() else { preconditionFailure("a new search has a run") }
+        return (search, run)
+    }
+
+    /// Throws if a run that has not failed is inconclusive.
+    private func checkEvidence(of outcome: SimulationOutcome, named name: String) throws {
+        guard case .inconclusive(let reason) = outcome.report.verdict else { return }
 
         // Other seeds can make up for missing requests, faults and conditions, but not for a check that wasn't made.
         let reasons = options.seedRun == nil ? [reason] : outcome.gaps
         if !reasons.isEmpty {
-            throw FakeConsulError.inconclusive("Seed \(seed)", reasons.joined(separator: "; "), report: outcome.report)
+            throw FakeConsulError.inconclusive(name, reasons.joined(separator: "; "), report: outcome.report)
         }
     }
 
@@ -161,7 +186,7 @@ extension FakeConsul {
         try Task.checkCancellation()
         guard !isStopPending else { throw FakeConsulError.stopped }
 
-        restartInIsolation()
+        restartInIsolation(for: settings.schedule)
         let run = SimulationRun(on: host, settings, timeLimit: timeLimit)
         let outcome = await withTaskCancellationHandler {
             await withUnsafeContinuation { continuation in
@@ -174,6 +199,9 @@ extension FakeConsul {
         }
 
         eventFeed?.finish()
+        if outcome.faults.schedule.isOnlySeed {
+            schedule { $0 = outcome.faults.schedule }
+        }
         guard !isStopPending else { throw FakeConsulError.stopped }
         guard outcome.failure?.isCancellation != true else { throw CancellationError() }
         return outcome

@@ -95,7 +95,7 @@ extension FakeConsul {
     ///   recording.
     package nonisolated func markTestFailed() -> String {
         hasFailed { $0 = true }
-        var message = "FakeConsul ran with FAKE_CONSUL_SEED=\(seed)"
+        var message = "FakeConsul ran with " + schedule { $0.assignment }
         if let run = options.seedRun, !run.hasPorts, !run.hasSimulated {
             message += ", and without ports, because the first seed called simulate"
         }
@@ -106,7 +106,7 @@ extension FakeConsul {
 
     /// The line to print for a test without a range of seeds; nil if it has failed, or has not called `simulate`.
     package nonisolated var summaryIfPassed: String? {
-        hasTestFailed ? nil : runSummary { $0 }.map { "\(testName): \($0.text)" }
+        hasTestFailed ? nil : runSummary { $0 }.map { "\(testName): \($0)" }
     }
 
     /// False while a lower seed of the test has not passed. See `SeedRunner`.

@@ -19,7 +19,8 @@ public actor FakeConsul {
     /// Confined to the loop's thread: only the actor's methods use it, and `deinit` passes it to the loop.
     nonisolated(unsafe) private(set) var host: Host
     /// The plan of the cluster, before it had ports.
-    private let plan: WorldPlan
+    private var plan: WorldPlan
+    private let configuration: AgentConfiguration
     private(set) var isStopped = false
     /// True from the start of `simulate` to the end of its last run.
     var isSimulating = false
@@ -54,7 +55,9 @@ public actor FakeConsul {
     /// `fake-consul sim`.
     public nonisolated let simAddress: String
     /// The random seed. Start with the same seed to reproduce a run: the same calls then get the same responses.
-    public nonisolated let seed: UInt64
+    public nonisolated var seed: UInt64 { schedule { $0.seed } }
+    /// The schedule of the latest run of `simulate`, which may try other seeds to shrink a failure.
+    nonisolated let schedule: Locked<RunSchedule>
     /// The options that the simulation was started with.
     package nonisolated let options: Options
     /// The path of the recording; empty for none.
@@ -62,7 +65,7 @@ public actor FakeConsul {
     /// True if the test that uses the simulation has failed.
     nonisolated let hasFailed = Locked(false)
     /// The summary of a run of `simulate` that has passed, unless it is part of a range of seeds.
-    nonisolated let runSummary = Locked<RunSummary?>(nil)
+    nonisolated let runSummary = Locked<String?>(nil)
 
     /// The thread on which the simulation runs.
     public nonisolated var unownedExecutor: UnownedSerialExecutor { loop.asUnownedSerialExecutor() }
@@ -103,7 +106,8 @@ public actor FakeConsul {
         self.options = options
         knownAgents = Locked(agents)
         firstAddress = agents[0].address
-        seed = plan.seed
+        self.configuration = configuration
+        schedule = Locked(RunSchedule(seed: plan.seed))
         simAddress = controlAddress
         recording = configuration.simulation.recording
     }
@@ -148,15 +152,10 @@ public actor FakeConsul {
     ) async throws(FakeConsulError) -> FakeConsul {
         var seed = options.seed ?? configuration.simulation.seed
         if seed == nil {
-            seed = try RepeatVariables().seed()
+            seed = try SearchVariables.current.get().reproduction()?.seed
         }
 
-        let plan = WorldPlan(
-            configuration,
-            seed: seed ?? SystemRandomNumberGenerator.seed(),
-            nodeIDs: configuration.simulation.isCluster ? nil : [AgentPlan.inProcessNodeID]
-        )
-
+        let plan = makePlan(configuration, seed: seed ?? SystemRandomNumberGenerator.seed())
         let consul: FakeConsul
         do throws(IOError) {
             consul = try FakeConsul(plan, configuration, options)
@@ -168,6 +167,14 @@ public actor FakeConsul {
             try await consul.setClock(options.clock)
         }
         return consul
+    }
+
+    private static func makePlan(_ configuration: AgentConfiguration, seed: UInt64) -> WorldPlan {
+        WorldPlan(
+            configuration,
+            seed: seed,
+            nodeIDs: configuration.simulation.isCluster ? nil : [AgentPlan.inProcessNodeID]
+        )
     }
 
     /// Starts a cluster with this many servers and client agents, and otherwise default ``Options``.
@@ -240,7 +247,14 @@ public actor FakeConsul {
     }
 
     /// Prepares an unused cluster that depends only on the seed: it has no ports, and starts at a fixed date.
-    func restartInIsolation() {
+    func restartInIsolation(for next: RunSchedule) {
+        schedule { $0 = next }
+        if next.seed != plan.seed {
+            let recording = plan.recording
+            plan = Self.makePlan(configuration, seed: next.seed)
+            plan.recording = recording
+        }
+
         if hasSimulated || !host.isIsolated {
             host.close()
             host = Host(loop: loop, plan: plan, world: Self.isolatedWorld(plan, options), sharedClock: time)

@@ -14,7 +14,8 @@ final class SeedRun: Sendable {
         var result: Result<Bool, any Error>?
     }
 
-    let seed: UInt64
+    let search: SharedSearch
+    let run: SeedSearch.Run
     let hasPorts: Bool
     /// Opens when the test has called `simulate`, or has passed without it.
     let setUp = Latch()
@@ -28,8 +29,15 @@ final class SeedRun: Sendable {
     private let onChange: @Sendable () -> Void
 
     /// - Parameter capacity: the capacity that has been reserved for the seed.
-    init(_ seed: UInt64, hasPorts: Bool, capacity: SeedCapacity, onChange: @escaping @Sendable () -> Void) {
-        self.seed = seed
+    init(
+        _ run: SeedSearch.Run,
+        of search: SharedSearch,
+        hasPorts: Bool,
+        capacity: SeedCapacity,
+        onChange: @escaping @Sendable () -> Void
+    ) {
+        self.run = run
+        self.search = search
         self.hasPorts = hasPorts
         self.capacity = capacity
         self.onChange = onChange

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: MIT
 
-/// Runs a test once for each seed, until it fails. The trait and XCTest both use it.
+import FakeConsulLibC
+
+/// Performs the runs of a `SeedSearch` for a Swift test. The trait and XCTest both use it.
 ///
 /// Seeds overlap only in `simulate`. A seed's test starts when that of the previous seed has called `simulate` or has
 /// ended. After its first run, `simulate` waits for the seed's *turn*, which comes when all lower seeds have passed.
@@ -13,28 +15,35 @@ package struct SeedRunner: Sendable {
 
     private let options: FakeConsul.Options
     private let name: String
-    private let seeds: ClosedRange<UInt64>
-    private let hasAllSeeds: Bool
+    private let search: SharedSearch
     private let isParallel: Bool
     private let configuration: AgentConfiguration
+
+    private static let progressInterval = Duration.seconds(10)
 
     /// - Parameters:
     ///   - seeds: not `UInt64`, because Swift 6.3 can't infer that type for a literal range inside `@Test(…)`.
     ///   - name: the test's name, as in `#function`.
+    ///   - id: a unique name under which to remember a failure; nil not to.
     package init(
         _ options: FakeConsul.Options,
         seeds: ClosedRange<Int>,
+        regressions: [String] = [],
         isParallel: Bool,
-        name: String
+        name: String,
+        id: String? = nil
     ) throws(FakeConsulError) {
         guard options.seed == nil else { throw FakeConsulError("set either seed or seeds, not both") }
         guard seeds.lowerBound >= 0 else { throw FakeConsulError("must not be negative", field: "seeds") }
 
         let all = UInt64(seeds.lowerBound)...UInt64(seeds.upperBound)
-        self.seeds = try RepeatVariables().seed().map { $0...$0 } ?? all
+        search = try SharedSearch(
+            .init(seeds: all, regressions: regressions),
+            rememberedAs: id.map { "\($0) \(seeds)" },
+            SearchVariables.current.get()
+        )
         self.options = options
         self.name = name
-        hasAllSeeds = self.seeds == all
 
         let first = options.recording(test: name)
         configuration = try FakeConsul.configuration(for: first)
@@ -63,12 +72,12 @@ package struct SeedRunner: Sendable {
         let (changes, onChange) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
         let capacity = Self.capacity.get()
         let bytes = Memory.minimumBytes(for: configuration.simulation)
-        var next = Optional(seeds.lowerBound)
+        var nextProgress = ContinuousClock.now + Self.progressInterval
         var first: SeedRun?
         var active: [SeedRun] = []
-        var search = SeedSearch(hasAllSeeds: hasAllSeeds)
         var allowsInconclusive = true
         defer {
+            search.rememberResult()
             for run in active {
                 run.discard()
             }
@@ -79,28 +88,35 @@ package struct SeedRunner: Sendable {
             while let run = active.first, let result = run.result {
                 guard try result.get() else { return nil }
 
-                if let outcome = run.outcome {
-                    search.record(outcome.run)
-                    allowsInconclusive = allowsInconclusive && outcome.allowsInconclusive
-                }
+                search.state { $0.skip(run.run) }
+                allowsInconclusive = allowsInconclusive && run.outcome?.allowsInconclusive != false
                 active.removeFirst()
+            }
+
+            if .now >= nextProgress {
+                nextProgress = .now + Self.progressInterval
+                let line = "\(name): \(search.state { $0.progress })\n"
+                try? Files.write(STDERR_FILENO, Array(line.utf8), "standard error")
             }
 
             let simulates = first?.hasSimulated == true
             // After a failed run, higher seeds would most likely be discarded.
             let mayOverlap = isParallel && simulates && !active.contains { $0.outcome?.run.failure != nil }
-            while let seed = next, active.isEmpty || mayOverlap,
-                capacity.reserve(bytes: bytes, evenIfFull: active.isEmpty)
-            {
-                let run = SeedRun(seed, hasPorts: !simulates, capacity: capacity) { onChange.yield() }
+            while active.isEmpty || mayOverlap, capacity.reserve(bytes: bytes, evenIfFull: active.isEmpty) {
+                guard let next = search.nextRun() else {
+                    capacity.releaseCore()
+                    capacity.releaseCluster()
+                    break
+                }
+
+                let run = SeedRun(next, of: search, hasPorts: !simulates, capacity: capacity) { onChange.yield() }
                 group.addTask { [previous = active.last] in await perform(test, run, after: previous) }
                 first = first ?? run
                 active.append(run)
-                next = seed < seeds.upperBound ? seed + 1 : nil
             }
 
             guard let lowest = active.first else {
-                return try conclude(search, allowsInconclusive: allowsInconclusive)
+                return try conclude(allowsInconclusive: allowsInconclusive)
             }
             lowest.giveTurn()
         }
@@ -109,7 +125,7 @@ package struct SeedRunner: Sendable {
 
     private func perform(_ test: Test, _ run: SeedRun, after previous: SeedRun?) async {
         var options = options.recording(test: name)
-        options.seed = run.seed
+        options.seed = run.run.settings.schedule.seed
         options.seedRun = run
         options.startsIsolated = !run.hasPorts
 
@@ -135,16 +151,17 @@ package struct SeedRunner: Sendable {
         }
     }
 
-    private func conclude(_ search: SeedSearch, allowsInconclusive: Bool) throws(FakeConsulError) -> String? {
-        guard search.summary.runs > 0 else { return nil }
+    private func conclude(allowsInconclusive: Bool) throws(FakeConsulError) -> String? {
+        let state = search.snapshot
+        guard state.tally.summary.runs > 0 else { return nil }
 
-        switch search.verdict {
+        switch state.tally.verdict {
         case .failed(let reason):
             throw FakeConsulError(.simulationFailed, reason)
         case .inconclusive(let reason) where !allowsInconclusive:
             throw .inconclusive("The test", reason)
         default:
-            return "\(name): \(search.text)"
+            return "\(name): \(state.summary)\(search.seedNote)"
         }
     }
 }

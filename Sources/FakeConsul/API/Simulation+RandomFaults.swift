@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: MIT
 
 extension FakeConsul.Simulation {
-    /// Injects faults that the seed picks for some time, and then undoes them.
+    /// Injects faults for some time, and then undoes them.
     ///
-    /// Each seed picks some of the kinds, and its own rates and durations. Faults overlap, and one that isn't possible
-    /// because of another one is left out. ``RandomFault/defaults`` says what your code can rely on. Declare processes
-    /// and start service instances first, so that they get faults too.
+    /// With a range of seeds, the search chooses them: none in the first run, and then faults that it aims at what
+    /// your code did, and random ones. With a single seed, they are random. ``RandomFault/defaults`` says what your
+    /// code can rely on. Declare processes and start service instances first, so that they get faults too.
+    ///
+    /// If a blocking query is still half-open at the end, the call returns only when that query is overdue.
     ///
     /// ```swift
     /// try await sim.randomFaults(for: .seconds(600))
@@ -28,14 +30,23 @@ extension FakeConsul.Simulation {
         try FaultSchedule.checkDuration(duration, field: "duration")
         let kinds = try RandomFault.select(kinds, without: excluded)
 
-        let goal = run.evidence.declareSchedule()
         let end = clock.now + duration
-        let playback = try await consul.play(Injection(.randomFaults(kinds), lifetime: duration), in: run, goal: goal)
+        let playback = try await consul.play(Injection(.randomFaults(kinds), lifetime: duration), in: run)
         try await withCleanup({ await undo(playback.id) }) { try await clock.sleep(until: end) }
+        try await awaitHalfOpenQueries()
 
         // The test must not pass because its faults were never possible.
         if let rejection = playback.rejection {
             throw rejection
+        }
+    }
+
+    /// Gives the clients of half-open connections the time to notice that.
+    package func awaitHalfOpenQueries() async throws {
+        let time = run.host.world.timeUntilHalfOpenQueriesAreOverdue
+        if time > .zero {
+            run.timeLimit += time
+            try await clock.sleep(for: time)
         }
     }
 
@@ -50,13 +61,12 @@ extension FakeConsul.Simulation {
 extension FakeConsul {
     fileprivate func play(
         _ injection: Injection,
-        in run: SimulationRun,
-        goal: RunSummary.Goal
+        in run: SimulationRun
     ) throws -> SchedulePlayback {
         let host = try runningHost()
         defer { host.run() }
 
-        return try run.log.play(injection, goal: goal)
+        return try run.log.play(injection)
     }
 
     fileprivate func undoSchedule(_ id: FaultID) throws(FakeConsulError) {

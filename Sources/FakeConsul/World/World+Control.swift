@@ -4,8 +4,8 @@
 /// all construct these, and pass them to `World.perform`.
 package indirect enum ControlOperation: Sendable {
     case inject(Injection)
-    /// Injects random faults without the entries of their schedule that have these indexes.
-    case injectSchedule(Injection, omitting: [Int])
+    /// Injects random faults with a schedule that a search has chosen.
+    case injectSchedule(Injection, FaultSchedule)
     /// Injects random faults as if they had started this long ago, to continue them after a reset.
     case resumeSchedule(Injection, after: Duration)
     /// Ends one fault, with everything that it has created.
@@ -31,7 +31,7 @@ package indirect enum ControlOperation: Sendable {
 package struct ControlResult {
     /// The faults that were injected or undone.
     package var faults: [FaultState] = []
-    /// The entries that `injectSchedule` or `resumeSchedule` has not left out.
+    /// The entries that `injectSchedule` or `resumeSchedule` is going to play.
     package var entries: [FaultSchedule.Entry] = []
     /// The names of the servers that have started an election.
     var candidates: [String] = []
@@ -88,12 +88,9 @@ extension World {
         switch operation {
         case .inject(let injection):
             result.faults = [try inject(injection)]
-        case .injectSchedule(let injection, let indexes):
-            let omitted = Set(indexes)
-            result.faults = [try inject(injection)]
-            let entries = cluster.faults[result.faults[0].id]?.entries ?? []
-            result.entries = entries.indices.filter { !omitted.contains($0) }.map { entries[$0] }
-            cluster.faults[result.faults[0].id]?.omittedEntries = omitted
+        case .injectSchedule(let injection, let schedule):
+            result.faults = [try inject(injection, playing: schedule)]
+            result.entries = schedule.entries
         case .resumeSchedule(let injection, let elapsed):
             result.faults = [try inject(injection, after: elapsed)]
             result.entries = (cluster.faults[result.faults[0].id]?.entries ?? []).compactMap { entry in
@@ -138,9 +135,13 @@ extension World {
 
     // MARK: Faults
 
-    private func inject(_ injection: Injection, after elapsed: Duration = .zero) throws(FakeConsulError) -> FaultState {
+    private func inject(
+        _ injection: Injection,
+        after elapsed: Duration = .zero,
+        playing schedule: FaultSchedule? = nil
+    ) throws(FakeConsulError) -> FaultState {
         // A rejected fault doesn't use up an ID.
-        let state = try start(injection, as: FaultID(cluster.faults.lastNumber + 1), after: elapsed)
+        let state = try start(injection, as: FaultID(cluster.faults.lastNumber + 1), after: elapsed, playing: schedule)
         cluster.faults.lastNumber += 1
         return state
     }
@@ -150,12 +151,14 @@ extension World {
     /// - Parameters:
     ///   - isPart: true for a part of a named failure.
     ///   - elapsed: the part of the lifetime that has already passed.
+    ///   - schedule: the schedule of random faults; nil to draw it.
     @discardableResult
     func start(
         _ injection: Injection,
         as id: FaultID,
         isPart: Bool = false,
-        after elapsed: Duration = .zero
+        after elapsed: Duration = .zero,
+        playing schedule: FaultSchedule? = nil
     ) throws(FakeConsulError) -> FaultState {
         guard cluster.faults.active.count < FaultTable.maxActiveFaults else {
             throw FakeConsulError("too many active faults (limit \(FaultTable.maxActiveFaults)): undo some first")
@@ -164,8 +167,8 @@ extension World {
         var fault = ActiveFault(id: id, injection: injection, since: cluster.now - elapsed, isPart: isPart)
         let state: FaultState
         switch injection.fault {
-        case .fail(let failure):
-            try startFailure(failure, as: &fault)
+        case .fail(let failure, let agent):
+            try startFailure(failure, at: agent.map(number(ofAgent:)), as: &fault)
             state = cluster.register(fault)
         case .wire(let rule):
             try addRule(rule, as: &fault)
@@ -174,12 +177,15 @@ extension World {
                 applyRuleToRequestsInFlight(serial)
             }
             state = cluster.state(of: fault)
-        case .trigger(_, _, let skip, _):
+        case .trigger(let action, _, let skip, _, let request, let agent):
             fault.requestsToSkip = skip
+            fault.requestClass = request.flatMap { try? RequestClass($0) }
+            fault.setAgents(try agent.map(number(ofAgent:)).map { [$0] } ?? [])
+            fault.nextChild = action == .halfOpen ? scheduleTriggerForParkedQueries(id) : nil
             cluster.faults.insert(fault)
             state = cluster.state(of: fault)
         case .randomFaults(let kinds, _):
-            state = try startSchedule(kinds, as: fault)
+            state = try startSchedule(schedule, of: kinds, as: fault)
         case .vary(let variation, _):
             try variations.start(variation, as: fault)
             state = cluster.register(fault)
@@ -199,6 +205,11 @@ extension World {
             cluster.faults[id]?.expiry = expiry
         }
         return state
+    }
+
+    private func number(ofAgent name: String) throws(FakeConsulError) -> Int {
+        var resolver = SelectorResolver(at: cluster.directory, random: SeededRandom(seed: 0))
+        return try resolver.agents(.named(name))[0]
     }
 
     /// Ends a fault, and the faults that it owns. Does nothing for those that have already ended.
@@ -227,7 +238,7 @@ extension World {
         if let serial = fault.ruleSerial {
             removeRule(serial)
         }
-        if case .fail(let failure) = fault.fault {
+        if case .fail(let failure, _) = fault.fault {
             endFailure(failure, sending: fault.undoRequests)
         }
     }
@@ -320,7 +331,9 @@ extension ControlOperation: BinaryCodable {
         case .clearJournal: writer.enumCase(5)
         case .destroyMachines(let agents): writer.enumCase(6, agents)
         case .addApplication(let name, let agent, let restart): writer.enumCase(7, name, agent, restart)
-        case .injectSchedule(let injection, let omitted): writer.enumCase(8, injection.body, omitted)
+        case .injectSchedule(let injection, let schedule):
+            let entries = schedule.entries
+            writer.enumCase(8, injection.body, schedule.seed, entries.map(\.at), entries.map(\.injection.body))
         case .exitApplication(let name, let status, let reason): writer.enumCase(9, name, status, reason)
         case .resumeSchedule(let injection, let elapsed): writer.enumCase(10, injection.body, elapsed)
         case .beginRun: writer.enumCase(11)
@@ -331,6 +344,18 @@ extension ControlOperation: BinaryCodable {
         let body = try reader.value([UInt8].self)
         guard let injection = try? Injection(body: body) else { throw reader.decodingError("invalid fault") }
         return injection
+    }
+
+    private static func schedule(from reader: inout BinaryReader) throws(FormatError) -> FaultSchedule {
+        let seed = try reader.value(UInt64.self)
+        let times = try reader.value([Duration].self)
+        let faults = try reader.value([[UInt8]].self).compactMap { try? Injection(body: $0) }
+        guard times.count == faults.count, times == times.sorted(), !faults.contains(where: \.fault.isSchedule),
+            times.allSatisfy((.zero...FaultSchedule.maxDuration).contains)
+        else {
+            throw reader.decodingError("invalid schedule")
+        }
+        return FaultSchedule(seed: seed, entries: zip(times, faults).map { .init(at: $0, $1) })
     }
 
     package init(from reader: inout BinaryReader) throws(FormatError) {
@@ -359,7 +384,7 @@ extension ControlOperation: BinaryCodable {
         case 7:
             self = .addApplication(try reader.value(), agent: try reader.value(), restart: try reader.value())
         case 8:
-            self = .injectSchedule(try Self.injection(from: &reader), omitting: try reader.value())
+            self = .injectSchedule(try Self.injection(from: &reader), try Self.schedule(from: &reader))
         case 9:
             self = .exitApplication(try reader.value(), status: try reader.value(), reason: try reader.value())
         case 10:

@@ -4,12 +4,19 @@
 extension World {
     /// Starts the parts of a failure.
     ///
+    /// - Parameter target: the only agent to affect, for a failure that takes one.
     /// - Throws: `FakeConsulError` if this cluster cannot have the failure. Parts that have started are undone.
-    func startFailure(_ failure: FailureMode, as fault: inout ActiveFault) throws(FakeConsulError) {
+    func startFailure(_ failure: FailureMode, at target: Int?, as fault: inout ActiveFault) throws(FakeConsulError) {
         fault.missingTarget = missingTarget(of: failure)
         do throws(FakeConsulError) {
             for (index, step) in try steps(of: failure).enumerated() {
-                try perform(step, of: failure, as: fault.id.child(index + 1), undoRequests: &fault.undoRequests)
+                try perform(
+                    step,
+                    of: failure,
+                    at: target,
+                    as: fault.id.child(index + 1),
+                    undoRequests: &fault.undoRequests
+                )
             }
         } catch {
             end(fault.id)
@@ -17,7 +24,7 @@ extension World {
             throw error
         }
 
-        fault.setAgents(cluster.faults.children(of: fault.id).flatMap(\.agents).unique)
+        fault.setAgents(target.map { [$0] } ?? cluster.faults.children(of: fault.id).flatMap(\.agents).unique)
     }
 
     /// Returns what a failure acts on at its start, if there is nothing of that kind.
@@ -53,8 +60,9 @@ extension World {
             return
         }
 
-        // A request that has to wait for the agent's sync is lost if the agent crashes.
-        let mayBeLost = agent.local.isLocked
+        // A request that has to wait for the agent's sync is lost if the agent crashes. One to an agent that has just
+        // been resumed can overtake the request that it should undo.
+        let mayBeLost = agent.local.isLocked || cluster.requests.open.contains { $0.isFrom(.failureMode) }
         for request in undoRequests {
             sendInternal(request)
         }
@@ -101,6 +109,7 @@ extension World {
     private func perform(
         _ step: FailureStep,
         of failure: FailureMode,
+        at target: Int?,
         as id: FaultID,
         undoRequests: inout [Request]
     ) throws(FakeConsulError) {
@@ -122,7 +131,7 @@ extension World {
         case .action(.forgetRegistrations):
             forgetRegistrations()
         case .action(.replaceAgent):
-            try start(Injection(.crash(.client)), as: id, isPart: true)
+            try start(Injection(.crash(target.map { .named(cluster.name(of: $0)) } ?? .client)), as: id, isPart: true)
             for number in cluster.faults[id]?.agents ?? [] {
                 discardRegistrations(of: cluster.agents[number])
             }
@@ -139,7 +148,7 @@ extension World {
                 }
             }
         case .action(.destroySessions):
-            destroySessions()
+            destroySessions(of: target.map { cluster.agents[$0] })
         case .action(.abandonQueries):
             for agent in cluster.serverAgents {
                 cluster.parked.abandonQueries(on: agent)
@@ -178,11 +187,12 @@ extension World {
         }
     }
 
-    private func destroySessions() {
-        for datacenter in cluster.directory.datacenters {
+    private func destroySessions(of agent: Agent?) {
+        for datacenter in agent.map({ [$0.identity.datacenter] }) ?? cluster.directory.datacenters {
             // At the leader, these writes precede every write that a client sends from now on.
             let leader = cluster.leader(of: datacenter)
-            for session in cluster.newestStore(of: datacenter)?.sessions.all ?? [] {
+            for session in cluster.newestStore(of: datacenter)?.sessions.all ?? []
+            where agent == nil || session.node == agent?.identity.nodeName {
                 sendInternal("PUT", "/v1/session/destroy/\(session.id)?dc=\(datacenter)", at: leader?.number)
             }
         }

@@ -27,11 +27,16 @@ extension World {
         }
     }
 
-    func startSchedule(_ kinds: [RandomFault], as fault: ActiveFault) throws(FakeConsulError) -> FaultState {
+    /// - Parameter given: nil to draw the schedule.
+    func startSchedule(
+        _ given: FaultSchedule?,
+        of kinds: [RandomFault],
+        as fault: ActiveFault
+    ) throws(FakeConsulError) -> FaultState {
         try checkScheduleLimit()
         let schedule =
-            if let playback = playbacks[fault.id] {
-                playback.schedule
+            if let given {
+                given
             } else {
                 try drawSchedule(of: fault.injection, after: cluster.faults.scheduleCount)
             }
@@ -67,54 +72,37 @@ extension World {
     }
 
     private func startEntry(_ injection: Injection, at index: Int, of id: FaultID) {
-        guard cluster.faults[id]?.omittedEntries.contains(index) == false else {
-            // Leaving out a trigger that never fires must not change the run, not even the times of its events.
-            if case .trigger = injection.fault, let lifetime = injection.lifetime {
-                cluster.schedule(after: lifetime, owner: self) { _ in }
-            }
-            return
-        }
-
         do throws(FakeConsulError) {
             let state = try start(injection, as: id.child(index + 1))
             if cluster.faults[state.id]?.isArmed != true {
-                scheduledFaultStarted(state)
+                cluster.faults.scheduledFaultCount += 1
             }
+            playbacks[id]?.onEntry(index, state)
         } catch _ where injection.fault.isVariation {
             // The test has specified this data. Other seeds can pick other variations.
         } catch {
             playbacks[id]?.rejections.append(error)
+            playbacks[id]?.onEntry(index, nil)
         }
     }
 
-    /// Counts and reports a fault that has taken effect, if it belongs to a schedule.
-    func scheduledFaultStarted(_ fault: FaultState) {
-        guard let owner = fault.id.owner, let position = fault.id.path.last else { return }
-
-        cluster.faults.scheduledFaultCount += 1
-        if let playback = playbacks[owner], let number = playback.numbers[position - 1] {
-            playback.onFault(number, fault)
-        }
-    }
-
-    /// Injects random faults for a test that may leave some of them out, in order to shrink a failure.
+    /// Plays the schedule of a simulation test.
     ///
     /// - Parameters:
-    ///   - admit: called once for each entry, in advance. Returns its number, or nil to leave it out.
-    ///   - onFault: called with that number when the fault takes effect. For a trigger, that is when it fires.
+    ///   - isDrawn: true for the seed's own schedule, of which some fault must be possible.
+    ///   - onEntry: called at the time of each entry, with its index and its fault, or nil if that is impossible.
     func play(
-        _ injection: Injection,
-        admit: () -> Int?,
-        onFault: @escaping (Int, FaultState) -> Void
+        _ schedule: FaultSchedule,
+        of injection: Injection,
+        isDrawn: Bool,
+        onEntry: @escaping (Int, FaultState?) -> Void
     ) throws(FakeConsulError) -> SchedulePlayback {
-        let schedule = try drawSchedule(of: injection, after: cluster.faults.scheduleCount)
-        let numbers = schedule.entries.map { _ in admit() }
-        let id = FaultID(cluster.faults.lastNumber + 1)
-        let playback = SchedulePlayback(id, schedule, numbers: numbers, onFault: onFault)
+        let count = isDrawn ? schedule.entries.count { !$0.injection.fault.isVariation } : nil
+        let playback = SchedulePlayback(FaultID(cluster.faults.lastNumber + 1), drawnCount: count, onEntry: onEntry)
         playbacks[playback.id] = playback
 
         do throws(FakeConsulError) {
-            try perform(.injectSchedule(injection, omitting: numbers.indices.filter { numbers[$0] == nil }))
+            try perform(.injectSchedule(injection, schedule))
         } catch {
             playbacks[playback.id] = nil
             throw error
@@ -126,26 +114,17 @@ extension World {
 /// A schedule that the world plays for a test. Must only be used on the world's thread.
 final class SchedulePlayback: @unchecked Sendable {
     let id: FaultID
-    let schedule: FaultSchedule
-    fileprivate let numbers: [Int?]
-    fileprivate let onFault: (Int, FaultState) -> Void
+    private let drawnCount: Int?
+    fileprivate let onEntry: (Int, FaultState?) -> Void
     fileprivate var rejections: [FakeConsulError] = []
 
-    /// The error of the last fault, if all of them were impossible.
-    var rejection: FakeConsulError? {
-        rejections.count == schedule.entries.count { !$0.injection.fault.isVariation } ? rejections.last : nil
-    }
+    /// The error of the last fault, if all that were drawn were impossible.
+    var rejection: FakeConsulError? { rejections.count == drawnCount ? rejections.last : nil }
 
-    fileprivate init(
-        _ id: FaultID,
-        _ schedule: FaultSchedule,
-        numbers: [Int?],
-        onFault: @escaping (Int, FaultState) -> Void
-    ) {
+    fileprivate init(_ id: FaultID, drawnCount: Int?, onEntry: @escaping (Int, FaultState?) -> Void) {
         self.id = id
-        self.schedule = schedule
-        self.numbers = numbers
-        self.onFault = onFault
+        self.drawnCount = drawnCount
+        self.onEntry = onEntry
     }
 }
 

@@ -4,7 +4,8 @@
 extension World {
     /// The time after which TCP gives up on a connection whose packets are lost.
     private static let halfOpenTimeout = Duration.seconds(900)
-    private static let defaultQueryWait = Duration.seconds(300)
+    /// The time by which the timeout of a correct client may exceed the longest wait of its query.
+    private static let timeoutMargin = Duration.seconds(60)
     /// Not zero, because a replay would run such an event before the other inputs of the same instant.
     private static let nextInstant = Duration.nanoseconds(1)
     /// The time for a new holder to check its lock and start work. After an earlier pause, it would notice the loss.
@@ -37,18 +38,44 @@ extension World {
         return match.serial == 0 && match.rule == Fault.TriggerAction.halfOpen.rawValue
     }
 
+    /// Lets a new trigger act on a blocking query that is already parked.
+    func scheduleTriggerForParkedQueries(_ trigger: FaultID) -> EventID {
+        cluster.schedule(after: Self.nextInstant, owner: self) { world in
+            for id in world.wire.waiting.keys.inOrder where world.cluster.requests.open.contains(id) {
+                if let (request, agent) = world.wire.waiting[id],
+                    let match = world.fireTrigger(for: request, id: id, at: agent, isArriving: true, only: trigger)
+                {
+                    return world.intercept(request, id: id, at: agent, with: [match], isNew: false)
+                }
+            }
+        }
+    }
+
+    /// The time until every client with a timeout has noticed its half-open connection. A test must wait that long
+    /// after its random faults, or it would blame a client for a long `wait`.
+    var timeUntilHalfOpenQueriesAreOverdue: Duration {
+        let queries = wire.interceptions.keys.filter(isHalfOpen).compactMap { cluster.journal.open($0) }
+        return queries.map { $0.at + $0.longestWait + min($0.longestWait, Self.timeoutMargin) - cluster.now }.reduce(
+            .zero,
+            max
+        )
+    }
+
     /// Fires the oldest trigger that waits for this request. Returns what happens to the request itself, if anything.
     private func fireTrigger(
         for request: Request,
         id: RequestID,
         at agent: Int,
-        isArriving: Bool
+        isArriving: Bool,
+        only trigger: FaultID? = nil
     ) -> WireRuleTable.Match? {
         guard agent < Instance.first, !request.isOwn, !id.isFrom(.agent) else { return nil }
 
-        for armed in cluster.faults.active {
-            guard let skip = armed.requestsToSkip, case .trigger(let action, let moment, _, let lasting) = armed.fault,
+        for armed in cluster.faults.active where trigger == nil || armed.id == trigger {
+            guard let skip = armed.requestsToSkip,
+                case .trigger(let action, let moment, _, let lasting, _, _) = armed.fault,
                 action.actsOnArrival == isArriving, moment.matches(request),
+                armed.agents.isEmpty || armed.affects(agent), armed.requestClass?.contains(request) != false,
                 applies(action, to: request, of: armed)
             else {
                 continue
@@ -75,12 +102,13 @@ extension World {
         case .lateWrite:
             return request.method != .get && (request.rawPath.hasPrefix("/v1/kv/") || request.rawPath == "/v1/txn")
         case .halfOpen:
-            let wait = request.query["wait"].flatMap { try? GoDuration.parse($0) } ?? Self.defaultQueryWait
-            return request.blockingIndex != nil && trigger.until.map { wait <= $0 - cluster.now } ?? true
+            // Only a simulation test can wait for the client's timeout after its faults.
+            let endsInTime = trigger.until.map { request.query.longestWait <= $0 - cluster.now } ?? true
+            return request.blockingIndex != nil && (endsInTime || cluster.faults.isPartOfRun)
         case .pause where trigger.id.hasOwner, .crash where trigger.id.hasOwner:
             // In a schedule, the other processes get the chance to overtake a frozen one.
             return !cluster.faults.active.contains {
-                guard case .trigger(.pause, _, _, _) = $0.fault else { return false }
+                guard case .trigger(.pause, _, _, _, _, _) = $0.fault else { return false }
                 return !$0.isArmed
             }
         default:
@@ -110,7 +138,9 @@ extension World {
             world.end(id)
         }
         cluster.undo(id)
-        scheduledFaultStarted(cluster.register(fired))
+        cluster.faults.scheduledFaultCount += id.hasOwner ? 1 : 0
+        let state = cluster.register(fired)
+        onTrigger?(state, request, agent)
 
         let selector = AgentSelector.named(cluster.name(of: target))
         let part: Fault
@@ -127,7 +157,7 @@ extension World {
 
         // The cluster must not change while its effects are being taken.
         var delay = Self.nextInstant
-        if process != nil, case .trigger(.pause, .lock, _, _) = armed.fault, duration > Self.lockCheckTime {
+        if process != nil, case .trigger(.pause, .lock, _, _, _, _) = armed.fault, duration > Self.lockCheckTime {
             delay = Self.lockCheckTime
         }
 

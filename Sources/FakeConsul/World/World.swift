@@ -25,6 +25,8 @@ package final class World {
     var applicationRequests: [RequestID: String] = [:]
     /// The schedules whose faults a test numbers and lists.
     var playbacks: [FaultID: SchedulePlayback] = [:]
+    /// Called when a trigger has fired, with its request and the agent that has received that.
+    var onTrigger: ((FaultState, Request, Int) -> Void)?
     private(set) lazy var variations = VariationReconciler(self)
     /// The history of the cluster, for diagrams.
     let history: History

@@ -18,7 +18,7 @@ package struct FNV1a: Sendable {
         }
     }
 
-    static func hash(_ text: String) -> UInt64 {
+    package static func hash(_ text: String) -> UInt64 {
         var hash = FNV1a()
         hash.add(text.utf8)
         return hash.value

@@ -693,7 +693,7 @@ extension Scenario {
 
 extension Action {
     func isFailure(_ failure: FailureMode) -> Bool {
-        if case .fault(.fail(let own)) = self {
+        if case .fault(.fail(let own, _)) = self {
             own == failure
         } else {
             false

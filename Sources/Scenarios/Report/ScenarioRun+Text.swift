@@ -19,7 +19,7 @@ extension ScenarioRun: CustomStringConvertible {
         }
 
         if !verdict.isFailure {
-            lines += (allChecks.isEmpty ? ["  " + verdict.reason] : checkLines) + ["  " + statistics]
+            lines += (allChecks.isEmpty ? ["  " + verdict.reason] : checkLines) + ["  " + statistics + seedNote]
         } else {
             lines += ["  " + statistics] + historyLines
             lines.append("  Reproduce it with: " + command)
@@ -36,7 +36,7 @@ extension ScenarioRun: CustomStringConvertible {
             let hasFailed = status != 0 && !wasStopped
             commandLines = (hasFailed ? timeline : timeline.ending(at: end)).lines.map { "  " + $0 }
             if hasFailed, violations.first?.what.hasPrefix("the command") == true {
-                return commandLines
+                return (hasChosenFaults ? randomFaultLines : []) + commandLines
             }
         }
 
@@ -65,10 +65,10 @@ extension ScenarioRun: CustomStringConvertible {
 
     /// The last random faults before the first failure.
     private var randomFaultLines: [String] {
-        let entries = randomFaultsBeforeFailure.map(\.entry)
-        let lines = entries.suffix(Self.maxBufferedEvents).map { entry in
-            let lifetime = entry.injection.lifetime.map { "  for = \"\(GoDuration.format($0))\"" } ?? ""
-            return "    \(Self.time(entry.at))  \(Step(entry).what)\(lifetime)"
+        let entries = faults.reports.filter { $0.time <= violations.first?.at ?? duration }
+        let lines = entries.suffix(Self.maxBufferedEvents).map { "    \(Self.time($0.time))  \($0.summary)" }
+        if lines.isEmpty, hasChosenFaults {
+            return ["  It fails without random faults."]
         }
 
         let limit = entries.count > lines.count ? " (last \(lines.count) of \(entries.count))" : ""
@@ -128,7 +128,8 @@ extension ScenarioRun: CustomStringConvertible {
         let rest = commandUnderTest.map { " -- " + $0.map(Self.quoted).joined(separator: " ") } ?? ""
         let source = scenario.copyOf.isEmpty ? "" : " -from " + Self.quoted(scenario.copyOf)
         let flags = scenario.source.flags.map { " " + Self.quoted($0) }.joined()
-        return "fake-consul scenario run \(Self.quoted(name))\(source)\(flags) -seed \(seed)\(rest)"
+        let schedule = hasChosenFaults ? faults.schedule.assignment + " " : ""
+        return schedule + "fake-consul scenario run \(Self.quoted(name))\(source)\(flags) -seed \(seed)\(rest)"
     }
 
     /// Quotes a word for the shell, if necessary.

@@ -220,7 +220,7 @@ final class ActionRunner {
 
     private func losesLogs(_ fault: Fault) -> Bool {
         switch fault {
-        case .restart(_, wipingData: true, _, _, _, _), .fail(.startsEmpty):
+        case .restart(_, wipingData: true, _, _, _, _), .fail(.startsEmpty, _):
             true
         case .upgrade(_, let release, _, _):
             !release.has(.writeAheadLog) && (run.scenario.consulVersion ?? .defaultRelease).has(.writeAheadLog)

@@ -31,7 +31,7 @@ package enum Parallel {
     /// Runs `work` with each item, and passes the results to `consume` in the order of the items.
     ///
     /// `consume` returns false to stop. Like `progress`, it is called by one thread at a time.
-    static func run<Item: Sendable, Output: Sendable, Failure: Error>(
+    private static func run<Item: Sendable, Output: Sendable, Failure: Error>(
         _ items: some Sequence<Item>,
         bytesEach: Int = 0,
         progress: @escaping @Sendable (Int) -> Void,

@@ -38,6 +38,9 @@ package final class RunningScenario {
     private lazy var actions = ActionRunner(self)
     /// The schedules for the remaining repetitions of each step with random faults.
     private var schedules: [Int: [FaultSchedule]]
+    let faultLog: FaultLog
+    /// True if a search or the user has chosen the faults of such a step.
+    private(set) var hasChosenFaults = false
     /// Decides which faults to inject, if the scenario runs inside `simulate`.
     private let faultFilter: FaultFilter?
     /// If set, receives the steps that can't be executed, and the run continues without them.
@@ -97,12 +100,14 @@ package final class RunningScenario {
         on testbed: Testbed,
         for command: [String]?,
         timing: Timing,
+        faultLog: FaultLog,
         faultFilter: FaultFilter? = nil,
         begin startCommand: @escaping () -> Void,
         finish: @escaping (ScenarioRun) -> Void
     ) {
         self.resolved = resolved
         self.timing = timing
+        self.faultLog = faultLog
         self.faultFilter = faultFilter
         self.command = command
         isCommandOver = command == nil
@@ -228,6 +233,9 @@ package final class RunningScenario {
     }
 
     private func begin() {
+        if faultFilter == nil {
+            faultLog.start = startedAt
+        }
         recorder = command == nil ? nil : testbed.recordTimeline()
 
         // Reports show the callers of each instance, and checks of the journal need all of it.
@@ -308,8 +316,8 @@ package final class RunningScenario {
         for time: Duration?,
         done: @escaping ActionRunner.Completion
     ) {
-        if let step = position.step, let schedule = schedules[step]?.removeFirst() {
-            play(schedule, of: step)
+        if let step = position.step, case .fault(let fault) = action, let drawn = schedules[step]?.removeFirst() {
+            play(Injection(fault, lifetime: time), of: step, unlessChosen: drawn)
             return done(nil)
         }
 
@@ -328,18 +336,20 @@ package final class RunningScenario {
     }
 
     /// Injects random faults in the same way as plain steps, so that replacing them with such steps gives the same run.
-    private func play(_ schedule: FaultSchedule, of step: Int) {
-        let numbers = schedule.entries.map { _ in faultFilter?.admit(.step(step)) }
-        actions.play(schedule, of: step) { [self] index in
-            guard faultFilter == nil || numbers[index] != nil else { return }
+    private func play(_ injection: Injection, of step: Int, unlessChosen drawn: FaultSchedule) {
+        guard let period = try? faultLog.beginPeriod(of: injection, variesData: false, orDraw: { drawn }) else {
+            return
+        }
 
-            let injection = schedule.entries[index].injection
+        hasChosenFaults = hasChosenFaults || !period.isDrawn
+        let prefix = faultFilter == nil ? "" : "step \(step + 1): "
+        actions.play(period.schedule, of: step) { [self] index in
+            let injection = period.schedule.entries[index].injection
+            faultLog.checkTarget(of: period.sources[index])
             actions.perform(.fault(injection.fault), of: step, for: injection.lifetime, done: { _ in }) {
                 [self] fault in
                 timeline.randomFaults.append((step, FaultSchedule.Entry(at: now, injection)))
-                if let number = numbers[index] {
-                    faultFilter?.record(number, fault, at: .step(step))
-                }
+                faultLog.record(period.sources[index], fault, prefix: prefix)
             }
             observer.changed()
         }
@@ -592,6 +602,10 @@ package final class RunningScenario {
             }
         }
 
+        if faultFilter == nil {
+            invariantChecks += faultLog.gaps.map { ScenarioRun.Check(name: "the faults", verdict: .inconclusive($0)) }
+        }
+
         if let violation = timeline.safetyViolation {
             findings.append(("election safety violated: \(violation)", now))
         }
@@ -611,6 +625,7 @@ extension RunningScenario: ResetDelegate {
 
     package func worldDidReset(completion: @escaping () -> Void) {
         observer.observeCluster()
+        faultLog.observeWorld()
         testbed.journal.excludeSimulatedClients()
         testbed.journal.setCapacity(Self.journalCapacity)
         for index in checks.indices {

@@ -10,8 +10,14 @@ extension Scenario {
     ///
     /// - Parameter progress: called after each attempt with the number of attempts so far.
     public func minimized(seed: UInt64, progress: (Int) -> Void = { _ in }) -> Scenario {
-        guard let first = try? run(seed: seed), var goal = first.firstFailure else { return self }
+        (try? run(seed: seed)).map { minimized(from: $0, progress: progress) } ?? self
+    }
 
+    /// Returns the smallest scenario found that fails in the same way as a run of this one, such as that of a search.
+    public func minimized(from first: ScenarioRun, progress: (Int) -> Void = { _ in }) -> Scenario {
+        guard var goal = first.firstFailure else { return self }
+
+        let seed = first.seed
         var best = self
         if steps.contains(where: \.action.isRandomFaults) {
             let plain = first.scenarioWithPlainSteps
@@ -57,7 +63,7 @@ extension Scenario {
 
 extension ScenarioRun {
     /// The first failure, without the measured value; nil if the run has not failed.
-    fileprivate var firstFailure: String? {
+    var firstFailure: String? {
         verdict.isFailure ? violations.first?.what ?? "did not converge" : nil
     }
 }

@@ -156,11 +156,11 @@ package struct ScenarioComparison: Sendable {
 
         guard runs.count > 1 else { return runs[0].verdict }
 
-        var search = SeedSearch()
+        var tally = RunTally()
         for run in runs {
-            search.record(run.verdict, lacksData: run.lacksData)
+            tally.record(run.verdict, lacksData: run.lacksData)
         }
-        return search.verdict
+        return tally.verdict
     }
 
     private static func summarize(

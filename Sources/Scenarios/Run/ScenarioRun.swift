@@ -14,7 +14,7 @@ public struct ScenarioRun: Sendable {
 
     /// The scenario that was run.
     public let scenario: Scenario
-    /// The seed of the run. The same seed gives the same run.
+    /// The seed of the run. The same seed gives the same run, unless a search has chosen its random faults.
     public let seed: UInt64
     /// The servers' `performance.raft_multiplier`. Elections, and the outages that they cause, scale with it.
     public let raftMultiplier: Int
@@ -36,8 +36,10 @@ public struct ScenarioRun: Sendable {
 
     /// True to report inconclusive checks to JUnit as skipped, and not as errors.
     public var allowsInconclusive = false
-    /// The verdict of the search that found this run; nil if all its seeds passed, or one failed.
+    /// The verdict of the search that found this run; nil if a run failed, or all passed without random faults.
     package var searchVerdict: Verdict?
+    /// See `SharedSearch`.
+    var seedNote = ""
     /// True if a check is undecided although there was something to observe, so that it may hide a violation.
     let lacksData: Bool
 
@@ -71,6 +73,12 @@ public struct ScenarioRun: Sendable {
     /// True if SIGINT or SIGTERM has ended the command.
     var wasStopped: Bool { RunningScenario.stopStatuses.contains(commandExit?.status ?? 0) }
     let healedAt: Duration?
+    let faults: RunFaults
+    /// True if the random faults are not those of the seed.
+    let hasChosenFaults: Bool
+    let exposure: Exposure
+    /// The settings that repeat the run.
+    package var settings: RunSettings { RunSettings(faults.schedule) }
     /// A hash of everything that happened in the cluster.
     public let traceHash: String
 
@@ -116,6 +124,9 @@ public struct ScenarioRun: Sendable {
         commandUnderTest = running.command
         commandExit = running.commandExit
         healedAt = running.healedAt
+        faults = running.faultLog.finish()
+        hasChosenFaults = running.hasChosenFaults
+        exposure = running.exposure
         traceHash = running.testbed.state.traceHash
     }
 }
@@ -155,18 +166,24 @@ extension Scenario {
     ///   - file: a file to record the run to, for `fake-consul replay`.
     /// - Throws: `FakeConsulError` if the scenario is invalid, or refers to agents that the cluster does not have.
     public func run(seed: UInt64? = nil, recording file: String? = nil) throws(FakeConsulError) -> ScenarioRun {
+        try run(RunSettings(seed: seed ?? self.seed ?? 1), recording: file)
+    }
+
+    package func run(_ settings: RunSettings, recording file: String? = nil) throws(FakeConsulError) -> ScenarioRun {
         let target = try file.map { (file) throws(FakeConsulError) in try RecordingTarget(path: file) }
-        return try run(on: makeTestbed(seed: seed ?? self.seed ?? 1, recording: target, isObserved: target != nil))
+        let testbed = try makeTestbed(seed: settings.schedule.seed, recording: target, isObserved: target != nil)
+        return try run(on: testbed, settings)
     }
 
     /// - Parameter onStepFailure: receives the steps that can't be executed; nil to abort the run at the first one.
     func run(
         on testbed: EmbeddedTestbed,
+        _ settings: RunSettings? = nil,
         onStepFailure: ((_ step: Int, _ errorMessage: String) -> Void)? = nil
     ) throws(FakeConsulError) -> ScenarioRun {
         testbed.journal.assumeNoSockets()
         var (run, isOver): (ScenarioRun?, Bool) = (nil, false)
-        let running = try start(on: testbed) {
+        let running = try start(on: testbed, settings) {
             run = $0
             isOver = true
         }
@@ -184,11 +201,13 @@ extension Scenario {
     /// Starts a run on a testbed.
     ///
     /// - Parameters:
+    ///   - settings: nil for the random faults of the seed.
     ///   - command: the command under test. The run does not end until it exits.
     ///   - begin: called when the scenario's clock starts, to launch the command.
     ///   - finish: called once with the result.
     package func start(
         on testbed: Testbed,
+        _ settings: RunSettings? = nil,
         for command: [String]? = nil,
         timing: RunningScenario.Timing = RunningScenario.Timing(),
         begin: @escaping () -> Void = {},
@@ -215,6 +234,7 @@ extension Scenario {
             on: testbed,
             for: command,
             timing: timing,
+            faultLog: FaultLog(testbed, settings ?? RunSettings(seed: testbed.seed)),
             begin: begin,
             finish: finish
         )

@@ -46,16 +46,19 @@ extension FakeConsul.Simulation {
                 run.evidence.hasScenarioFaults =
                     run.evidence.hasScenarioFaults || scenario.actions.contains { $0.action.isFault }
 
-                let filter = FaultFilter(scenario, on: testbed, in: run)
+                let filter = FaultFilter(scenario, run.log.faults)
                 let running = RunningScenario(
                     resolved,
                     on: testbed,
                     for: nil,
                     timing: scenario.loads.isEmpty ? .init(warmUpTime: .zero) : .init(),
+                    faultLog: run.log.faults,
                     faultFilter: filter,
                     begin: {},
                     finish: { result in
-                        if case .inconclusive(let reason) = result.verdict {
+                        // The search may choose no random fault, or one that doesn't exercise every expectation.
+                        if case .inconclusive(let reason) = result.verdict, result.lacksData || !result.hasChosenFaults
+                        {
                             run.evidence.openGap("the scenario: " + reason)
                         }
                         done((result, filter.hasLeftOutFaults))
@@ -80,6 +83,8 @@ extension FakeConsul.Simulation {
         if result.run.problem != nil || result.run.isIncomplete {
             throw FakeConsulError("the scenario cannot finish without the faults that were left out:" + failures)
         }
+
+        try await awaitHalfOpenQueries()
     }
 }
 
@@ -184,21 +189,19 @@ final class FaultFilter {
         }
     }
 
-    private let run: SimulationRun
+    private let log: FaultLog
     private let steps: [Step]
     /// The numbers of each action's remaining faults. Nil marks a fault that is left out.
     private var numbers: [Position: ArraySlice<Int?>] = [:]
     private(set) var hasLeftOutFaults = false
 
     /// Numbers all faults in advance, because leaving one out can change the order in which the others start.
-    init(_ scenario: Scenario, on testbed: Testbed, in run: SimulationRun) {
-        self.run = run
+    init(_ scenario: Scenario, _ log: FaultLog) {
+        self.log = log
         steps = scenario.steps
 
-        let schedules = scenario.drawSchedules(on: testbed)
-        for (position, action, times) in scenario.actions where action.isFault {
-            let count = position.step.flatMap { schedules[$0] }?.flatMap(\.entries).count ?? max(1, times)
-            numbers[position] = (0..<count).map { _ in run.log.admitFault() }[...]
+        for (position, action, times) in scenario.actions where action.isFault && !action.isRandomFaults {
+            numbers[position] = (0..<max(1, times)).map { _ in log.admitStep() }[...]
         }
     }
 
@@ -211,7 +214,7 @@ final class FaultFilter {
     }
 
     func record(_ number: Int, _ fault: FaultState, at position: Position) {
-        run.log.recordFault(number, fault, prefix: "\(position): ")
+        log.recordStep(number, fault, prefix: "\(position): ")
     }
 }
 

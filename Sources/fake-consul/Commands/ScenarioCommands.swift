@@ -70,6 +70,9 @@ extension Subcommand {
 }
 
 enum ScenarioCommand {
+    /// Each run of a command takes real time.
+    private static let maxShrinkRunsOfCommand = 12
+
     fileprivate static func execute(_ call: CommandCall) throws {
         var scenario = try read(try call.requiredArgument("the name of a scenario, or a file"))
         let cluster = try ClusterOptions(call)
@@ -88,20 +91,24 @@ enum ScenarioCommand {
         let reports = try ReportFiles(call, json: \ScenarioRun.json, html: \.html, junit: \.junit)
         let recording = call.values["record"]
         var run: ScenarioRun
+        let shrinks = call.values["shrink"] == nil ? call.values["seeds"] != nil : call.isOn("shrink")
         if let command = call.command {
-            for flag in ["shard", "shrink"] where call.values[flag] != nil {
-                throw CommandError("-\(flag): cannot be combined with a command")
+            if call.values["shard"] != nil {
+                throw CommandError("-shard: cannot be combined with a command")
             }
-            run = try search(scenario, for: command, seeds: call.seeds() ?? seed...seed, recording: recording)
+
+            var options = try SeedSearch.Options(seeds: call.seeds() ?? seed...seed)
+            options.shrinkBudget = shrinks ? maxShrinkRunsOfCommand : 0
+            run = try search(scenario, for: command, options, recording: recording)
         } else if let seeds = try call.seeds() {
-            let found = try searchSeeds(scenario, in: seeds, call)
-            run = recording == nil ? found : try scenario.run(seed: found.seed, recording: recording)
+            let found = try searchSeeds(scenario, in: seeds, shrinks: shrinks, call)
+            run = recording == nil ? found : try scenario.run(found.settings, recording: recording)
             run.searchVerdict = found.searchVerdict
         } else {
             if call.values["shard"] != nil {
                 throw CommandError("-shard: requires -seeds")
             }
-            run = try scenario.run(seed: seed, recording: recording)
+            run = try scenario.run(SearchVariables.current.get().settings(orSeed: seed), recording: recording)
         }
 
         run.allowsInconclusive = call.allowsInconclusive
@@ -121,12 +128,10 @@ enum ScenarioCommand {
             return show("\(run)")
         }
 
-        if call.values["shrink"] == nil ? call.values["seeds"] != nil : call.isOn("shrink"),
-            run.verdict.isFailure, call.command == nil
-        {
+        if shrinks, run.verdict.isFailure, call.command == nil {
             Terminal.printError("\(run)\n\nShrinking to the smallest scenario that still fails...\n")
             scenario = ProgressReporter.show(Progress(total: nil, unit: "attempt")) {
-                scenario.minimized(seed: run.seed, progress: $0.record)
+                scenario.minimized(from: run, progress: $0.record)
             }
             Terminal.print(String(scenario.text.dropLast()))
             if isatty(STDOUT_FILENO) == 1 {
@@ -203,6 +208,7 @@ enum ScenarioCommand {
     private static func searchSeeds(
         _ scenario: Scenario,
         in range: ClosedRange<UInt64>,
+        shrinks: Bool,
         _ call: CommandCall
     ) throws -> ScenarioRun {
         let bounds = (Int(range.lowerBound), Int(range.upperBound))
@@ -216,19 +222,24 @@ enum ScenarioCommand {
         let count = (bounds.1 - bounds.0 + part.1 - part.0 + 1) / part.1
         guard count > 0 else { throw CommandError("-shard: this shard has no seeds") }
 
-        let run = try ProgressReporter.show(progress(total: count, unit: "seed")) {
-            try scenario.run(seeds: seeds.lazy.map { UInt64($0) }, progress: $0.record)
+        var options = try SeedSearch.Options(seeds: seeds.lazy.map { UInt64($0) })
+        options.shard = .init(index: part.0 - 1, count: part.1)
+        options.shrinkBudget = shrinks ? options.shrinkBudget : 0
+        let search = try ScenarioSearch(scenario, options)
+        let run = try ProgressReporter.show(progress(total: search.engine.runCount, unit: "seed")) {
+            try search.runOnAllCores(progress: $0.record)
         }
 
-        if run.passed, run.searchVerdict == nil, count > 1, !call.isJSON {
-            Terminal.print("All \(count) seeds passed. Last run:")
+        let passed = search.engine.snapshot.passedCount
+        if run.passed, run.searchVerdict == nil, passed > 1, !call.isJSON {
+            Terminal.print("All \(passed) seeds passed. Last run:")
         }
 
         return run
     }
 
     /// Returns the progress of many runs. In a debug build, it recommends a release build if they take long.
-    private static func progress(total: Int, unit: String) -> Progress {
+    private static func progress(total: Int?, unit: String) -> Progress {
         var progress = Progress(total: total, unit: unit)
         #if DEBUG
         progress.hint = """
@@ -259,30 +270,30 @@ enum ScenarioCommand {
     private static func search(
         _ scenario: Scenario,
         for command: [String],
-        seeds: ClosedRange<UInt64>,
+        _ options: SeedSearch.Options,
         recording: String?
     ) throws -> ScenarioRun {
-        var search = ScenarioSearch()
-        for seed in seeds {
-            let (run, wasInterrupted) = try execute(scenario, for: command, seed: seed, recording: recording)
-            guard run.failures.isEmpty, seeds.lowerBound < seeds.upperBound else { return run }
-            guard !wasInterrupted else { throw CommandError("the search was interrupted at seed \(seed)") }
+        let search = try ScenarioSearch(scenario, options, command: command)
+        try search.perform { settings in
+            let (run, wasInterrupted) = try execute(scenario, for: command, settings, recording: recording)
+            guard search.engine.runCount != 1 || settings.isRerun else { return run }
+            guard !wasInterrupted else { throw CommandError("the search was interrupted at seed \(run.seed)") }
 
-            Terminal.printError(run.summary)
-            search.record(run)
+            let isBaseline = run.settings.schedule.faults == [] && run.failures.isEmpty
+            let result = isBaseline ? "No failure without random faults (seed \(run.seed))" : run.summary
+            Terminal.printError((settings.isRerun ? "Shrinking: " : "") + result)
+            return run
         }
-
-        guard let result = search.result else { throw CommandError("-seeds: must not be empty") }
-        return result
+        return try search.result()
     }
 
     private static func execute(
         _ scenario: Scenario,
         for command: [String],
-        seed: UInt64,
+        _ settings: RunSettings,
         recording: String?
     ) throws -> (run: ScenarioRun, wasInterrupted: Bool) {
-        var arguments = ["-dev", "-http-port=0", "-sim-seed=\(seed)", "-hcl=" + scenario.settings]
+        var arguments = ["-dev", "-http-port=0", "-sim-seed=\(settings.schedule.seed)", "-hcl=" + scenario.settings]
         for (name, value) in scenario.simulationSettings.members {
             arguments.append("-sim-\(String(name.map { $0 == "_" ? "-" : $0 }))=\(value.text)")
         }
@@ -308,7 +319,7 @@ enum ScenarioCommand {
             }
 
             do {
-                running = try scenario.start(on: testbed, for: command, begin: begin) {
+                running = try scenario.start(on: testbed, settings, for: command, begin: begin) {
                     result = .success($0)
                     if !isRunning {
                         process.stop(with: 0)

@@ -22,7 +22,8 @@ extension Subcommand {
             }
         }
 
-        try inject(.fail(FailureMode.find(call.requiredArgument("the name of a failure"))), call)
+        let failure = try FailureMode.find(call.requiredArgument("the name of a failure"))
+        try inject(.fail(failure, agent: call.values["agent"]), call)
     }
 
     private static func inject(_ new: Fault, _ call: CommandCall) throws {

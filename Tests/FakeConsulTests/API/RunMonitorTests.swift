@@ -8,8 +8,8 @@ import Testing
 
 struct RunMonitorTests {
     @Test func watchdog_warnsOnce_whenThereIsNoProgress() throws {
-        let monitor = RunMonitor(seed: 7)
-        let scheduler = TaskScheduler(on: try EventLoop(), runtime: nil, seed: 7)
+        let monitor = RunMonitor(RunSchedule(seed: 7))
+        let scheduler = TaskScheduler(on: try EventLoop(), runtime: nil, schedule: RunSchedule(seed: 7))
         let seconds = 0..<3 * RunMonitor.secondsUntilWarning
         for _ in seconds {
             monitor.recordProgress(in: SimulatedTask("the worker", role: .spawned, on: scheduler))

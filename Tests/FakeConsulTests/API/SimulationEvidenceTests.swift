@@ -79,7 +79,7 @@ struct SimulationEvidenceTests {
             sim.spawn { try await sim.consul.wait(for: .healthy("web")) }
             try await sim.send("PUT", "/v1/kv/a")
         }
-        try await expectInconclusive("injected no fault") { sim in
+        try await expectInconclusive("ended as soon as its random faults had begun") { sim in
             sim.spawn { try await sim.randomFaults(for: .seconds(60)) }
             try await sim.send("PUT", "/v1/kv/a")
         }

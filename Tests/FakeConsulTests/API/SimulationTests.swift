@@ -313,8 +313,8 @@ struct SimulationTests {
 
         let faults = try require(error.report?.faults)
         expectEqual(faults.count, 2)
-        expectGreaterThan(faults[1].number, 2)
-        expect(error.reason, contains: "FAKE_CONSUL_SEED=1 FAKE_CONSUL_FAULTS=\(faults[0].number),\(faults[1].number) ")
+        expect(error.reason, contains: "Faults that cause it (2 of ")
+        expect(error.reason, contains: #"FAKE_CONSUL_SCHEDULE='{"seed":1,"faults":[{"at":"#)
     }
 
     @Test func failureThatDoesNotRepeat_saysSo() async throws {
@@ -337,7 +337,7 @@ struct SimulationTests {
             expectEqual(await Set(sim.consul.cluster.agents.map(\.process)), [.running])
         }
 
-        let kinds = Set(report.faults.map { $0.summary.prefix { $0 != " " } })
+        let kinds = Set(report.faults.map { $0.summary.filter(\.isLetter) })
         expectGreaterThan(kinds.count, 4)
     }
 

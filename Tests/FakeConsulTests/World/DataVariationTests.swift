@@ -222,7 +222,7 @@ struct DataVariationTests {
             seen.insert(variation)
         }
         expectEqual(seen, Set(DataVariation.allCases.filter { $0.subject != .keys }))
-        expect(schedules.joined().contains(.fail(.agentReplaced)))
+        expect(schedules.joined().contains(.fail(.agentReplaced, agent: "c1")))
 
         let quietCount = schedules.count { $0.count { !$0.isVariation } == 1 }
         expectAtLeast(quietCount, 5)

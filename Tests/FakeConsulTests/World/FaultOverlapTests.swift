@@ -20,7 +20,7 @@ struct FaultOverlapTests {
         [
             .partition([[target]]), .slow(target, latency: .seconds(1)), .gray(target, .stall(nil)), .fillDisk(target),
             .transferLeadership(), .wire(WireRule("same", .all, .refuse)), .wire(WireRule("same", .all, .hang)),
-        ] + FailureMode.all.map(Fault.fail)
+        ] + FailureMode.all.map { Fault.fail($0) }
     }
 
     @Test(arguments: 1...30 as ClosedRange<UInt64>)
@@ -112,6 +112,14 @@ struct FaultOverlapTests {
         try world.inject(.randomFaults([.fault(repair)]), for: .seconds(60))
         world.advance(by: .seconds(61))
         expectEqual(world.cluster.faultStates.map(\.id), [pause])
+    }
+
+    @Test func maintenance_ends_whenAFrozenAgentStillHoldsItsStart() throws {
+        let world = try TestWorld(servers: 1, clients: 1)
+        try world.inject(.pause("c1"), for: .seconds(5))
+        try world.inject(.fail(.maintenance), for: .seconds(5))
+        world.advance(by: .seconds(30))
+        expectEqual(world.send("GET", "/v1/agent/checks", at: "c1")?.text.contains("_node_maintenance"), false)
     }
 
     @Test func maintenance_ends_whenItExpiresWhileItsAgentIsDown() throws {

@@ -174,7 +174,7 @@ struct RecordedScenarioTests {
         var random = SeededRandom(seed: seed)
         let scales = ["web", "db", "web@dc2"].flatMap { name in (0..<5).map { Fault.scale(name, to: $0, creates: true) }
         }
-        let lists = [scales, Self.selectors.flatMap(Self.faults), FailureMode.all.map(Fault.fail)].map {
+        let lists = [scales, Self.selectors.flatMap(Self.faults), FailureMode.all.map { Fault.fail($0) }].map {
             recorded.drawFaults(12, of: $0.map(RandomFault.fault), seed: random.next())
         }
 

@@ -109,6 +109,6 @@ struct TriggerTests {
             }
         }
         expectEqual(error?.report?.faults.count, 1)
-        try expect(require(error).reason, contains: "FAKE_CONSUL_FAULTS=")
+        try expect(require(error).reason, contains: "FAKE_CONSUL_SCHEDULE=")
     }
 }

@@ -17,7 +17,7 @@ struct OutageNameTests {
         for scenario in try builtInScenarios() {
             for step in scenario.steps {
                 // Exam cases use `watches-abandoned` only to make blocking queries notice their outage.
-                if case .fault(.fail(let failure)) = step.action, failure.name != FailureMode.watchesAbandoned.name {
+                if case .fault(.fail(let failure, _)) = step.action, failure.name != FailureMode.watchesAbandoned.name {
                     expectEqual(scenario.source.name, failure.name)
                 }
             }

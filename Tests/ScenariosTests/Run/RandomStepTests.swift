@@ -23,6 +23,32 @@ struct RandomStepTests {
         try expectEqual(plain.run(seed: seed).traceHash, run.traceHash)
     }
 
+    @Test func search_aimsAtTheHolder_andPrintsTheSchedule() throws {
+        let scenario = try Scenario(
+            parsing: """
+                clients = 2
+                load "jobs" { lockers = 2  lock = "jobs"  hold_time = "10m"  misbehavior = "keeps a lost lock" }
+                step { random_faults = true  for = "100s" }
+                expect { always = "holders of jobs <= 1" }
+                """
+        )
+
+        let run = try SearchVariables.current.withValue(.none) { try scenario.run(seeds: 1...2) }
+        expect(run.description, contains: "the holder's agent c")
+        expect(run.command, hasPrefix: "FAKE_CONSUL_SCHEDULE='{")
+        try expectEqual(scenario.run(run.settings).traceHash, run.traceHash)
+        try expectEqual(Scenario(parsing: run.scenarioWithPlainSteps.text).run(seed: run.seed).failures, run.failures)
+    }
+
+    @Test(arguments: [
+        Fault.trigger(.reject, on: .lock, matching: "PUT /v1/kv/*?acquire", agent: "c1"),
+        .fail(.sessionGone, agent: "c1"),
+    ])
+    func aimedFault_isAStepInAFile(fault: Fault) throws {
+        let scenario = Scenario("", clients: 1) { Step(.fault(fault)) }
+        try expectEqual(Scenario(parsing: scenario.text).json, scenario.json)
+    }
+
     @Test func heal_stopsTheSchedule() throws {
         let run = try Scenario("", clients: 1) {
             Step(named: "chaos", .fault(.randomFaults([.pause])), for: .seconds(600))

@@ -21,9 +21,8 @@ struct SimulationScenarioTests {
             expectEqual(await sim.consul.faults, [])
         }
 
-        expectEqual(report.faults.map(\.number), [1, 2, 3, 4])
         expectEqual(report.faults.map(\.time.components.seconds), [5, 15, 25, 35])
-        expectEqual(report.faults.last?.summary, "step 4: crash c1 for 10s")
+        expectEqual(report.faults.last?.summary, "step 4: the agent c1 is killed, and down for 10s")
     }
 
     @Test func failure_isShrunkToOneStep_thatKeepsItsTime() async throws {
@@ -32,9 +31,8 @@ struct SimulationScenarioTests {
             try await sim.run(Self.faults)
         }
 
-        expectEqual(error.report?.faults.map(\.number), [4])
         expectEqual(error.report?.faults.map(\.time.components.seconds), [35])
-        expect(error.reason, contains: "FAKE_CONSUL_FAULTS=4 ")
+        expect(error.reason, contains: #"{"seed":1,"without_steps":[1,2,3]}"#)
     }
 
     @Test func randomStep_isShrunkToOneOfItsFaults() async throws {
@@ -46,7 +44,7 @@ struct SimulationScenarioTests {
 
         let error = try await failure(scenario.options) { try await $0.run(scenario) }
         expect(error.reason, contains: "Faults that cause it (1 of ")
-        expect(error.reason, contains: "step 1: crash servers")
+        expect(error.reason, contains: "step 1: all servers are killed")
     }
 
     @Test func loads_repeatWithTheSeed_andStopAtTheEnd() async throws {

@@ -22,10 +22,7 @@ class Framework:
         self.name = name
         self.command = command
         self.environment: dict[str, str] = {}
-        self.seeds: range | None = None
-        """Replaces the test's own seeds."""
-        self.time_budget: float | None = None
-        """The real seconds during which new seeds start."""
+        """Further variables for the simulator, such as `FAKE_CONSUL_SEEDS`."""
         self.debugs = False
         """True if `examine` starts a debugger."""
         self.remembered: Json | None = None
@@ -33,7 +30,7 @@ class Framework:
 
     # In the process of a run
 
-    def around_run(self, seed: int, folder: Path) -> AbstractContextManager[None]:
+    def around_run(self, run_id: int, folder: Path) -> AbstractContextManager[None]:
         return nullcontext()
 
     def examine(self, error: BaseException, folder: Path) -> None:

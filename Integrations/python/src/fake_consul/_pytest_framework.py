@@ -51,8 +51,10 @@ class PytestFramework(Framework):
         self._show_warning = warnings.showwarning
         self._progress = ""
 
-        self.seeds = config.getoption("--sim-seeds")
-        self.time_budget = config.getoption("--sim-time")
+        if seeds := config.getoption("--sim-seeds"):
+            self.environment["FAKE_CONSUL_SEEDS"] = seeds
+        if (budget := config.getoption("--sim-time")) is not None:
+            self.environment["FAKE_CONSUL_TIME"] = f"{budget:.3f}s"
         self.debugs = config.getoption("usepdb", False) and not item.get_closest_marker("xfail")
         if (seed := config.getoption("--sim-seed")) is not None:
             self.environment["FAKE_CONSUL_SEED"] = str(seed)
@@ -61,15 +63,15 @@ class PytestFramework(Framework):
     def remembering(self, settings: str) -> Iterator[None]:
         """Loads and stores the test's last failure. It is only valid with the same settings."""
         cache = getattr(self._config, "cache", None)
-        if not cache or "FAKE_CONSUL_SEED" in {**os.environ, **self.environment}:
+        variables = {**os.environ, **self.environment}
+        is_reproduction = variables.get("FAKE_CONSUL_SEED") or variables.get("FAKE_CONSUL_SCHEDULE")
+        if not cache or is_reproduction or variables.get("FAKE_CONSUL_CACHE") == "off":
             yield
             return
 
         key = "fake-consul/" + hashlib.sha256(repr(self._item.nodeid).encode()).hexdigest()[:32]
         with suppress(KeyError, TypeError, ValueError):
-            failure = cache.get(key, {})[settings]
-            if self.seeds is None or int(failure["seed"]) in self.seeds:
-                self.remembered = failure
+            self.remembered = cache.get(key, {})[settings]
 
         before = self.remembered
         try:
@@ -81,9 +83,9 @@ class PytestFramework(Framework):
     # In the process of a run
 
     @contextmanager
-    def around_run(self, seed: int, folder: Path) -> Iterator[None]:
+    def around_run(self, run_id: int, folder: Path) -> Iterator[None]:
         for name, shared in self.own_folders.items():
-            self.own_folders[name] = own = shared / f"seed-{seed}"
+            self.own_folders[name] = own = shared / f"run-{run_id}"
             shutil.rmtree(own, ignore_errors=True)
             own.mkdir()
         if "recwarn" in self._item.fixturenames:

@@ -42,8 +42,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group.addoption(
         "--sim-seeds",
         type=_parse_seeds,
-        metavar="N|FIRST-LAST",
-        help="Run each simulation test with the first N seeds, or with this range.",
+        metavar="N|FIRST-LAST|new",
+        help="Run each simulation test with the first N seeds, this range, or new seeds.",
     )
     group.addoption(
         "--sim-time",
@@ -53,12 +53,15 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     )
 
 
-def _parse_seeds(text: str) -> range:
+def _parse_seeds(text: str) -> str:
+    """Returns the value of `FAKE_CONSUL_SEEDS`."""
+    if text == "new":
+        return text
     if match := re.fullmatch(r"(?:(\d{1,18})-)?(\d{1,18})", text):
         seeds = range(int(match[1]), int(match[2]) + 1) if match[1] else range(int(match[2]))
         if 0 < len(seeds) <= _MAX_SEEDS:
-            return seeds
-    raise ArgumentTypeError(f"must be 1 to {_MAX_SEEDS} seeds, such as 1000 or 5000-5999")
+            return f"{seeds[0]}..{seeds[-1]}"
+    raise ArgumentTypeError(f"must be 1 to {_MAX_SEEDS} seeds, such as 1000 or 5000-5999, or new")
 
 
 def _parse_duration(text: str) -> float:

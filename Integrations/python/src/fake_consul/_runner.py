@@ -46,13 +46,14 @@ class SimulationReport:
     summary: str
     """What the clients went through, such as `2 seeds, 90 requests (4 errors), 7 faults`."""
     traces: dict[int, str]
-    """For each seed, a hash of the cluster's events and of every byte that your code has sent."""
+    """For each seed's first run, a hash of the cluster's events and of every byte that was sent."""
 
 
 def simulate(
     body: Body,
     *,
     seeds: Iterable[int] = (1,),
+    regressions: Sequence[str] = (),
     servers: int | None = None,
     clients: int | None = None,
     datacenters: Mapping[str, int | str] | None = None,
@@ -75,7 +76,8 @@ def simulate(
     With pytest, pass the same arguments to the marker `consul_simulation` instead. Each run gets a
     new cluster and a fork of this process, so nothing that `body` changes in memory outlives it.
 
-    - `seeds`: such as `range(200)`. The variable `FAKE_CONSUL_SEED` replaces them.
+    - `seeds`: such as `range(200)`. docs/reference/search.md describes the runs.
+    - `regressions`: schedules to run first. Copy each from `FAKE_CONSUL_SCHEDULE` in a report.
     - `servers` to `hcl`: the cluster, as for `start`, but with three servers by default.
     - `options`: other flags of `fake-consul lockstep`, such as `["-config-file", "consul.hcl"]`.
     - `hosts`: names for `localhost`, an agent's machine or an IP address: `{"orders": "c2"}`.
@@ -83,7 +85,7 @@ def simulate(
       path of a Unix socket. The runs share them, so they take place one at a time.
     - `time_limit`: the virtual seconds after which a body that hasn't returned fails.
     - `allow_inconclusive`: accepts a test that lacks evidence, such as one without requests.
-    - `allow_retry_storms`: accepts code that repeats a failing request 1,000 times without a delay.
+    - `allow_retry_storms`: accepts code that repeats a failing request 100 times without a delay.
     - `simulates_telemetry`: makes the agents collect logs and metrics, which takes longer.
     - `parallel`: false to perform one run at a time, for runs that share a file or a database.
 
@@ -101,6 +103,8 @@ def simulate(
         raise FakeConsulError("simulate() can't be called inside a simulation.")
     if isinstance(seeds, int):
         raise TypeError(f"seeds must be a collection, such as range({seeds}) or [{seeds}].")
+    if isinstance(regressions, str):
+        raise TypeError("regressions must be a list of schedules, so put it in [ ].")
     if not isinstance(hosts or {}, Mapping):
         raise TypeError('hosts must be a dictionary, such as {"consul": "localhost"}.')
     if not 0 < time_limit <= _MAX_TIME_LIMIT:
@@ -110,15 +114,12 @@ def simulate(
     flags = cluster_flags(
         "-", 3, servers, clients, datacenters, from_, instances, consul_version, hcl
     )
-    own_seeds = list(seeds)
-    selected = list(framework.seeds or own_seeds)
-    is_open_ended = framework.time_budget is not None and not framework.seeds
+    seeds = list(seeds)
     hash_seed = _INHERITED.get("PYTHONHASHSEED", "")
     begin = dict(
         version=VERSION,
-        seeds=selected,
-        partial=not set(selected).issuperset(own_seeds),
-        open_ended=is_open_ended,
+        seeds=seeds,
+        regressions=list(regressions),
         remembered=framework.remembered,
         name=framework.name,
         command=(f"PYTHONHASHSEED={hash_seed} " if hash_seed.isdigit() else "") + framework.command,
@@ -132,9 +133,9 @@ def simulate(
     run = partial(_run_once, body, new_run, time_limit=time_limit, travel=_time_machine().travel)
     plan = Plan(framework, [*flags, *options], begin, partial(overrides.install, _INHERITED), run)
 
-    # Two runs of one seed would share their temporary files.
-    share_state = not parallel or allow_outside or len(set(selected)) < len(selected)
-    has_several = is_open_ended or len(selected) > 1
+    share_state = not parallel or allow_outside
+    variables = {*os.environ, *framework.environment}
+    has_several = len(seeds) > 1 or variables & {"FAKE_CONSUL_SEEDS", "FAKE_CONSUL_TIME"}
     is_debugged = "pydevd" in sys.modules  # By an IDE.
     may_overlap = has_several and not share_state and not is_debugged
     jobs = min(usable_cores(), _MAX_JOBS) if may_overlap else 1

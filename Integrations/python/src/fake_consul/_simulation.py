@@ -300,11 +300,12 @@ class Simulation(Cluster):
     def random_faults(
         self, *kinds: str | Json, without: Iterable[str | Json] = (), seconds: float
     ) -> Any:
-        """Injects faults that the seed picks for some virtual seconds, and then undoes them.
+        """Injects faults that the search picks for some virtual seconds, and then undoes them.
 
         `kinds` and `without` are as in `Faults.random_faults`. The default is everything that a
         correct client must survive. Start your processes first, so that they get faults too. On an
-        event loop, await the result. Elsewhere, the call blocks.
+        event loop, await the result. Elsewhere, the call blocks. If a blocking query is still
+        half-open at the end, it returns only when that query is overdue.
         """
         self._run.require_inside()
         fault = {
@@ -320,6 +321,9 @@ class Simulation(Cluster):
                 await asyncio.sleep(seconds)
             finally:
                 self._run.undo(schedule)
+            if recovery := self._run.change("recovery")["duration"]:
+                self._run.extend_time_limit(recovery)
+                await asyncio.sleep(recovery / SECOND)
 
         gap = CallSite().describe("random_faults") + " did not finish: await it in the test"
         return self._required(gap, play)

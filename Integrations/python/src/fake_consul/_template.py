@@ -114,9 +114,8 @@ class _Template:
         self._parent = parent
         self._outcome = Outcome()
         self._running: dict[object, _Run] = {}
-        self._failed: dict[str, _Run] = {}
-        """By seed, the run that a report would describe. Its process waits with its frames."""
-        self._start_time = _real_time()
+        self._failed: dict[int, _Run] = {}
+        """By ID, the run that a report would describe. Its process waits with its frames."""
 
     def main(self) -> None:
         plan = self._plan
@@ -189,12 +188,9 @@ class _Template:
             run.simulator.resynchronize()
 
         fields, records = message
-        budget = self._plan.framework.time_budget
-        is_late = budget is not None and _real_time() >= self._start_time + budget
-        response = run.simulator.call("end", **fields, stop=is_late)
+        response = run.simulator.call("end", **fields)
         self._outcome.records.add(records)
-        if not run.description["final"]:
-            self._outcome.traces[int(run.description["seed"])] = response["trace"]
+        self._outcome.traces.setdefault(int(run.description["seed"]), response["trace"])
 
         del self._running[run.process.channel]
         if unneeded := self._keep(run, fields["failure"]) if fields["failure"] else run:
@@ -206,11 +202,11 @@ class _Template:
 
     def _keep(self, run: _Run, failure: Json) -> _Run | None:
         """Keeps a failed run if a report may describe it. Returns the run that is left over."""
-        seed, run.identity = run.description["seed"], failure.get("identity")
-        earlier = self._failed.get(seed)
+        run_id, run.identity = run.description["id"], failure.get("identity")
+        earlier = self._failed.get(run_id)
         if earlier and not (run.description["final"] and run.identity == earlier.identity):
             return run
-        self._failed[seed] = run
+        self._failed[run_id] = run
         return earlier
 
     def _report(self) -> None:
@@ -223,7 +219,7 @@ class _Template:
             message += "\n" + _ADVICE
         self._outcome.error = PortableError(SimulationFailed(message))
         if result["failure"]:
-            run = self._failed[result["failure"]["seed"]]
+            run = self._failed[result["failure"]["run"]]
             self._outcome.folder = run.folder
             self._parent.send("")
             with suppress(OSError):  # It has crashed.
@@ -247,7 +243,7 @@ class _Template:
         records.start()
         failure = error = None
         try:
-            with framework.around_run(int(description["seed"]), folder):
+            with framework.around_run(description["id"], folder):
                 fields, failure = self._plan.run(simulator, description)
         except Disconnected as disconnected:
             return template.send(PortableError(disconnected))
@@ -296,8 +292,3 @@ def _crash(run: _Run) -> Json:
         lines = (run.folder / _CRASH_FILE).read_text(errors="replace").splitlines()
         stack = [line for line in lines if line.startswith("  File ")][:_MAX_CRASH_LINES]
     return {"message": "\n".join([identity, *stack]), "identity": identity}
-
-
-def _real_time() -> float:
-    """A fixture may have frozen the clocks of the module `time`."""
-    return os.times().elapsed

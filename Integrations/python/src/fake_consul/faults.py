@@ -374,15 +374,23 @@ class Faults:
     def vary(
         self, variation: str, *, of: str | None = None, lifetime: Duration | None = None
     ) -> Fault:
-        """Makes data valid but untidy: `vary("warning", of="web-2")`. See `docs/reference/faults.md`."""
+        """Makes data valid but untidy: `vary("warning", of="web-2")`. See the fault reference."""
         return self._inject("vary", variation=variation, of=of, lifetime=lifetime)
 
     def fail(
-        self, name: str, *, lifetime: Duration | None = None, allow_inconclusive: bool = False
+        self,
+        name: str,
+        *,
+        agent: str | None = None,
+        lifetime: Duration | None = None,
+        allow_inconclusive: bool = False,
     ) -> Fault:
-        """Reproduces a named failure, such as `no-leader`. `failures()` lists all names."""
+        """Reproduces a named failure, such as `no-leader`. `failures()` lists all names.
+
+        `agent` limits `agent-replaced` or `session-gone` to one agent.
+        """
         return self._inject(
-            "fail", name=name, lifetime=lifetime, allow_inconclusive=allow_inconclusive
+            "fail", name=name, agent=agent, lifetime=lifetime, allow_inconclusive=allow_inconclusive
         )
 
     def wire(
@@ -443,12 +451,15 @@ class Faults:
         on: str,
         skip: int = 0,
         lasting: Duration = "30s",
+        matching: str | None = None,
+        agent: str | None = None,
         lifetime: Duration | None = None,
     ) -> Fault:
         """Waits for one request, and breaks it: `trigger("lose_response", on="write")`.
 
         `skip` lets such requests through first. `lasting` is the duration of an action that takes
-        time, such as `delay_response`.
+        time, such as `delay_response`. `matching`, such as `"PUT /v1/kv/*?cas"`, and the receiving
+        `agent` narrow down which requests count.
         """
         return self._inject(
             "trigger",
@@ -456,6 +467,8 @@ class Faults:
             on=on,
             skip=skip,
             lasting=duration_text(lasting),
+            matching=matching,
+            agent=agent,
             lifetime=lifetime,
         )
 

@@ -245,11 +245,11 @@ def test_an_invariant_sees_the_clock_while_all_tasks_sleep():
 def test_a_retry_loop_without_a_delay_fails():
     async def body(sim):
         sim.faults.crash("c1")
-        for _ in range(1100):
+        for _ in range(110):
             with socket.socket() as sock:
                 sock.connect_ex(("localhost", 8500))
 
-    assert "retried 1000 times" in report(body)
+    assert "retried 100 times" in report(body)
     simulate(body, allow_retry_storms=True, allow_inconclusive=True)
 
 

@@ -134,19 +134,20 @@ def test_a_failure_is_reported_reproduced_and_remembered(pytester, monkeypatch):
         return result, (pytester.path / "runs").read_text().split()
 
     monkeypatch.setenv("FAKE_CONSUL_REPORTS", str(pytester.path))
+    monkeypatch.delenv("FAKE_CONSUL_CACHE", raising=False)
     plugin = "import pytest\n@pytest.fixture\ndef key(): return 'k'"
     pytester.makepyfile(FRAGILE.replace("50", "4"), keys=plugin)
     first, _ = run("-p", "keys", ".")
-    first.stdout.fnmatch_lines(["*Consul().kv.put*", "E *Seed * failed after*", "E *Timeline:"])
+    first.stdout.fnmatch_lines(["*Consul().kv.put*", "E *Run * failed after*", "E *Timeline:"])
     first.stdout.no_fnmatch_line("*different course*")
     output = first.stdout.str()
-    seed = re.search(r"Seed (\d+)", output)[1]
+    seed = re.search(r'"seed":(\d+)', output)[1]
     assert re.findall(r"(output|log) of seed (\d+)", output) == [("output", seed), ("log", seed)]
 
     command = re.search(r"Reproduce it with: (.*) python -m pytest (.*)", output)
     with monkeypatch.context() as patch:
-        for assignment in command[1].split():
-            patch.setenv(*assignment.split("="))
+        for assignment in shlex.split(command[1]):
+            patch.setenv(*assignment.split("=", 1))
         run(*shlex.split(command[2]))[0].assert_outcomes(failed=1)
 
     again, seeds = run("-p", "keys")
@@ -236,7 +237,7 @@ def test_a_terminal_shows_the_progress(pytester):
         while part := os.read(reader, 4096):
             output += part
     os.close(reader)
-    assert b" 0 of 4 seeds" in output
+    assert b" 0 of 4 runs" in output
 
 
 @pytest.mark.parametrize(

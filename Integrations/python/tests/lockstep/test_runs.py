@@ -36,13 +36,15 @@ def test_no_run_sees_the_memory_of_another():
 
 def test_the_lowest_seed_is_reported_even_if_it_fails_last(tmp_path):
     def body(sim):
+        if sim.seed == 0:  # The other runs wait for the first.
+            return
         (tmp_path / str(sim.seed)).touch()
         while not (tmp_path / "3").exists():
             LIBC.usleep(1000)
         raise ValueError(f"in seed {sim.seed}")
 
     with pytest.raises(SimulationFailed, match="^Seed 1 .* in seed 1") as failure:
-        simulate(body, seeds=[1, 2, 3])
+        simulate(body, seeds=range(4))
     assert "raise ValueError(f" in "".join(traceback.format_exception(None, failure.value, None))
 
 

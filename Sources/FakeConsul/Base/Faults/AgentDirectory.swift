@@ -60,6 +60,13 @@ struct AgentDirectory: Sendable {
         }
     }
 
+    /// Returns the directory for a `FaultGenerator` that should only pick these client agents, if there are any.
+    func withoutClientAgents(otherThan names: Set<String>) -> AgentDirectory {
+        var directory = self
+        directory.members.removeAll { !$0.isServer && !names.isEmpty && !names.contains($0.name) }
+        return directory
+    }
+
     /// Gives each datacenter a leader, to validate the selectors of faults that start later.
     mutating func assumeLeaders() {
         for name in datacenters where !members.contains(where: { $0.datacenter == name && $0.isLeader }) {

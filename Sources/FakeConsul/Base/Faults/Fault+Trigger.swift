@@ -26,8 +26,12 @@ extension Fault {
             case .release:
                 request.method == .delete || request.query.has("release")
                     || Self.removalPaths.contains(where: path.hasPrefix)
-            case .renewal: Self.renewalPaths.contains(where: path.hasPrefix)
+            case .renewal: Self.isRenewal(path)
             }
+        }
+
+        static func isRenewal(_ path: String) -> Bool {
+            renewalPaths.contains(where: path.hasPrefix)
         }
 
         private static let renewalPaths =
@@ -45,8 +49,8 @@ extension Fault {
         case reject
         /// Responds to a KV write or a transaction with 500, and executes it after the duration.
         case lateWrite = "late_write"
-        /// Silently breaks the connection of a blocking query, which is only reset after 15 minutes. It skips queries
-        /// whose wait time outlasts the trigger, so a client with a timeout recovers in time.
+        /// Silently breaks the connection of a new or parked blocking query, which is only reset after 15 minutes.
+        /// Outside of simulation tests, it skips queries whose wait time outlasts the trigger.
         case halfOpen = "half_open"
         /// Makes the followers lag for the duration, so that stale reads miss the write. Client agents then pick a
         /// server for each call, so a read can return older data than the one before.
@@ -80,10 +84,15 @@ extension Fault {
             else: .seconds(30),
             "The duration of an action that takes time. Default: 30s."
         ),
-        make: { .trigger($0, on: $1, skip: $2, lasting: $3) }
+        Field.optional(.text("matching", "The only requests to wait for, such as PUT /v1/kv/jobs/*?acquire.")),
+        Field.optional(.text("agent", "The agent that must receive the request. Default: any.")),
+        make: { action, moment, skip, lasting, request, agent in
+            _ = try request.map { try RequestClass($0) }
+            return .trigger(action, on: moment, skip: skip, lasting: lasting, matching: request, agent: agent)
+        }
     ) {
-        if case .trigger(let action, let moment, let skip, let lasting) = $0 {
-            (action, moment, skip, lasting)
+        if case .trigger(let action, let moment, let skip, let lasting, let request, let agent) = $0 {
+            (action, moment, skip, lasting, request, agent)
         } else {
             nil
         }

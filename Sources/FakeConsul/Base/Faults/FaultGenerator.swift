@@ -25,16 +25,15 @@ struct FaultGenerator {
     var random: SeededRandom
     /// A separate stream, so that a seed has the same faults whether or not its processes receive signals.
     private var signals: SeededRandom
+    private var replacements: SeededRandom
     private let directory: AgentDirectory
     private let servers: [String]
     private let clients: [String]
 
-    /// The most requests that a rule answers immediately. It limits the cost of a client that retries without a delay.
-    private static let maxRequests = 200
-
     init(seed: UInt64, in directory: AgentDirectory, stream: String = "fault schedule") {
         random = SeededRandom(seed: seed, name: stream)
         signals = random.fork("signals")
+        replacements = random.fork("replacements")
         self.directory = directory
         servers = directory.members.filter { $0.isServer }.map { $0.name }
         clients = directory.members.filter { !$0.isServer }.map { $0.name }
@@ -119,7 +118,7 @@ struct FaultGenerator {
         case .restart:
             return .restart(pickAgent(), graceful: true, down: lifetime)
         case .replacement:
-            return .fail(.agentReplaced)
+            return .fail(.agentReplaced, agent: replacements.pick(from: clients))
         case .pause:
             return .pause(pickAgent())
         case .machine:
@@ -169,7 +168,7 @@ struct FaultGenerator {
         case .sessionLoss:
             return .fail(oneIn(4) ? .maintenance : .sessionGone)
         case .overload:
-            return .wire(overloadRule())
+            return overload()
         case .error where oneIn(3):
             return trigger(.reject, on: pick(.read, .write, .release, .renewal))
         case .error:
@@ -214,23 +213,16 @@ struct FaultGenerator {
         return oneIn(2) ? .oneWay(from: one, to: others) : .oneWay(from: others, to: one)
     }
 
-    private mutating func overloadRule() -> WireRule {
+    private mutating func overload() -> Fault {
         var requests = pickRequests()
         requests.agent = oneIn(2) ? random.pick(from: clients) : nil
         let action = oneIn(3) ? pick(.hang, .delay(.uniform(.zero ..< .seconds(pick(2, 10))))) : pickError()
-        return WireRule("", requests, action, count: Self.maxRequests, includesInFlight: true)
+        return .overload(requests, action)
     }
 
     private mutating func instanceFault(lasting lifetime: Duration) -> Fault {
-        let instance = AgentSelector.named(random.pick(from: directory.instances)?.name ?? "")
-        return pick(
-            .crash(instance),
-            .pause(instance),
-            .restart(instance, graceful: true, down: lifetime),
-            .partition([[instance]]),
-            .gray(instance, .error("internal error")),
-            .deploy(instance)
-        )
+        let faults = Fault.ofInstance(random.pick(from: directory.instances)?.name ?? "", lasting: lifetime)
+        return faults[Int(random.below(UInt64(faults.count)))]
     }
 
     // MARK: Quiet seeds and variations
@@ -257,16 +249,19 @@ struct FaultGenerator {
 
     /// Picks some variations. Those without a lifetime last for the rest of the run.
     ///
-    /// - Parameter isQuiet: true if nothing may change after the start.
+    /// - Parameters:
+    ///   - isQuiet: true if nothing may change after the start.
+    ///   - odds: one variation in this many is picked; nil to leave that to the seed.
     mutating func variations(
         among kinds: [RandomFault],
         of fixtures: Fixtures,
         for length: Duration,
-        isQuiet: Bool
+        isQuiet: Bool,
+        odds: UInt64? = nil
     ) -> [FaultSchedule.Entry] {
         let hasFaults = kinds.contains(where: applies)
         let candidates = DataVariation.allCases.filter { kinds.contains(.variation($0)) && applies($0, to: fixtures) }
-        let odds: UInt64 = pick(4, 8, 16)
+        let odds = odds ?? pick(4, 8, 16)
         let required = hasFaults ? nil : random.pick(from: candidates)
 
         return candidates.compactMap { variation in
@@ -339,13 +334,13 @@ struct FaultGenerator {
         RequestMatch(method: pick(nil, nil, "GET", "PUT"))
     }
 
-    private mutating func pickError() -> WireAction {
+    mutating func pickError() -> WireAction {
         if directory.hasACLs, oneIn(6) {
             return .aclNotFound
         }
 
         return pick(
-            .respond(status: 500, body: "No cluster leader"),
+            .noLeader,
             .respond(status: 500, body: "rpc error making call: EOF"),
             .rateLimit(perSecond: 0, .server),
             .rateLimit(perSecond: 0, .rpc),
@@ -377,4 +372,31 @@ struct FaultGenerator {
         let count = 1 + Int(random.below(UInt64(min(names.count / 2, 20))))
         return names.prefix(count).sorted().map(AgentSelector.named)
     }
+}
+
+extension Fault {
+    /// Limits the cost of a client that retries without a delay.
+    static let maxOverloadedRequests = 200
+
+    /// Returns a fault of the kind `overload`.
+    static func overload(_ requests: RequestMatch, _ action: WireAction) -> Fault {
+        .wire(WireRule("", requests, action, count: maxOverloadedRequests, includesInFlight: true))
+    }
+
+    /// Returns the faults of the kind `instance`.
+    static func ofInstance(_ name: String, lasting lifetime: Duration) -> [Fault] {
+        let instance = AgentSelector.named(name)
+        return [
+            .crash(instance),
+            .pause(instance),
+            .restart(instance, graceful: true, down: lifetime),
+            .partition([[instance]]),
+            .gray(instance, .error("internal error")),
+            .deploy(instance),
+        ]
+    }
+}
+
+extension WireAction {
+    static let noLeader = respond(status: 500, body: "No cluster leader")
 }

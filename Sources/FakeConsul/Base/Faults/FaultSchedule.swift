@@ -64,6 +64,11 @@ package struct FaultSchedule: Sendable {
     /// How long a trigger waits for its request, in addition to the duration of its action.
     private static let triggerWindow = Duration.seconds(60)
 
+    init(seed: UInt64, entries: [Entry]) {
+        self.seed = seed
+        self.entries = entries
+    }
+
     /// Draws a schedule. It doesn't depend on the cluster's state, so leaving a fault out doesn't change the others.
     ///
     /// This is swarm testing: the seed picks some kinds of each group, and their timing. With all kinds at once, long

@@ -303,8 +303,8 @@ struct ActiveFault: Sendable {
     var nextChild: EventID?
     /// The entries of a schedule.
     var entries: [FaultSchedule.Entry] = []
-    /// The indexes of the entries that a schedule leaves out.
-    var omittedEntries: Set<Int> = []
+    /// The only requests that a trigger waits for.
+    var requestClass: RequestClass?
     /// The number of requests that a trigger still lets through; nil once it has fired, and for other faults.
     var requestsToSkip: Int?
     /// The entry of a wire rule in `FaultTable.rules`.

@@ -158,12 +158,17 @@ extension RandomFault {
     fileprivate static let maxKinds = 1_000
     private static let defaultsByName = Dictionary(uniqueKeysWithValues: defaults.map { ($0.json.text, $0) })
 
+    /// The name, or the JSON of a specific fault.
+    var name: String {
+        if case .string(let name) = json { name } else { json.orderedJSON }
+    }
+
     fileprivate var json: JSONValue {
         switch kind {
         case .drawn(let kind): .string(kind.rawValue)
         case .variation(let variation): .string(variation.rawValue)
         case .quiet: .string("quiet")
-        case .fixed(.fail(let failure)): .string(failure.name)
+        case .fixed(.fail(let failure, nil)): .string(failure.name)
         case .fixed(let fault): Injection(fault).json
         }
     }

@@ -28,8 +28,8 @@ final class Journal {
     var testsSimulatedClients = true
     /// Nil unless a timeline is being recorded.
     var details: DetailLog?
-    /// Called when a request of the code under test has ended. It must not use the journal.
-    var onOutcome: ((JournalRecord) -> Void)?
+    /// Called when a request of the code under test has ended. They must not use the journal.
+    var outcomeObservers: [(JournalRecord) -> Void] = []
 
     static let defaultCapacity = 10_000
     static let maxCapacity = 1_000_000
@@ -268,6 +268,7 @@ final class Journal {
             record.endedAt = now
             record.bytes = response.body.count
             record.isTruncated = !isComplete
+            record.isDeclined = record.method != .get && response.body.first == UInt8(ascii: "f")
             record.details?.record(response, to: record)
 
             if record.isError, isComplete {
@@ -380,6 +381,8 @@ final class Journal {
         open[id].flatMap(record)
     }
 
+    var openRecords: [JournalRecord] { open.values.sorted().compactMap(record) }
+
     var inOrder: [JournalRecord] {
         guard records.count == capacity, capacity > 0 else { return records }
         let oldest = position(of: total - UInt64(capacity) + 1)
@@ -455,7 +458,9 @@ final class Journal {
         }
         if record.isUnderTest {
             exposure.requestEnded(&record)
-            onOutcome?(record)
+            for observer in outcomeObservers {
+                observer(record)
+            }
         }
     }
 

@@ -43,6 +43,8 @@ struct JournalRecord {
     var bytes = 0
     /// True if the connection broke before the end of the response body.
     var isTruncated = false
+    /// True if a write got `false`, as after a lost CAS.
+    var isDeclined = false
     /// The start of an error message.
     var message = ""
     /// The ID of the wire rule that applied; empty if none did.
@@ -102,12 +104,7 @@ extension JournalRecord {
     /// True if the client got an error or no response, including when it disconnected first.
     var hasFailed: Bool { isError || status == 0 && dnsCode == nil && endedAt != nil }
 
-    /// The time for which the request may block, by Consul's default limits. Consul adds up to a sixteenth to `wait`.
-    var longestWait: Duration {
-        let requested = QueryParameters.parse(query)["wait"].flatMap { try? GoDuration.parse($0) } ?? .zero
-        let wait: Duration = requested > .zero ? min(requested, .seconds(600)) : .seconds(300)
-        return wait + wait / 16
-    }
+    var longestWait: Duration { QueryParameters.parse(query).longestWait }
 
     /// True if the returned data had been overwritten at least a second earlier. Followers always lag slightly.
     var isOutdated: Bool { outdatedFor >= .seconds(1) }
@@ -135,6 +132,15 @@ extension JournalRecord {
         }
 
         return reasons.joined(separator: ", ")
+    }
+}
+
+extension QueryParameters {
+    /// The time for which a request may block, by Consul's default limits. Consul adds up to a sixteenth to `wait`.
+    var longestWait: Duration {
+        let requested = self["wait"].flatMap { try? GoDuration.parse($0) } ?? .zero
+        let wait: Duration = requested > .zero ? min(requested, .seconds(600)) : .seconds(300)
+        return wait + wait / 16
     }
 }
 

@@ -51,8 +51,9 @@ extension Fault {
         case .randomFaults, .resume: .none
         case .vary: .changedCatalog + .changedData
         case .skewClock: .lostState + .changedCatalog
-        case .fail(.sessionGone), .fail(.indexGoesBack), .fail(.watchesAbandoned): .error + .lostState + .changedData
-        case .fail(let failure): failure.changesData ? .lostState + .changedCatalog : .none
+        case .fail(.sessionGone, _), .fail(.indexGoesBack, _), .fail(.watchesAbandoned, _):
+            .error + .lostState + .changedData
+        case .fail(let failure, _): failure.changesData ? .lostState + .changedCatalog : .none
         case .restart(_, wipingData: true, _, _, _, _): onlyOnServers ? outage + .changedData : outage
         default: outage
         }

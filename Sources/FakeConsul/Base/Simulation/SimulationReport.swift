@@ -4,23 +4,20 @@
 public struct SimulationReport: Hashable, Sendable {
     /// A fault that `randomFaults` or a scenario injected.
     public struct InjectedFault: Hashable, Sendable, CustomStringConvertible {
-        /// The fault's position among all faults of the seed, from 1. `FAKE_CONSUL_FAULTS` takes these numbers.
-        public let number: Int
         /// The virtual time since the start of the run.
         public let time: Duration
-        /// A description of the fault, such as `crash c1 for 12s`.
+        /// A description of the fault, such as `the agent c1 is cut off for 12s`.
         public var summary: String { makeSummary() }
         /// Descriptions take a while to build, and those of a passing run are rarely read.
         let makeSummary: @Sendable () -> String
 
-        /// Returns true if the number, the time and the summary are equal.
+        /// Returns true if the time and the summary are equal.
         public static func == (a: Self, b: Self) -> Bool {
-            a.number == b.number && a.time == b.time && a.summary == b.summary
+            a.time == b.time && a.summary == b.summary
         }
 
-        /// Hashes the number and the time.
+        /// Hashes the time.
         public func hash(into hasher: inout Hasher) {
-            hasher.combine(number)
             hasher.combine(time)
         }
 
@@ -37,6 +34,6 @@ public struct SimulationReport: Hashable, Sendable {
     /// The injected faults, in order.
     public let faults: [InjectedFault]
     /// A hash of the cluster's events and of your code's requests, as sixteen hexadecimal digits. It is the same in
-    /// every run with the same seed.
+    /// every run with the same seed and faults.
     public let traceHash: String
 }

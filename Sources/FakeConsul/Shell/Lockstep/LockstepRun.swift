@@ -5,7 +5,7 @@
 /// An operation that throws has changed nothing.
 final class LockstepRun {
     private let driver: EmbeddedWorld
-    private let settings: RunSettings
+    private let assignment: SeedSearch.Run
     private let log: RunLog
     private let network: ClientNetwork
     private let probes: VirtualProbes
@@ -30,11 +30,13 @@ final class LockstepRun {
     /// The latest deadline of a step, in nanoseconds: ten years.
     private static let maxTime = 315_360_000_000_000_000
 
-    init(_ configuration: AgentConfiguration, seed: UInt64, _ settings: RunSettings) {
-        self.settings = settings
+    init(_ configuration: AgentConfiguration, _ assignment: SeedSearch.Run) {
+        self.assignment = assignment
+        let seed = assignment.settings.schedule.seed
         driver = EmbeddedWorld(WorldPlan(configuration, seed: seed), now: .simulationStart, keepsHistory: false)
-        log = RunLog(on: driver, settings)
+        log = RunLog(on: driver, assignment.settings)
         network = ClientNetwork(on: driver, hasLatency: true)
+        network.retries = log.retries
         network.startDNS()
         let cure = "start that server in the test, at localhost, at its agent's address or at a declared host name"
         probes = VirtualProbes(on: network, evidence: log.evidence, cure: cure)
@@ -66,9 +68,10 @@ final class LockstepRun {
         let dns = driver.world.dns.settings(of: cluster.agents[0])
         let acl = cluster.agents[0].configuration.acl
         return .object(merging: [
+            "id": assignment.id,
             "seed": String(cluster.random.seed),
             "start": Instant.simulationStart,
-            "final": settings.recordsTimeline,
+            "final": assignment.settings.recordsTimeline,
             "token": acl.isEnabled ? acl.tokens.initialManagement : "",
             "default_agent": cluster.agents[network.defaultAgent].name,
             "dns_domains": [dns.domain, dns.alternateDomain].filter { $0.count > 1 },
@@ -309,7 +312,7 @@ final class LockstepRun {
     }
 
     func detectRetryStorms() {
-        log.detectRetryStorms { [weak self] failure in
+        log.onRetryStorm = { [weak self] failure in
             self?.ownFailure = failure
             self?.emit("retry_storm", ["message": failure.message])
         }
@@ -329,14 +332,14 @@ final class LockstepRun {
         var fault = try fields.required("fault", object)
         let injection = try Injection(reading: &fault)
         try fields.finish()
-        // An invalid schedule must not leave a goal behind.
-        try driver.world.checkScheduleLimit()
-        _ = try driver.world.drawSchedule(of: injection, after: cluster.faults.scheduleCount)
 
-        let playback = try log.play(injection, goal: log.evidence.declareSchedule())
+        let playback = try log.play(injection)
         driver.perform()
         return ["id": playback.id.description]
     }
+
+    /// The time for which the test must still wait after its random faults.
+    var recoveryTime: Duration { driver.world.timeUntilHalfOpenQueriesAreOverdue }
 
     /// Handles a request to the control API, unless it would move the clock or wait.
     func control(_ fields: inout StrictObject) throws(FakeConsulError) -> JSONMembers {

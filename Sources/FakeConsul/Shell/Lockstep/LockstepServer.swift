@@ -6,19 +6,19 @@ import FakeConsulLibC
 package final class LockstepServer {
     /// The latest test that any connection has begun. Each connection can have its own thread.
     package struct SharedTest: Sendable {
-        fileprivate let latest = Locked<Locked<LockstepTest>?>(nil)
+        fileprivate let latest = Locked<LockstepTest?>(nil)
 
         package init() {}
     }
 
     private enum Operation: String, CaseIterable {
-        case step, begin, next, end, process, exit, control, committed, note, host
+        case step, begin, next, end, process, exit, control, committed, note, host, recovery
         case randomFaults = "random_faults"
     }
 
-    private typealias Origin = (test: Locked<LockstepTest>, assignment: LockstepTest.Assignment)
+    private typealias Origin = (test: LockstepTest, assignment: SeedSearch.Run)
 
-    var variables = RepeatVariables()
+    var variables = SearchVariables()
     var maxLineLength = 64 << 20
 
     private var configuration: AgentConfiguration
@@ -27,7 +27,7 @@ package final class LockstepServer {
     /// The incomplete line; nil if it has become too long.
     private var line: [UInt8]? = []
 
-    static let version = 1
+    static let version = 2
     /// The address of the first agent. 127.0.0.1 must be free, because it is each process's own machine.
     private static let firstAddress = IPAddress(v4: 0x7f00_ff01)
 
@@ -105,6 +105,9 @@ package final class LockstepServer {
             return try run.exitProcess(&fields)
         case (.randomFaults, (_, let run)?):
             return try run.playRandomFaults(&fields)
+        case (.recovery, (_, let run)?):
+            try fields.finish()
+            return ["duration": Int(run.recoveryTime.nanoseconds)]
         case (.control, (_, let run)?):
             return try run.control(&fields)
         case (.host, (_, let run)?):
@@ -114,14 +117,8 @@ package final class LockstepServer {
         case (.committed, (_, let run)?):
             return try run.committed(&fields)
         case (.end, (let origin, let run)?):
-            let stops = try fields.bool("stop") ?? false
             let outcome = try run.end(&fields)
-            origin.test { test in
-                if stops {
-                    test.stop()
-                }
-                test.record(outcome, of: origin.assignment)
-            }
+            origin.test.search.record(outcome, of: origin.assignment)
             return proceed(with: origin.test, after: outcome)
         }
     }
@@ -131,7 +128,7 @@ package final class LockstepServer {
             throw fields.error("version", "this fake-consul supports only version \(Self.version) of the protocol")
         }
 
-        let test = Locked(try LockstepTest(reading: &fields, variables))
+        let test = try LockstepTest(reading: &fields, variables)
         try fields.finish()
 
         current?.run.close()
@@ -140,21 +137,22 @@ package final class LockstepServer {
     }
 
     /// Starts the next run, if there is one, and returns the response.
-    private func proceed(with test: Locked<LockstepTest>, after outcome: SimulationOutcome? = nil) -> JSONMembers {
-        let (assignment, state) = test { ($0.assignRun(), $0) }
+    private func proceed(with test: LockstepTest, after outcome: SimulationOutcome? = nil) -> JSONMembers {
+        let assignment = test.search.nextRerun() ?? test.search.nextRun()
+        let progress = test.search.state { $0.progress }
         let trace = outcome?.report.traceHash
         current = nil
-        if let result = state.result {
+        if let result = test.result() {
             return ["trace": trace, "result": result]
         }
-        guard let assignment else { return ["trace": trace, "progress": state.progress] }
+        guard let assignment else { return ["trace": trace, "progress": progress] }
 
-        configuration.isObserved = state.simulatesTelemetry
-        let run = LockstepRun(configuration, seed: assignment.seed, assignment.settings)
-        if !state.allowsRetryStorms {
+        configuration.isObserved = test.simulatesTelemetry
+        let run = LockstepRun(configuration, assignment)
+        if !test.allowsRetryStorms {
             run.detectRetryStorms()
         }
         current = ((test, assignment), run)
-        return ["trace": trace, "progress": state.progress, "run": run.description]
+        return ["trace": trace, "progress": progress, "run": run.description]
     }
 }

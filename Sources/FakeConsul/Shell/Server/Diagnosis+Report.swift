@@ -21,10 +21,10 @@ extension Diagnosis {
     }
 
     /// Writes the HTML report, and returns the message and the member `failure` of a lockstep result.
-    func result(for test: Test) -> (message: String, failure: JSONValue) {
+    func result(for test: Test, run id: Int) -> (message: String, failure: JSONValue) {
         let fields: JSONMembers = [
-            "seed": String(first.report.seed),
-            "faults": faults.map { JSONValue.array($0.sorted().map { .number("\($0)") }) } ?? JSONValue.null,
+            "run": id,
+            "schedule": schedule.text,
             "reruns": reruns.total,
             "failed_reruns": reruns.failed,
             "remembered": remembered?.document,
@@ -46,7 +46,7 @@ extension Diagnosis {
     }
 
     private func command(of test: Test) -> String {
-        RepeatVariables.assignments(seed: first.report.seed, faults: faults) + " " + test.command
+        schedule.assignment + " " + test.command
     }
 
     /// The final line break keeps XCTest's closing quote out of the command.

@@ -2,7 +2,7 @@
 
 import FakeConsulLibC
 
-/// Prints the seed of a run that can't report it itself, because the user's code has crashed or doesn't suspend.
+/// Prints the schedule of a run that can't report it itself, because the user's code has crashed or doesn't suspend.
 ///
 /// It never ends a run: a thread that makes no progress may only be on a busy machine, or in a debugger.
 final class RunMonitor: @unchecked Sendable {
@@ -11,7 +11,7 @@ final class RunMonitor: @unchecked Sendable {
         var idleSeconds = 0
     }
 
-    private let seed: UInt64
+    private let schedule: RunSchedule
     private let progress = Locked(Progress())
     /// Prepared in advance, because a signal handler must not allocate.
     private let crashMessage: [UInt8]
@@ -23,9 +23,11 @@ final class RunMonitor: @unchecked Sendable {
     private static let current = ThreadLocal<RunMonitor>()
     private static let watchdog = Locked((monitors: [RunMonitor](), isRunning: false))
 
-    init(seed: UInt64) {
-        self.seed = seed
-        crashMessage = Array("\nfake-consul: seed \(seed) crashed. Reproduce it with FAKE_CONSUL_SEED=\(seed)\n".utf8)
+    init(_ schedule: RunSchedule) {
+        self.schedule = schedule
+        crashMessage = Array(
+            "\nfake-consul: seed \(schedule.seed) crashed. Reproduce it with \(schedule.assignment)\n".utf8
+        )
     }
 
     /// Monitors the calling thread until it calls `stop`.
@@ -60,9 +62,9 @@ final class RunMonitor: @unchecked Sendable {
             guard progress.idleSeconds == Self.secondsUntilWarning else { return nil }
 
             return """
-                fake-consul: seed \(seed) has made no progress for \(Self.secondsUntilWarning) seconds\
+                fake-consul: seed \(schedule.seed) has made no progress for \(Self.secondsUntilWarning) seconds\
                 \(progress.task.map { ", in " + $0.name } ?? ""). Look for a blocking call, or a loop that doesn't \
-                suspend, perhaps since its task was cancelled. Reproduce it with FAKE_CONSUL_SEED=\(seed)
+                suspend, perhaps since its task was cancelled. Reproduce it with \(schedule.assignment)
 
                 """
         }

@@ -28,7 +28,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     package var evidence: SimulationEvidence { log.evidence }
     let settings: RunSettings
     /// The longest permitted run, in virtual time.
-    private let timeLimit: Duration
+    var timeLimit: Duration
     private let start: Instant
     private var loop: EventLoop { host.loop }
 
@@ -85,13 +85,14 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         self.host = host
         self.settings = settings
         self.timeLimit = timeLimit
-        scheduler = TaskScheduler(on: host.loop, runtime: Self.loadRuntime.get()(), seed: host.plan.seed)
+        scheduler = TaskScheduler(on: host.loop, runtime: Self.loadRuntime.get()(), schedule: settings.schedule)
         start = host.now
         log = RunLog(on: host, settings)
         orderRandom = SeededRandom(seed: host.plan.seed, name: "task order")
         var random = SeededRandom(seed: host.plan.seed, name: "periodic checks")
         checkPhase = random.duration(in: .zero ..< .seconds(1))
         network = ClientNetwork(on: host, hasLatency: true)
+        network.retries = log.retries
         let cure = "your tasks can't listen, so use a TTL check or the address of a service instance"
         probes = VirtualProbes(on: network, evidence: log.evidence, cure: cure)
     }
@@ -298,7 +299,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     }
 
     func detectRetryStorms() {
-        log.detectRetryStorms { [weak self, loop] storm in
+        log.onRetryStorm = { [weak self, loop] storm in
             let message = storm.message + " To accept that, pass allowsRetryStorms: true to simulate."
             loop.perform { [self] in self?.fail(SimulationFailure(kind: storm.kind, message: message)) }
         }

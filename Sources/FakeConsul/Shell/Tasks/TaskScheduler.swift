@@ -66,11 +66,11 @@ final class TaskScheduler: TaskExecutor, @unchecked Sendable {
 
     private static let maxJobsToClose = 100_000
 
-    init(on loop: EventLoop, runtime: ConcurrencyRuntime?, seed: UInt64) {
+    init(on loop: EventLoop, runtime: ConcurrencyRuntime?, schedule: RunSchedule) {
         self.loop = loop
         self.runtime = runtime
         table = runtime.map(TaskTable.init)
-        monitor = RunMonitor(seed: seed)
+        monitor = RunMonitor(schedule)
     }
 
     var capturesUnstructuredTasks: Bool { runtime != nil }

@@ -117,11 +117,13 @@ const customArguments = {
   }),
   dns: ({ answers }) => ({ "": `.${dnsFailureModes[answers] ?? answers}` }),
   vary: ({ variation, of }) => ({ "": dataVariation(variation), of: of && selector(of) }),
-  trigger: ({ action, on, skip, lasting }) => ({
+  trigger: ({ action, on, skip, lasting, matching, agent }) => ({
     "": `.${camelCase(action)}`,
     on: `.${on}`,
     skip,
     lasting: lasting && duration(lasting),
+    matching: matching && stringLiteral(matching),
+    agent: agent && stringLiteral(agent),
   }),
   random_faults: ({ kinds, seed, without }) => ({
     "": (kinds || without) && list(selectedFaults(kinds, without)),
@@ -225,7 +227,8 @@ const agents = (names) => list(names.map(selector));
 export function swift(fault) {
   const { kind, selector: names, groups, from, to, ...fields } = fault;
   if (kind === "fail") {
-    return failureMode(fault.name);
+    const mode = failureMode(fault.name);
+    return fault.agent ? `.fail(${mode}, agent: ${stringLiteral(fault.agent)})` : mode;
   }
 
   const options = { only: fault.only && `.${fault.only}`, reject: fault.reject };

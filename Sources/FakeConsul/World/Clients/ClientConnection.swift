@@ -10,10 +10,11 @@ final class ClientConnection {
     /// True once the client has closed the connection, or has got an error.
     private(set) var isClosed = false
     /// True if the trigger `half_open` has broken the connection.
-    private(set) var isHalfOpen = false
+    var isHalfOpen: Bool { lastRequest.map(world.isHalfOpen) ?? false }
 
     private let world: World
     private let address: String
+    private var lastRequest: RequestID?
     /// The number of the journal's record for a request that a fault holds up on its way.
     private var stalled: UInt64?
     /// The same for a request that has arrived, until the client has its response.
@@ -83,7 +84,7 @@ final class ClientConnection {
         guard !world.isFromDeadProcess(request) else { return world.received(request, id: id, at: receiver) }
 
         unanswered = journal.continuing(stalled.take()) { world.received(request, id: id, at: receiver) }
-        isHalfOpen = world.isHalfOpen(id)
+        lastRequest = id
         awaitDelivery(of: unanswered)
     }
 

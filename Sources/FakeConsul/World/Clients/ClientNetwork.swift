@@ -77,6 +77,9 @@ final class ClientNetwork {
     /// The agent that the test itself reaches at `localhost`.
     private(set) lazy var defaultAgent = cluster.agents.first { !$0.identity.isServer }?.number ?? 0
 
+    /// Slows down the clients that retry without a delay; nil outside of simulation tests.
+    var retries: RetryStormDetector?
+
     private let hasLatency: Bool
     private var listeners: [Listener] = []
     /// The addresses of all listeners so far, including closed ones.
@@ -130,6 +133,11 @@ final class ClientNetwork {
         guard hasLatency else { return .zero }
         reseed()
         return random.duration(in: Self.latency)
+    }
+
+    /// Returns the time that a response or an error takes to reach a client on a healthy link.
+    func nextLatency(to owner: VirtualSocket.Owner) -> Duration {
+        nextLatency() + (retries?.delay(ofErrorFor: owner.sender?.process, at: cluster.now) ?? .zero)
     }
 
     /// Restarts the random stream at every instant, so that leaving out a fault doesn't shift all later latencies.

@@ -45,7 +45,7 @@ final class RoutedRequest {
             case .success(let destination):
                 arrive(at: destination)
             case .failure(let failure):
-                network.after(back + network.nextLatency()) { [self] in finish(.failure(failure)) }
+                network.after(back + network.nextLatency(to: connection.owner)) { [self] in finish(.failure(failure)) }
             }
         }
         guard completion != nil else { return }
@@ -101,7 +101,9 @@ final class RoutedRequest {
         guard completion != nil else { return release() }
 
         outcome = response.map { .success($0) } ?? .failure(.reset)
-        guard let sockets else { return network.after(network.nextLatency()) { [self] in finish(outcome) } }
+        guard let sockets else {
+            return network.after(network.nextLatency(to: connection.owner)) { [self] in finish(outcome) }
+        }
 
         // An empty packet stands for the response.
         if response == nil {

@@ -216,7 +216,7 @@ final class VirtualSocket {
 
     private func timeUntilArrival(after delay: Duration) -> Duration {
         let now = now
-        lastArrival = max(lastArrival, now + delay + network.nextLatency())
+        lastArrival = max(lastArrival, now + delay + network.nextLatency(to: owner))
         return lastArrival - now
     }
 

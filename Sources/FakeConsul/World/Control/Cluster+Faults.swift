@@ -180,7 +180,7 @@ extension Cluster {
         guard !state.id.hasOwner, state.applied == nil else { return }
 
         switch state.fault {
-        case .fail(let failure) where !failure.changesData:
+        case .fail(let failure, _) where !failure.changesData:
             state.exposure = journal.exposure.exposure(to: state.id)
         case .gray where state.agents.allSatisfy({ instances.named($0) == nil }):
             state.exposure = journal.exposure.exposure(to: state.id)

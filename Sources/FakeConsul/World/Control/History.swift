@@ -350,9 +350,10 @@ extension Fault {
     /// The fault's fields other than its agents, such as `to s2, latency 200ms`.
     package var detail: String {
         switch self {
-        case .fail(let failure): failure.name
+        case .fail(let failure, _): failure.name
         case .wire(let rule): rule.detail
-        case .trigger(let action, let moment, _, _): "\(action.rawValue) on \(moment.rawValue)"
+        case .trigger(let action, let moment, _, _, let request, _):
+            "\(action.rawValue) on \(request ?? moment.rawValue)"
         case .randomFaults(_, let seed): seed.map { "seed \($0)" } ?? ""
         default: Injection(self).json.summary(without: ["kind", "selector", "groups"])
         }

@@ -279,6 +279,9 @@ extension Cluster {
         }
 
         try withLocal(of: agent) { (local) throws(ConsulError) in try local.add(registration, at: now) }
+        if !status.isEmpty {
+            setInitialOutputs(ofChecksOf: instance.serviceID, at: agent)
+        }
         instance.ttl = registration.checks.map(\.ttl).filter { $0 > .zero }.min()
     }
 

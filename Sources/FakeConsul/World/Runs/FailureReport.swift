@@ -10,23 +10,30 @@ struct FailureReport {
         let raftMultiplier: Int
     }
 
+    /// The run as the subject of a sentence.
+    let name: String
     let run: SimulationReport
     /// The number of faults before shrinking; nil if they were not shrunk.
     var faultCount: Int?
     var details: Details?
+    var isShrinkingIncomplete = false
 
     private static let maxHTMLRows = 1_000
 
     var text: String {
-        var lines = ["Seed \(run.seed) failed after \(RunTimeline.format(run.duration)): \(run.verdict.reason)"]
+        var lines = ["\(name) failed after \(RunTimeline.format(run.duration)): \(run.verdict.reason)"]
 
         if let faultCount, faultCount > run.faults.count {
             let heading = "Faults that cause it (\(run.faults.count) of \(faultCount)):"
             lines.append(run.faults.isEmpty ? "It also fails without faults." : heading)
         } else if !run.faults.isEmpty {
             lines.append("Faults:")
+        } else if faultCount != nil {
+            lines.append("It fails without random faults.")
         }
         lines += run.faults.map { "  \(RunTimeline.format($0.time))  \($0.summary)" }
+        lines +=
+            isShrinkingIncomplete ? ["Shrinking has used up its runs, so fewer or shorter faults may suffice."] : []
         lines += details?.timeline.lines ?? []
 
         return lines.joined(separator: "\n")

@@ -20,14 +20,30 @@ final class RetryStormDetector {
         var retries = 0
     }
 
+    let maxRetries: Int
     private var streaks: [Call: Streak] = [:]
     private var lastDelivery: Instant?
     private var delayedSends = 0
+    /// The latest failure of a storm.
+    private var slowed: (process: String?, at: Instant)?
 
-    static let maxRetries = 1_000
+    /// The range of `maxRetries`, which starts with the default.
+    static let limits = 100...1_000
+    /// The time by which each further failure of a storm is delayed.
+    private static let slowdown = Duration.milliseconds(250)
     private static let minRoundTrip = Duration.microseconds(100)
-    private static let maxInterval = Duration.milliseconds(20)
+    static let maxInterval = Duration.milliseconds(20)
     private static let maxStreaks = 10_000
+
+    init(maxRetries: Int?) {
+        self.maxRetries = maxRetries ?? Self.limits.lowerBound
+    }
+
+    /// Returns the limit for a program that sends this many requests in a row without faults; nil for the default.
+    /// During an outage, such a batch looks like retries.
+    static func maxRetries(forBatchOf count: Int) -> Int? {
+        2 * count > limits.lowerBound ? min(2 * count, limits.upperBound) : nil
+    }
 
     /// Records that a client has received a response, or another event of its connection.
     func recordDelivery(at now: Instant) {
@@ -36,6 +52,11 @@ final class RetryStormDetector {
 
     func recordSend(at now: Instant) {
         delayedSends += now == lastDelivery ? 0 : 1
+    }
+
+    /// Returns the delay for an error on its way to a process. It keeps a storm that the test accepts affordable.
+    func delay(ofErrorFor process: String?, at now: Instant) -> Duration {
+        slowed?.at == now && slowed?.process == process ? Self.slowdown : .zero
     }
 
     /// Counts a request that has ended. Returns true if it completes a storm.
@@ -48,11 +69,20 @@ final class RetryStormDetector {
             return false
         }
 
-        guard let streak = streaks[call], end - streak.end <= Self.maxInterval else {
+        guard let streak = streaks[call],
+            end - streak.end <= Self.maxInterval + (streak.retries < maxRetries ? .zero : Self.slowdown)
+        else {
             if streaks.count == Self.maxStreaks {
                 streaks = [:]
             }
             streaks[call] = Streak(end: end, delayedSends: delayedSends)
+            return false
+        }
+
+        // The other traffic of a longer interval would cancel the retries out.
+        guard streak.retries < maxRetries else {
+            streaks[call]?.end = end
+            slowed = (record.process, end)
             return false
         }
 
@@ -61,18 +91,18 @@ final class RetryStormDetector {
 
         let retries = max(0, streak.retries + 1 - (delayedSends - streak.delayedSends))
         streaks[call] = Streak(end: end, delayedSends: delayedSends, retries: retries)
-        return retries == Self.maxRetries
+        return retries == maxRetries
     }
 }
 
 extension SimulationFailure {
-    static func retryStorm(endingWith record: JournalRecord, at receiver: String) -> Self {
+    static func retryStorm(of count: Int, endingWith record: JournalRecord, at receiver: String) -> Self {
         let sender = record.process.map { "the process \(GoQuote.quote($0))" } ?? "the code under test"
         let path = Redaction.path(record.path).prefix(200)
         let call = record.method == .tcp ? "a connection to" : "\(record.method.name) \(path) at"
         return Self(
             kind: .repeatable(identity: "retry storm"),
-            message: "\(sender) retried \(RetryStormDetector.maxRetries) times without a delay: \(call) \(receiver). "
+            message: "\(sender) retried \(count) times without a delay: \(call) \(receiver). "
                 + "Make it back off."
         )
     }

@@ -3,22 +3,25 @@
 /// The faults, requests and evidence of one run of the user's code, from which its outcome follows.
 package final class RunLog {
     package let evidence: SimulationEvidence
+    package let faults: FaultLog
+    let retries: RetryStormDetector
     let commits: CommitTracker
 
     private let driver: any WorldDriver
-    private let admittedFaults: Set<Int>?
+    private let settings: RunSettings
     private let start: Instant
-    private var faultCount = 0
-    private var faults: [SimulationReport.InjectedFault] = []
     private var requestHash = FNV1a()
-    private let retries = RetryStormDetector()
+    /// Called if the code retries without a delay. It must not change the world.
+    var onRetryStorm: ((SimulationFailure) -> Void)?
 
     private var cluster: Cluster { driver.world.cluster }
     private var elapsed: Duration { cluster.now - start }
 
     init(on driver: any WorldDriver, _ settings: RunSettings) {
         self.driver = driver
-        admittedFaults = settings.faults
+        self.settings = settings
+        retries = RetryStormDetector(maxRetries: settings.schedule.maxRetries)
+        faults = FaultLog(on: driver, settings)
         start = driver.world.cluster.now
         evidence = SimulationEvidence(driver.world.cluster)
         commits = CommitTracker(driver.world.cluster)
@@ -29,24 +32,13 @@ package final class RunLog {
 
         _ = try? driver.world.perform(.beginRun)
         cluster.journal.hasAllRefusals = true
-    }
-
-    /// Numbers the next fault. Returns nil if this run leaves it out.
-    package func admitFault() -> Int? {
-        faultCount += 1
-        return admittedFaults?.contains(faultCount) == false ? nil : faultCount
-    }
-
-    package func recordFault(_ number: Int, _ fault: FaultState, prefix: String = "") {
-        let injected = SimulationReport.InjectedFault(number: number, time: elapsed) {
-            let lifetime = fault.until.map { " for " + GoDuration.format($0 - fault.since) } ?? ""
-            var summary = prefix + fault.summary + lifetime
-            if case .wire(let rule) = fault.fault, let count = rule.count {
-                summary += ", at most \(counted(count, "request"))"
+        cluster.journal.outcomeObservers.append { [weak self] record in
+            if let self, retries.count(record) {
+                onRetryStorm?(
+                    .retryStorm(of: retries.maxRetries, endingWith: record, at: cluster.name(of: record.agent))
+                )
             }
-            return summary
         }
-        faults.append(injected)
     }
 
     /// Adds an event of the user's code to the timeline, if this run has one.
@@ -66,36 +58,26 @@ package final class RunLog {
         retries.recordDelivery(at: cluster.now)
     }
 
-    /// Calls `fail` if the user's code retries without a delay. That call must not change the world.
-    func detectRetryStorms(_ fail: @escaping (SimulationFailure) -> Void) {
-        cluster.journal.onOutcome = { [weak self] record in
-            if let self, retries.count(record) {
-                fail(.retryStorm(endingWith: record, at: cluster.name(of: record.agent)))
-            }
+    /// Starts a period of random faults. If it throws, nothing has changed.
+    func play(_ injection: Injection) throws(FakeConsulError) -> SchedulePlayback {
+        let world = driver.world
+        try world.checkScheduleLimit()
+        let (schedule, sources, isDrawn) = try faults.beginPeriod(of: injection, variesData: true) {
+            () throws(FakeConsulError) in try world.drawSchedule(of: injection, after: cluster.faults.scheduleCount)
         }
-    }
 
-    /// Starts a schedule of random faults, which are numbered and listed.
-    ///
-    /// - Parameter goal: the result of `SimulationEvidence.declareSchedule`.
-    func play(_ injection: Injection, goal: RunSummary.Goal) throws(FakeConsulError) -> SchedulePlayback {
-        if admittedFaults != nil {
-            evidence.reach(goal)
+        let playback = try world.play(schedule, of: injection, isDrawn: isDrawn) { [weak faults] index, state in
+            if let state {
+                faults?.record(sources[index], state)
+            } else {
+                faults?.checkTarget(of: sources[index])
+            }
         }
 
         // A body that doesn't await its faults ends at once, and must not pass because one of them came first.
-        let earliest = elapsed + min(.seconds(1), (injection.lifetime ?? .zero) / 2)
-        let playback = try driver.world.play(injection, admit: admitFault) { [weak self] number, fault in
-            guard let self else { return }
-
-            recordFault(number, fault)
-            let schedule = fault.id.owner.flatMap { self.driver.world.playbacks[$0]?.schedule }
-            guard !fault.fault.isVariation || schedule?.hasOnlyVariations == true else { return }
-            guard elapsed < earliest else { return evidence.reach(goal) }
-            driver.after(earliest - elapsed) { [weak self] in self?.evidence.reach(goal) }
-        }
-
-        evidence.schedulesWithoutFaults += playback.schedule.hasOnlyVariations ? 1 : 0
+        let goal = evidence.declareSchedule()
+        driver.after(min(.seconds(1), (injection.lifetime ?? .zero) / 2)) { [weak self] in self?.evidence.reach(goal) }
+        evidence.schedulesWithoutFaults += schedule.hasOnlyVariations ? 1 : 0
         return playback
     }
 
@@ -103,7 +85,13 @@ package final class RunLog {
     func finish() -> SimulationOutcome {
         var hash = requestHash
         hash.add(cluster.trace.hash.utf8)
-        let (summary, observed, gaps) = evidence.finish(in: driver.world, hasAllFaults: admittedFaults == nil)
+        for gap in faults.gaps {
+            evidence.openGap(gap)
+        }
+
+        let injected = faults.finish()
+        var (summary, observed, gaps) = evidence.finish(in: driver.world, hasAllFaults: !settings.isSupplied)
+        summary.warnings += faults.warnings
 
         // A missed condition is no failure, because another seed may reach it.
         let reasons =
@@ -112,7 +100,7 @@ package final class RunLog {
             verdict: reasons.isEmpty ? observed : .inconclusive(reasons.joined(separator: "; ")),
             seed: cluster.random.seed,
             duration: elapsed,
-            faults: faults,
+            faults: injected.reports,
             traceHash: hexadecimal(hash.value)
         )
         return SimulationOutcome(
@@ -120,7 +108,8 @@ package final class RunLog {
             summary: summary,
             evidence: observed,
             gaps: gaps,
-            details: driver.world.timeline?.details(with: driver.world.history)
+            details: driver.world.timeline?.details(with: driver.world.history),
+            faults: injected
         )
     }
 }

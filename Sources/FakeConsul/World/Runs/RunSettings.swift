@@ -1,11 +1,32 @@
 // SPDX-License-Identifier: MIT
 
-/// The differences between the runs of one seed.
-struct RunSettings {
-    /// The numbers of the faults to inject; nil for all.
-    var faults: Set<Int>?
+/// The differences between the runs of a test.
+package struct RunSettings: Sendable {
+    package var schedule: RunSchedule
+    /// The fingerprints of the periods that the schedule was made for. Any other period gets the seed's random faults,
+    /// because it may not permit those of the schedule. Nil to play the schedule in any case.
+    var fingerprints: [String]?
+    /// True if the user has supplied the schedule. The run is then inconclusive if that doesn't fit the test.
+    var isSupplied = false
+    /// True to collect a `ProgramProfile`.
+    var recordsProfile = false
     /// True for a rerun after a failure.
-    var isRerun = false
-    /// True for a rerun that the report describes if it fails.
-    var recordsTimeline = false
+    package var isRerun = false
+    /// True for a run that the report describes if it fails.
+    package var recordsTimeline = false
+
+    package init(_ schedule: RunSchedule) {
+        self.schedule = schedule
+    }
+
+    init(supplied schedule: RunSchedule) {
+        self.init(schedule)
+        isSupplied = !schedule.isOnlySeed
+        recordsTimeline = isSupplied
+    }
+
+    /// Creates the settings of a run with the seed's random faults.
+    package init(seed: UInt64) {
+        self.init(RunSchedule(seed: seed))
+    }
 }

@@ -6,7 +6,7 @@ struct RunSummary: Equatable, Sendable {
     enum Goal: Hashable, Comparable, Sendable {
         /// The condition with this description is true.
         case sometimes(String)
-        /// A schedule injects a fault. The schedules of a run are numbered from 0.
+        /// The test waits for its random faults. The schedules of a run are numbered from 0.
         case randomFault(schedule: Int)
     }
 
@@ -52,7 +52,7 @@ struct RunSummary: Equatable, Sendable {
         warnings = Array((warnings + other.warnings).unique.prefix(Self.maxWarnings))
     }
 
-    /// One line, such as `2 seeds, 90 requests (6 affected by a fault, 4 errors), 7 faults, 2 elections`.
+    /// One line, such as `90 requests (6 affected by a fault, 4 errors), 7 faults, 2 elections`.
     var text: String {
         let outcomes = Self.list(
             (exposure.affected, "affected by a fault", "affected by a fault"),
@@ -69,7 +69,6 @@ struct RunSummary: Equatable, Sendable {
         )
         let warnings = warnings + exposure.warnings
         let parts = [
-            counted(runs, "seed"),
             counted(requests, "request") + (outcomes.isEmpty ? "" : " (\(outcomes))"),
             counted(faults, "fault"),
             events + (firstFailedExit.map { " (\($0))" } ?? ""),
@@ -89,7 +88,7 @@ struct RunSummary: Equatable, Sendable {
 
     var faultGaps: [String] {
         let isMissed = missedGoals.contains { if case .randomFault = $0 { true } else { false } }
-        return isMissed ? ["randomFaults injected no fault: await it in the body, with kinds that apply"] : []
+        return isMissed ? ["the test ended as soon as its random faults had begun: wait for them in its body"] : []
     }
 
     private static let maxWarnings = 5

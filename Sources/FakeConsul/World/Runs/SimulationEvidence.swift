@@ -98,7 +98,7 @@ package final class SimulationEvidence {
         summary.declare(goal)
     }
 
-    /// Returns the goal that the next schedule of random faults reaches with its first fault.
+    /// Returns the goal that the next schedule of random faults reaches if the test waits for it.
     func declareSchedule() -> RunSummary.Goal {
         let goal = RunSummary.Goal.randomFault(schedule: scheduleCount)
         scheduleCount += 1
@@ -143,7 +143,10 @@ package final class SimulationEvidence {
         summary.warnings += faults.warnings
 
         var missing = summary.faultGaps
-        if missing.isEmpty, hasAllFaults, hasScenarioFaults || cluster.faults.scheduleCount > schedulesWithoutFaults {
+        let hasRandomFaults = cluster.faults.scheduleCount > schedulesWithoutFaults
+        if missing.isEmpty, hasAllFaults, hasRandomFaults, summary.faults == 0, summary.exposure.requests > 0 {
+            missing = ["no random fault took effect: choose kinds that apply to the requests of the code under test"]
+        } else if missing.isEmpty, hasAllFaults, hasScenarioFaults || hasRandomFaults {
             let verdict = (hasScenarioFaults ? summary.exposure : summary.exposure.toRandomFaults).verdict
             missing =
                 verdict.isPass

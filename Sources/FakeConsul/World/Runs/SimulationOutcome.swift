@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// The result of one run of the user's code.
-struct SimulationOutcome: Sendable {
+package struct SimulationOutcome: Sendable {
     var report: SimulationReport
     var summary: RunSummary
     /// Passed if the run has tested the code. Otherwise, other seeds can make up for it.
@@ -10,12 +10,52 @@ struct SimulationOutcome: Sendable {
     let gaps: [String]
     /// Nil unless the run has recorded its timeline.
     let details: FailureReport.Details?
+    var faults: RunFaults
+    /// True for a run of a command, which is slow and has no trace that could repeat.
+    var isInRealTime = false
     /// Nil if the run has passed or is inconclusive.
     var failure: SimulationFailure? {
         didSet {
             if let failure {
                 report.verdict = .failed(failure.message)
             }
+        }
+    }
+}
+
+extension SimulationOutcome {
+    /// - Parameters:
+    ///   - failure: has no identity if the run was aborted.
+    ///   - duration: the time until the first failure, or else until the end.
+    ///   - traceHash: nil for a run in real time.
+    package init(
+        ofScenarioWith verdict: Verdict,
+        lacksData: Bool,
+        failure: (identity: String?, message: String)?,
+        after duration: Duration,
+        faults: RunFaults,
+        exposure: Exposure,
+        traceHash: String?
+    ) {
+        // Unlike a simulation test, a scenario continues after a failure.
+        self.faults = faults
+        self.faults.injected.removeAll { $0.report.time > duration }
+        report = SimulationReport(
+            verdict: verdict,
+            seed: faults.schedule.seed,
+            duration: duration,
+            faults: self.faults.reports,
+            traceHash: traceHash ?? ""
+        )
+        summary = RunSummary()
+        summary.runs = 1
+        summary.exposure = exposure
+        evidence = verdict
+        gaps = lacksData && !verdict.isPass ? [verdict.reason] : []
+        details = nil
+        isInRealTime = traceHash == nil
+        self.failure = failure.map { identity, message in
+            SimulationFailure(kind: identity.map { .repeatable(identity: $0) } ?? .escape, message: message)
         }
     }
 }

@@ -20,6 +20,7 @@ package final class TimelineRecorder {
         let id: FaultID
         let summary: String
         let agents: [Int]
+        let destroysSessions: Bool
         let order: Int
         let start: Instant
         var end: Instant?
@@ -195,7 +196,7 @@ package final class TimelineRecorder {
         var isInstantaneous = fault.fault.isInstantaneous
         switch fault.fault {
         case .randomFaults: return
-        case .trigger(let action, _, _, _): isInstantaneous = !action.takesTime
+        case .trigger(let action, _, _, _, _, _): isInstantaneous = !action.takesTime
         case .wire: hideSecrets(in: fault.injection.json)
         default: break
         }
@@ -203,16 +204,22 @@ package final class TimelineRecorder {
 
         lastFaultChange = cluster.now
         let phase = isInstantaneous ? "" : isOver ? "ends: " : "starts: "
-        let summary = cluster.state(of: fault).summary.shortened(to: 400)
+        let state = cluster.state(of: fault)
+        // Users know their own rules by their fields, but not those of a schedule.
+        let isRandomRule = fault.id.hasOwner && fault.ruleSerial != nil
+        let text = isRandomRule ? FaultDescription(state.fault, state, in: cluster, profile: nil).text : state.summary
+        let summary = text.shortened(to: 400)
         let row = makeRow(phase + summary, from: "fault", kind: nil, .fault)
         events.append(row)
 
         if !isOver {
             let end = isInstantaneous ? cluster.now : nil
+            let destroysSessions = if case .fail(.sessionGone, _) = fault.fault { true } else { false }
             let span = FaultSpan(
                 id: fault.id,
                 summary: summary,
                 agents: fault.agents,
+                destroysSessions: destroysSessions,
                 order: row.order,
                 start: cluster.now,
                 end: end
@@ -263,9 +270,9 @@ package final class TimelineRecorder {
         var window = Self.detectionTime
         var hasExpired = false
         if case .session = changes.command {
-            // Only a fault destroys a session without a client, and it names no agent.
+            // Only a fault destroys a session without a client.
             guard changes.origin == .leader else {
-                return faults.last { $0.summary.contains("session") }.map { [$0] } ?? []
+                return faults.last(where: \.destroysSessions).map { [$0] } ?? []
             }
             hasExpired = true
             window = ((try? GoDuration.parse(session.ttl)) ?? .zero) * 2

@@ -33,7 +33,7 @@ package final class StepValidator {
             // A schedule skips the faults that are rejected, which would hide a misspelled name.
             for case .fixed(let fault) in kinds.map({ $0.kind }) {
                 try check(fault)
-                if case .fail(let failure) = fault {
+                if case .fail(let failure, _) = fault {
                     _ = try world.steps(of: failure)
                 }
             }

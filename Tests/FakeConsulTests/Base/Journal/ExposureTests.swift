@@ -78,7 +78,7 @@ struct ExposureTests {
 
     @Test(arguments: [(1, "inconclusive"), (9, "inconclusive"), (10, "passed")])
     func search_needsEvidenceInHalfOfItsSeeds(passCount: Int, verdict: String) throws {
-        var search = SeedSearch()
+        var search = RunTally()
         let pass = Verdict.passed(try require(Verdict.Evidence(1, "request")))
         for seed in 0..<20 {
             search.record(seed < passCount ? pass : .inconclusive("idle"), lacksData: false)

@@ -39,7 +39,10 @@ struct TestProcess {
         try FileManager.default.createDirectory(at: files, withIntermediateDirectories: true)
         try Data(input.utf8).write(to: files.appendingPathComponent("input"))
 
-        let variables = ProcessInfo.processInfo.environment.merging(environment) { $1 }
+        var variables = ProcessInfo.processInfo.environment
+        // A failure that an earlier test run has left behind would change a search.
+        variables["FAKE_CONSUL_CACHE"] = "off"
+        variables.merge(environment) { $1 }
         child = try ChildProcess(
             inForeground: ["/bin/bash", "-c", Self.launcher, "bash", files.path, folder?.path ?? "."] + command,
             environment: variables.map { "\($0)=\($1)" }

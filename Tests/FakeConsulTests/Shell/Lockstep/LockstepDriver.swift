@@ -30,7 +30,7 @@ final class LockstepDriver {
 
     @discardableResult
     func begin(_ fields: JSONMembers) throws -> JSONValue {
-        try call(.object(merging: ["op": "begin", "version": 1, "name": "example", "command": "run-it"], fields))
+        try call(.object(merging: ["op": "begin", "version": 2, "name": "example", "command": "run-it"], fields))
     }
 
     func send(_ line: String) throws -> JSONValue {

@@ -126,7 +126,7 @@ struct LockstepRunTests {
             (#"{"op": "control", "method": "POST", "target": "/sim/v1/clock/advance"}"#, "target: must be"),
             (#"{"op": "random_faults", "fault": {"kind": "crash", "selector": "c1"}}"#, "must be random_faults"),
             (#"{"op": "process", "name": "p", "agent": "c9"}"#, "unknown agent"),
-            (#"{"op": "begin", "version": 2}"#, "only version 1"),
+            (#"{"op": "begin", "version": 1}"#, "only version 2"),
             (#"{"op": "end", "gaps": ["a"], "failure": {}}"#, "failure.message: is required"),
         ]
 

@@ -31,13 +31,14 @@ struct LockstepTestTests {
 
     @Test func firstFailingSeed_isReported_whenALaterOneEndsBeforeIt() throws {
         let test = LockstepServer.SharedTest()
-        let slow = try LockstepDriver(seeds: [1, 2, 3], sharing: test)
+        let slow = try LockstepDriver(seeds: [0, 1, 2, 3], sharing: test)
+        try slow.call("end")
         let fast = try LockstepDriver(seeds: [], sharing: test)
         expectEqual(try fast.call("next")["run"]?["seed"], .string("2"))
         expectEqual(try fast.call("end", ["failure": failure]).members.map(\.name), ["trace", "progress"])
 
         let result = try result(of: slow) { ["failure": failure] }
-        expectEqual(result["failure"]?["seed"], .string("1"))
+        expectEqual(result["failure"]?["schedule"], .string(#"{"seed":1}"#))
         expectEqual(try fast.call("next")["result"], result)
     }
 
@@ -45,7 +46,8 @@ struct LockstepTestTests {
         let first = try fragileResult()
         let driver = try LockstepDriver(seeds: [])
         try driver.begin(["seeds": [99], "remembered": first["failure"]?["remembered"]])
-        expectEqual(try driver.call("end", runFragileClient(driver))["result"], first)
+        let again = try require(driver.call("end", runFragileClient(driver))["result"])
+        expectEqual(again.text("message").cut(at: " failed")?.1, first.text("message").cut(at: " failed")?.1)
 
         try driver.begin(["seeds": [99], "remembered": first["failure"]?["remembered"]])
         expectEqual(try driver.call("end")["run"]?["seed"], .string("99"))
@@ -53,12 +55,15 @@ struct LockstepTestTests {
     }
 
     @Test(arguments: [([5], "failed"), ([5, 6, 7], "passed")])
-    func stop_requiresGoals_onlyIfAllListedSeedsHaveRun(_ seeds: [Int], _ verdict: String) throws {
-        let driver = try LockstepDriver(seeds: [])
-        try driver.begin(["seeds": seeds, "open_ended": true])
+    func timeBudget_requiresGoals_onlyIfAllListedSeedsHaveRun(_ seeds: [Int], _ verdict: String) throws {
+        let driver = try LockstepDriver(seeds: seeds, environment: ["FAKE_CONSUL_TIME": "0s"])
         try driver.fetch("GET /v1/kv/k")
-        expectEqual(try driver.call("end", ["sometimes": ["a"]])["run"]?["seed"], .string("6"))
-        expectEqual(try driver.call("end", ["stop": true])["result"]?["verdict"], .string(verdict))
+        expectEqual(try driver.call("end", ["sometimes": ["a"]])["result"]?["verdict"], .string(verdict))
+    }
+
+    @Test func timeBudget_continuesAfterTheHighestSeed() throws {
+        let driver = try LockstepDriver(seeds: [5], environment: ["FAKE_CONSUL_TIME": "10000h"])
+        expectEqual(try driver.call("end")["run"]?["seed"], .string("6"))
     }
 
     @Test func failure_isShrunk_andItsCommandRepeatsIt() throws {
@@ -66,11 +71,10 @@ struct LockstepTestTests {
         expectEqual(first["repeats"], .bool(true))
         expect(first.text("message"), contains: "Faults that cause it (1 of ")
 
-        let command = try require(first.text("message").firstMatch(of: /SEED=(\d+) FAKE_CONSUL_FAULTS=(\d+) run-it/))
-        expectEqual(first["failure"]?["seed"], .string("\(command.1)"))
-        expectEqual(first["failure"]?["faults"]?.orderedJSON, "[\(command.2)]")
+        let schedule = String(try require(first.text("message").firstMatch(of: /SCHEDULE='(.*)' run-it/)).1)
+        expectEqual(first["failure"]?["schedule"], .string(schedule))
 
-        let second = try fragileResult(["FAKE_CONSUL_SEED": "\(command.1)", "FAKE_CONSUL_FAULTS": "\(command.2)"])
+        let second = try fragileResult(["FAKE_CONSUL_SCHEDULE": schedule])
         let timelines = try [first, second].map { try require($0.text("message").cut(at: "Timeline:")).1 }
         expectEqual(timelines[1], timelines[0])
     }

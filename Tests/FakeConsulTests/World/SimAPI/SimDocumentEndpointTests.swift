@@ -94,7 +94,7 @@ struct SimDocumentEndpointTests {
         }
     ) { first, _ in first }.merging([
         "selector": #""s1""#,
-        "name": #""index-zero""#,
+        "name": #""session-gone""#,
         "rule": #"{"action":"index_zero"}"#,
         "groups": #"[["s1"]]"#,
         "from": #"["s1"]"#,
@@ -103,6 +103,8 @@ struct SimDocumentEndpointTests {
         "without": "[]",
         "lasting": #""1s""#,
         "create": "true",
+        "agent": #""c1""#,
+        "matching": #""GET /v1/kv/*""#,
         "down": #""1s""#,
     ]) { $1 }
 

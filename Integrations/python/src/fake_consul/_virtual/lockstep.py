@@ -22,7 +22,7 @@ from ..errors import FakeConsulError
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
-VERSION = 1
+VERSION = 2
 
 TIMEOUT = 300
 """The real seconds that one operation may take."""

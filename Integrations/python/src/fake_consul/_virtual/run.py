@@ -127,7 +127,7 @@ class Run(Control):
 
     def _run_test(self, body: Callable[[], object], time_limit: float) -> None:
         scheduler = self.scheduler
-        time_out = partial(self._time_out, time_limit)
+        time_out = self._time_limit_alarm = partial(self._time_out, time_limit)
         scheduler.alarms[time_out] = round(time_limit * SECOND)
 
         def final_waits() -> Iterator[float]:
@@ -175,6 +175,10 @@ class Run(Control):
         if isinstance(error, InconclusiveError):
             self.scheduler.abort(InconclusiveError(f"Seed {self.seed}: {error}"))
         self.scheduler.end(Failure.raised(error, "the test"))
+
+    def extend_time_limit(self, nanoseconds: int) -> None:
+        if self._time_limit_alarm in self.scheduler.alarms:
+            self.scheduler.alarms[self._time_limit_alarm] += nanoseconds
 
     def _time_out(self, time_limit: float) -> None:
         if all(thread.blocker for thread in self.scheduler.threads):

@@ -2,6 +2,21 @@
 
 /// Health checks on simulated instances, which need no sockets.
 extension Cluster {
+    /// Gives the checks of an instance that is already running the output of their probes. Otherwise, the deferred
+    /// sync of the first output would wake all watches, minutes after the start.
+    func setInitialOutputs(ofChecksOf serviceID: String, at agent: Agent) {
+        for check in agent.local.state.checks(ofService: serviceID) {
+            guard let runner = agent.local.runners[check.id, .http] ?? agent.local.runners[check.id, .tcp],
+                var request = ProbeRequest(runner.type, kind: runner.kind, outputMaxSize: runner.outputMaxSize),
+                let (result, _) = checked(&request, for: check.id, by: agent), result.status == check.status
+            else {
+                continue
+            }
+            agent.local.state.checks[check.id]?.check?.output =
+                agent.configuration.checks.discardOutput ? "" : result.output
+        }
+    }
+
     /// Returns the result of a check on an instance and how long it takes, or nil if the check has another target. If
     /// the instance forwards connections to a real program, the check is redirected to that program and is not counted
     /// as a call.

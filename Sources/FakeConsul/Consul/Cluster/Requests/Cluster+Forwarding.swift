@@ -358,7 +358,7 @@ extension Cluster {
     /// A client only reads older data than before if its agent changes servers, which otherwise takes minutes.
     private var isLagTriggered: Bool {
         faults.active.contains {
-            guard case .trigger(.lag, _, _, _) = $0.fault else { return false }
+            guard case .trigger(.lag, _, _, _, _, _) = $0.fault else { return false }
             return !$0.isArmed
         }
     }

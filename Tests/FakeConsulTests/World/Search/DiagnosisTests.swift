@@ -7,18 +7,27 @@ import Testing
 
 struct DiagnosisTests {
     /// Diagnoses a run with eight faults. The closure gets the faults and the number of each rerun.
-    private func diagnose(hasOneTrace: Bool = false, fails: (Set<Int>, Int) -> Bool) throws -> Diagnosis {
+    private func diagnose(
+        hasOneTrace: Bool = false,
+        budget: Int = 200,
+        fails: (Set<Int>, Int) -> Bool
+    ) throws -> Diagnosis {
         let world = EmbeddedWorld(WorldPlan(try .development(""), seed: 1), now: .simulationStart)
-        var outcome = RunLog(on: world, RunSettings()).finish()
+        var outcome = RunLog(on: world, RunSettings(seed: 1)).finish()
         var count = 0
 
         func run(_ settings: RunSettings) -> SimulationOutcome {
-            let faults = settings.faults ?? Set(1...8)
+            let faults = Set(1...8).subtracting(settings.schedule.omittedSteps)
+            outcome.faults.schedule = settings.schedule
+            outcome.faults.stepCount = 8
+            outcome.faults.injected = faults.sorted().map {
+                .init(source: .step($0), fixed: .step($0), report: .init(time: .zero) { "" })
+            }
             outcome.report = SimulationReport(
                 verdict: outcome.report.verdict,
                 seed: 1,
                 duration: .zero,
-                faults: faults.sorted().map { .init(number: $0, time: .zero) { "" } },
+                faults: outcome.faults.reports,
                 traceHash: hasOneTrace ? "" : "\(count)"
             )
             outcome.failure = count == 0 || fails(faults, count) ? .check("broken", at: "here") : nil
@@ -26,7 +35,8 @@ struct DiagnosisTests {
             return outcome
         }
 
-        var diagnosis = Diagnosis(of: run(RunSettings()), RunSettings())
+        let shrinker = ScheduleShrinker(run(RunSettings(seed: 1)), passed: [], otherSeeds: [])
+        var diagnosis = Diagnosis(of: shrinker, named: "Seed 1", budget: budget)
         while let settings = diagnosis.nextRun {
             diagnosis.record(run(settings))
         }
@@ -41,9 +51,19 @@ struct DiagnosisTests {
         expect(!diagnosis.isDeterministic)
     }
 
+    @Test func shrinking_endsWithItsBudget_andSaysSo() throws {
+        var reruns = 0
+        let diagnosis = try diagnose(hasOneTrace: true, budget: 3) { faults, count in
+            reruns = count
+            return faults.contains(1)
+        }
+        expectEqual(reruns, 5, "one confirms the failure, and one describes it")
+        expect(diagnosis.failureReport.text, contains: "Shrinking has used up its runs")
+    }
+
     @Test func allFaults_areKept_whenFewerFailedOnlyByChance() throws {
         let diagnosis = try diagnose { $0.count == 8 || $1 == 2 }
-        expectNil(diagnosis.faults)
+        expectEqual(diagnosis.faults.count, 8)
         expect(diagnosis.isRepeatable)
     }
 
@@ -59,4 +79,8 @@ struct DiagnosisTests {
         expectEqual(diagnosis.faults, cause)
         expectEqual(diagnosis.reruns.total, 1)
     }
+}
+
+extension Diagnosis {
+    fileprivate var faults: Set<Int> { Set(1...8).subtracting(schedule.omittedSteps) }
 }

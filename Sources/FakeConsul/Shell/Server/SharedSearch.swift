@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulLibC
+
+/// A `SeedSearch` for several threads, with its environment variables, its time budget and its remembered failure.
+package final class SharedSearch: Sendable {
+    let state: Locked<SeedSearch>
+    /// The number of the seeds' runs; nil if only the time budget limits it.
+    package let runCount: Int?
+
+    private let deadline: ContinuousClock.Instant?
+    private let file: String?
+    private let hasRememberedFailure: Bool
+    /// The line that lets a user repeat a search with new seeds; otherwise empty.
+    package let seedNote: String
+
+    private static let maxFileSize = 16 << 20
+
+    /// - Parameter key: identifies the test within the working directory; nil to keep its failure in no file.
+    package init(
+        _ options: SeedSearch.Options,
+        rememberedAs key: String?,
+        _ variables: SearchVariables
+    ) throws(FakeConsulError) {
+        let ownSeeds = options.seeds
+        let selection = try variables.seeds(replacing: ownSeeds)
+        let budget = try variables.timeBudget()
+
+        var options = options
+        let requested = try variables.reproduction()
+        options.reproduction = options.reproduction ?? requested
+        options.seeds = selection.map { $0.areNew ? $0.seeds : options.shard.share(of: $0.seeds) } ?? ownSeeds
+        guard !options.seeds.isEmpty else {
+            throw FakeConsulError("has no seed for this shard", field: "FAKE_CONSUL_SEEDS")
+        }
+
+        options.isPartial = options.seeds.count < ownSeeds.count
+        options.isOpenEnded = budget != nil && selection?.areNew != false && options.reproduction == nil
+
+        file = options.reproduction == nil ? key.flatMap { Self.file(for: $0, variables) } : nil
+        // A file that is damaged, or from another release, must not fail the test.
+        if let file, let bytes = try? Files.read(file, limit: Self.maxFileSize), let json = JSONValue.reading(bytes) {
+            options.remembered = try? RememberedFailure(json)
+        }
+        // A user who asks for a range of seeds wants the result of those.
+        if let seed = options.remembered?.schedule.seed, selection?.areNew == false, !options.seeds.contains(seed) {
+            options.remembered = nil
+        }
+
+        hasRememberedFailure = options.remembered != nil
+        seedNote =
+            selection?.areNew == true && options.reproduction == nil ? "\n  The first seed was \(options.seeds[0])" : ""
+        runCount = options.reproduction != nil ? 1 : options.isOpenEnded ? nil : options.seeds.count
+        deadline = budget.map { .now + $0 }
+        state = Locked(SeedSearch(options))
+    }
+
+    private static func file(for key: String, _ variables: SearchVariables) -> String? {
+        guard let directory = variables.cacheDirectory, let current = getcwd(nil, 0) else { return nil }
+
+        defer { free(current) }
+        return "\(directory)/\(hexadecimal(FNV1a.hash(String(cString: current) + "\n" + key))).json"
+    }
+
+    /// Returns nil if no run can start before another one has ended, or if only reruns are left.
+    package func nextRun() -> SeedSearch.Run? {
+        state { search in
+            if let deadline, .now >= deadline {
+                search.stop()
+            }
+            return search.nextRun()
+        }
+    }
+
+    package func nextRerun() -> SeedSearch.Run? {
+        state { $0.nextRerun() }
+    }
+
+    package func record(_ outcome: SimulationOutcome, of run: SeedSearch.Run) {
+        state { $0.record(outcome, of: run) }
+    }
+
+    package var hasEnded: Bool { state { $0.diagnosis != nil || $0.conclusion != nil } }
+    package var snapshot: SeedSearch { state { $0 } }
+
+    /// Stores the failure for the next search, or removes one that has been fixed. A read-only disk is no error.
+    package func rememberResult() {
+        guard let file else { return }
+
+        if let failure = state({ $0.diagnosis?.remembered }) {
+            try? Files.makeDirectories(Files.directory(of: file), mode: 0o700)
+            try? Files.replace(file, with: Array(failure.document.orderedJSON.utf8), syncs: false)
+        } else if hasRememberedFailure, hasEnded {
+            try? Files.remove(file)
+        }
+    }
+}

@@ -1,0 +1,235 @@
+// SPDX-License-Identifier: MIT
+
+/// What the code under test has done with Consul's API in one run.
+struct ProgramProfile: Sendable {
+    /// The requests of one client in one class.
+    struct Requests: Sendable {
+        let kind: RequestClass
+        /// The arrival times of those that Consul has served or parked.
+        var times: [Instant] = []
+        /// The same, without writes that got `false`.
+        var successes: [Instant] = []
+        /// The first one that the client gave up on, and the time after which it did.
+        var timeout: (request: Instant, after: Duration)?
+
+        var isRecurring: Bool { times.count > 2 || kind.isBlocking }
+    }
+
+    /// A time in which a session held a lock, or a slot of a semaphore.
+    struct Holding: Sendable {
+        let key: KVKey
+        let session: String
+        let isSlot: Bool
+        let start: Instant
+        var end = Instant.latest
+
+        var folder: ArraySlice<UInt8> { key.bytes[..<(key.bytes.lastIndex(of: UInt8(ascii: "/")) ?? 0)] }
+    }
+
+    /// A declared process, or all other code, as the user of one agent.
+    struct Client: Sendable {
+        let process: String?
+        let agent: String
+        let firstRequest: Instant
+        var requests: [Requests] = []
+        var holdings: [Holding] = []
+        /// The longest time that Consul needs to hand over the client's locks or to remove its services.
+        var expiryTime = Duration.zero
+        var longestWait = Duration.zero
+        /// The server that answers the stale reads of its agent.
+        var server: String?
+        var usesDNS = false
+        var allowsStaleReads = false
+
+        var name: String { "\(process ?? "")@\(agent)" }
+        var usesSessions: Bool { requests.contains { $0.kind.path == "/v1/session/create" } }
+    }
+
+    /// In the order of their first responses.
+    var clients: [Client] = []
+    /// The most requests that have followed each other without a delay.
+    var longestBatch = 0
+
+    /// Returns a client's holdings, without the key that every contender of Consul's semaphore recipe locks.
+    func holdings(of client: Client) -> [Holding] {
+        let semaphores = Set(clients.flatMap(\.holdings).filter(\.isSlot).map(\.folder))
+        return client.holdings.filter { $0.isSlot || !semaphores.contains($0.folder) }
+    }
+
+    func isHolder(_ client: Client, at time: Instant) -> Bool {
+        holdings(of: client).contains { $0.start <= time && time < $0.end }
+    }
+}
+
+/// Builds a profile from the requests of a run. It only observes, so the run has the same trace without it.
+final class ProfileRecorder {
+    private(set) var profile = ProgramProfile()
+    private var batch: (count: Int, end: Instant)?
+    private var classes: [String: RequestClass] = [:]
+
+    private static let maxClients = 32
+    private static let maxClasses = 40
+    /// Further keys or names of one endpoint share a class.
+    private static let maxClassesPerEndpoint = 4
+    /// The limit for all other lists.
+    private static let maxCount = 1_000
+    private static let maxSessions = 100
+    /// A longer TTL is meant for cleaning up, not for a failover.
+    private static let maxExpiryTime = Duration.seconds(3_600)
+
+    /// Records a request that has ended, or that still waits at the end of the run.
+    func record(_ record: JournalRecord, in cluster: Cluster) {
+        let earlier = batch.map { cluster.now - $0.end <= RetryStormDetector.maxInterval ? $0.count : 0 } ?? 0
+        batch = (earlier + 1, cluster.now)
+        profile.longestBatch = max(profile.longestBatch, earlier + 1)
+
+        guard record.agent < Instance.first, record.method != .tcp, let index = client(of: record, in: cluster) else {
+            return
+        }
+        guard record.method != .dns else { return profile.clients[index].usesDNS = true }
+
+        // A write can be parked too, until its agent has synced.
+        let hasWaited = record.parkedAt != nil && record.method == .get
+        guard
+            record.hasSucceeded || hasWaited || record.status == 404 || record.status == 409
+                || record.wakeReason == .hangUp
+        else { return }
+
+        let query = QueryParameters.parse(record.query)
+        let kind = requestClass(of: record, query)
+        add(record, as: kind, to: &profile.clients[index].requests)
+        if query.has("stale") || query.has("cached") {
+            profile.clients[index].allowsStaleReads = true
+            profile.clients[index].server =
+                profile.clients[index].server ?? cluster.agents[record.agent].preferredServer.map(cluster.name)
+        }
+        if hasWaited {
+            profile.clients[index].longestWait = max(profile.clients[index].longestWait, record.longestWait)
+        }
+        if !kind.isRead, kind.moment != .renewal, !record.isDeclined {
+            recordWrite(record, kind, query, by: index, in: cluster)
+        }
+    }
+
+    private func client(of record: JournalRecord, in cluster: Cluster) -> Int? {
+        let agent = cluster.name(of: record.agent)
+        if let index = profile.clients.firstIndex(where: { $0.process == record.process && $0.agent == agent }) {
+            return index
+        }
+
+        guard profile.clients.count < Self.maxClients else { return nil }
+        profile.clients.append(.init(process: record.process, agent: agent, firstRequest: record.at))
+        return profile.clients.count - 1
+    }
+
+    /// Most requests repeat, and finding a class takes long in a debug build.
+    private func requestClass(of record: JournalRecord, _ query: QueryParameters) -> RequestClass {
+        let key = record.endpoint + "?" + record.query
+        let kind = classes[key] ?? RequestClass(method: record.method, rawPath: record.path, query: query)
+        if classes.count < Self.maxCount {
+            classes[key] = kind
+        }
+        return kind
+    }
+
+    private func add(_ record: JournalRecord, as kind: RequestClass, to all: inout [ProgramProfile.Requests]) {
+        var position = all.firstIndex { $0.kind == kind }
+        if position == nil {
+            let general = kind.generalized
+            position = all.firstIndex { $0.kind == general }
+            if position == nil, all.count < Self.maxClasses {
+                let siblings = all.count { $0.kind.generalized == general }
+                all.append(.init(kind: siblings < Self.maxClassesPerEndpoint ? kind : general))
+                position = all.count - 1
+            }
+        }
+        guard let position else { return }
+
+        if record.wakeReason == .hangUp, record.parkedAt == nil, let end = record.endedAt {
+            return all[position].timeout = all[position].timeout ?? (record.at, end - record.at)
+        }
+
+        Self.append(record.at, to: &all[position].times)
+        if record.hasSucceeded, !record.isDeclined {
+            Self.append(record.at, to: &all[position].successes)
+        }
+    }
+
+    /// Thins a full list out, so that it still covers the whole run.
+    private static func append(_ time: Instant, to times: inout [Instant]) {
+        if times.count == maxCount {
+            times = stride(from: 0, to: maxCount, by: 2).map { times[$0] }
+        }
+        times.append(time)
+    }
+
+    // MARK: Sessions, locks and checks
+
+    private func recordWrite(
+        _ record: JournalRecord,
+        _ kind: RequestClass,
+        _ query: QueryParameters,
+        by index: Int,
+        in cluster: Cluster
+    ) {
+        guard let state = cluster.newestStore(of: cluster.datacenter(of: record))?.tables else { return }
+
+        let agent = cluster.agents[record.agent]
+        let sessions = state.sessions.all.prefix(Self.maxSessions).filter {
+            $0.node == agent.identity.nodeName || $0.id == query["acquire"]
+        }
+
+        // Consul waits for up to twice a session's TTL, and looks for services to remove every 30 seconds.
+        var times = sessions.map { ($0.ttlDuration ?? .zero) * 2 + $0.lockDelay }
+        if kind.registersWithAgent {
+            times += agent.local.runners.all.map { $0.type.ttl + ($0.reapAfter.map { $0 + .seconds(30) } ?? .zero) }
+        }
+        profile.clients[index].expiryTime =
+            times.filter { $0 <= Self.maxExpiryTime }.reduce(profile.clients[index].expiryTime, max)
+
+        endHoldings(in: state, at: cluster.now)
+        guard kind.writesKeys else { return }
+
+        let path = PercentEncoding.decodePath(Array(record.path.utf8)) ?? []
+        let written = KVKey(Array(path.dropFirst("/v1/kv/".count)))
+        for id in sessions.map(\.id) {
+            if kind.path == "/v1/txn" {
+                for key in state.kv.keys(heldBy: id).prefix(Self.maxSessions) {
+                    add(.init(key: key, session: id, isSlot: false, start: cluster.now), to: index, in: state)
+                }
+            } else if kind.operation == "acquire" || kind.operation == "cas" {
+                let isSlot = kind.operation == "cas" && state.kv.pairs[written]?.session != id
+                add(.init(key: written, session: id, isSlot: isSlot, start: cluster.now), to: index, in: state)
+            }
+        }
+    }
+
+    private func add(_ new: ProgramProfile.Holding, to index: Int, in state: StateSnapshot) {
+        // No other client contends for a key that is named after a session.
+        guard Self.isValid(new, in: state), new.key.text.cut(at: new.session) == nil,
+            profile.clients[index].holdings.count < Self.maxSessions
+        else { return }
+
+        let isKnown = profile.clients.contains { client in
+            client.holdings.contains { $0.end == .latest && $0.session == new.session && $0.key == new.key }
+        }
+        if !isKnown {
+            profile.clients[index].holdings.append(new)
+        }
+    }
+
+    private func endHoldings(in state: StateSnapshot, at now: Instant) {
+        for (index, client) in profile.clients.enumerated() {
+            for (position, holding) in client.holdings.enumerated()
+            where holding.end == .latest && !Self.isValid(holding, in: state) {
+                profile.clients[index].holdings[position].end = now
+            }
+        }
+    }
+
+    private static func isValid(_ holding: ProgramProfile.Holding, in state: StateSnapshot) -> Bool {
+        guard let pair = state.kv.pairs[holding.key] else { return false }
+        guard holding.isSlot else { return pair.session == holding.session }
+        return ByteSearch(Array(holding.session.utf8)).end(in: pair.value[...]) != nil
+    }
+}

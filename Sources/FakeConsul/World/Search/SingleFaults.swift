@@ -1,0 +1,293 @@
+// SPDX-License-Identifier: MIT
+
+/// The single faults that are worth a run each, for one period of a program's run without faults.
+///
+/// They follow from Consul's API alone. Each is something that one of the test's kinds could also do at random.
+struct SingleFaults {
+    /// How early a search tries a fault.
+    enum Priority: Int, Comparable {
+        case first, high, normal, low
+
+        static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
+    }
+
+    struct Candidate {
+        let fault: ScheduledFault
+        let kind: RandomFault
+        let priority: Priority
+        /// True if the target has its role only with the seed of the run without faults.
+        var needsSameSeed = false
+        /// The duration of the period in which the fault would outlast the program's timeouts; nil if it does.
+        var neededDuration: Duration?
+        /// The holder, if the fault is an outage of a client that waits for it.
+        var holder: ProgramProfile.Client?
+    }
+
+    /// A client that stands for all others that behave in the same way.
+    struct Role {
+        let client: ProgramProfile.Client
+        let isHolder: Bool
+        /// The start of its outages.
+        let start: Duration
+    }
+
+    var outages: [Candidate] = []
+    var requestFaults: [Candidate] = []
+
+    let period: FaultPeriod
+    let periodIndex: Int
+    let profile: ProgramProfile
+    var generator: FaultGenerator
+    private(set) var roles: [Role] = []
+    /// A time by which the program has probably started.
+    let settledTime: Duration
+    private let kinds: Set<RandomFault>
+
+    /// Longer than the timeouts of up to a minute that a program may have without showing them.
+    static let minOutage = Duration.seconds(75)
+    private static let maxOutage = Duration.seconds(600)
+    /// The precision of start times.
+    static let tick = Duration.milliseconds(100)
+    /// The time for another client to notice an expiry, and to act on it.
+    private static let takeoverTime = Duration.seconds(15)
+    private static let maxRoles = 6
+
+    init(in period: FaultPeriod, index: Int, for profile: ProgramProfile, seed: UInt64) {
+        self.period = period
+        self.profile = profile
+        periodIndex = index
+        generator = FaultGenerator(seed: seed, in: period.directory, stream: "single faults")
+        kinds = Set(period.kinds.filter(generator.applies))
+        let usual = generator.duration(in: .seconds(4) ..< .seconds(12))
+        settledTime = min(usual, (period.duration / 8).roundedDown(to: Self.tick))
+
+        findRoles()
+        for role in roles {
+            addOutages(of: role)
+        }
+        addClusterOutages()
+        addInstanceOutages()
+        addRequestFaults()
+    }
+
+    func allows(_ kind: RandomFault) -> Bool {
+        kinds.contains(kind)
+    }
+
+    /// Returns the length of an outage that makes the client lose whatever it can lose.
+    func outageTime(for client: ProgramProfile.Client) -> Duration {
+        max(Self.minOutage, client.expiryTime + Self.takeoverTime)
+    }
+
+    // MARK: Roles
+
+    private mutating func findRoles() {
+        // Every replica may lock a key of its own, so the leader is the one with a further lock.
+        func lockCount(_ role: Role) -> Int {
+            Set(profile.holdings(of: role.client).map(\.key)).count
+        }
+
+        let all = profile.clients.filter { $0.firstRequest < period.end }.map(role)
+        var behaviours: Set<[String]> = []
+        let distinct = all.sorted { $0.start < $1.start }.filter { role in
+            let requests = role.client.requests.map { "\($0.kind.text) \($0.isRecurring) \($0.successes.isEmpty)" }
+            return behaviours.insert(["\(role.isHolder) \(lockCount(role)) \(role.client.usesDNS)"] + requests.sorted())
+                .inserted
+        }
+
+        // Code outside of the declared processes is often the test's own.
+        func rank(_ role: Role) -> Int {
+            role.isHolder ? -lockCount(role) : role.client.process == nil ? 2 : 1
+        }
+        roles = Array(distinct.sorted { rank($0) < rank($1) }.prefix(Self.maxRoles))
+    }
+
+    private func role(of client: ProgramProfile.Client) -> Role {
+        let holdings = profile.holdings(of: client).filter { $0.end > period.start && $0.start < period.end }
+        guard let holding = holdings.first else {
+            let begin = max(client.firstRequest, period.start)
+            let start = begin - period.start + min(settledTime, (period.end - begin) / 2)
+            return Role(client: client, isHolder: holdsLease(client), start: start.roundedDown(to: Self.tick))
+        }
+
+        let begin = max(holding.start, period.start)
+        let half: Duration = (min(holding.end, period.end) - begin) / 2
+        let start = begin - period.start + min(settledTime, half)
+        return Role(
+            client: client,
+            isHolder: true,
+            start: start.roundedDown(to: half > Self.tick ? Self.tick : .milliseconds(1))
+        )
+    }
+
+    /// Returns true if only this client keeps winning a check-and-set, as the holder of a lease without a session does.
+    private func holdsLease(_ client: ProgramProfile.Client) -> Bool {
+        let winners = profile.clients.filter {
+            $0.requests.contains { $0.kind.operation == "cas" && $0.successes.count > 2 }
+        }
+        return winners.map(\.name) == [client.name]
+            && profile.clients.count { ($0.process == nil) == (client.process == nil) } > 1
+    }
+
+    // MARK: Outages
+
+    private mutating func addOutages(of role: Role) {
+        let client = role.client
+        let agent = AgentSelector.named(client.agent)
+        let long = outageTime(for: client)
+        let brief = Duration.seconds(1)
+        let holder = role.isHolder ? nil : roles.first { $0.isHolder }?.client
+        let registers = client.requests.contains { $0.kind.registersWithAgent }
+
+        func add(
+            _ priority: Priority,
+            _ kind: RandomFault,
+            _ fault: Fault,
+            for length: Duration,
+            at start: Duration? = nil
+        ) {
+            let start = start ?? role.start
+            guard var candidate = outage(priority, kind, fault, at: start, for: length) else { return }
+
+            let timeout =
+                length > long ? length : client.expiryTime > .zero ? client.expiryTime + Self.takeoverTime : .zero
+            candidate.neededDuration = length >= long && start + timeout > period.duration ? start + timeout : nil
+            candidate.needsSameSeed = role.isHolder || profile.clients.count > 1 || kind == .partition
+            candidate.holder = priority < .low && length >= long || kind == .sessionLoss ? holder : nil
+            outages.append(candidate)
+        }
+
+        // A holder fails by missing that it has lost its lock, and other clients by mishandling an error.
+        let silent: Priority = role.isHolder ? .first : holder == nil ? .high : .normal
+        let noticeable: Priority = role.isHolder ? .high : holder == nil ? .first : .normal
+        let process = client.process.map(AgentSelector.named)
+
+        if registers, period.directory.members.contains(where: { $0.name == client.agent && !$0.isServer }) {
+            add(noticeable, .replacement, .fail(.agentReplaced, agent: client.agent), for: long)
+            // This time, the client may see no error that would make it register again.
+            add(max(.high, noticeable), .replacement, .fail(.agentReplaced, agent: client.agent), for: brief)
+        }
+        add(silent, allows(.partition) ? .partition : .isolation, .partition([[agent]]), for: long)
+        // On the minority's side of a partition, stale reads still succeed.
+        if let server = client.server, server != client.agent {
+            add(silent, .partition, .partition([[agent, .named(server)]]), for: long)
+        }
+        if let process {
+            add(role.isHolder ? .first : .normal, .processPause, .pause(process), for: long)
+            add(max(.high, noticeable), .processCrash, .restart(process, down: brief), for: brief)
+            add(.low, .processCrash, .restart(process, down: long), for: long)
+            add(.low, .processPause, .pause(process), for: .seconds(10))
+            if period.directory.applications.allSatisfy(\.receivesSignals) {
+                add(.normal, .processCrash, .restart(process, graceful: true, down: brief), for: brief)
+            }
+        }
+        if client.usesSessions {
+            add(role.isHolder ? .first : .high, .sessionLoss, .fail(.sessionGone, agent: client.agent), for: brief)
+        }
+        if client.usesDNS {
+            add(.high, .dns, .dns(.all, .serverFailure), for: long)
+            add(.high, .dns, .dns(.all, .silence), for: long)
+        }
+
+        let wait = client.longestWait.roundedDown(to: .seconds(1)) + Self.takeoverTime
+        add(role.isHolder ? .first : .normal, .pause, .pause(agent), for: max(long, wait))
+        add(noticeable, .crash, .crash(agent), for: long)
+        add(
+            max(.high, noticeable),
+            .overload,
+            .overload(.init(agent: client.agent), .rateLimit(perSecond: 0)),
+            for: long
+        )
+        add(.normal, .restart, .restart(agent, graceful: true, down: brief), for: brief)
+        if client.firstRequest >= period.start {
+            add(.normal, .crash, .crash(agent), for: long, at: period.time(before: client.firstRequest))
+        }
+
+        // A back-off that has grown during the whole period decides how soon the client is back.
+        let late = max(role.start, period.duration - Self.maxOutage)
+        if period.duration - late > long {
+            add(.normal, .crash, .crash(agent), for: period.duration - late, at: late)
+        }
+
+        add(.low, .firewall, .partition([[agent]], only: .rpc), for: long)
+        add(.low, .firewall, .partition([[agent]], only: .gossip), for: long)
+        add(.low, .machine, .crash(.machine(client.agent)), for: long)
+        add(.low, .gray, .gray(agent, .stall(.seconds(10))), for: long)
+        add(.low, .slow, .slow(agent, latency: .seconds(2)), for: long)
+        add(.low, .packetLoss, .lose(agent, Ratio(1, in: 2)), for: long)
+        if registers {
+            add(.low, .fillDisk, .fillDisk(agent), for: long, at: .zero)
+        }
+    }
+
+    private mutating func addClusterOutages() {
+        let long = roles.map { outageTime(for: $0.client) }.max() ?? Self.minOutage
+        func add(_ priority: Priority, _ kind: RandomFault, _ fault: Fault) {
+            outages += outage(priority, kind, fault, at: settledTime, for: long).map { [$0] } ?? []
+        }
+
+        if roles.contains(where: \.client.allowsStaleReads) {
+            add(.high, .staleRead, .lag(.followers, by: .time(long)))
+        }
+        add(.high, .logReplay, .restart(.servers, down: .seconds(1), replay: .seconds(10)))
+        add(.high, .election, .fail(.noLeader))
+        add(.normal, .election, .crash(.leader))
+        add(.normal, .crash, .crash(.servers))
+        add(.low, .pause, .pause(.leader))
+        add(.low, .partition, .partition([[.leader]]))
+        add(.low, .sessionLoss, .fail(.maintenance))
+        add(.low, .slowDisk, .slowDisk(.servers, latency: .seconds(1)))
+        add(.low, .fillDisk, .fillDisk(.leader))
+        if period.directory.datacenters.count > 1 {
+            add(.high, .partition, .fail(.datacenterCut))
+        }
+
+        for kind in period.kinds.unique {
+            if case .fixed(let fault) = kind.kind {
+                add(.high, kind, fault)
+            }
+        }
+    }
+
+    private mutating func addInstanceOutages() {
+        let paths = roles.flatMap(\.client.requests).map(\.kind.path)
+        let services = period.directory.instances.map(\.service).unique
+        let named = services.filter { service in paths.contains { $0.hasSuffix("/" + service) } }
+
+        for service in (named.isEmpty ? services : named).prefix(2) {
+            guard let instance = period.directory.instances.first(where: { $0.service == service }) else { continue }
+
+            for (position, fault) in Fault.ofInstance(instance.name, lasting: Self.minOutage).enumerated() {
+                let candidate = outage(
+                    position == 0 ? .high : .normal,
+                    .instance,
+                    fault,
+                    at: settledTime,
+                    for: Self.minOutage
+                )
+                outages += candidate.map { [$0] } ?? []
+            }
+        }
+    }
+
+    private func outage(
+        _ priority: Priority,
+        _ kind: RandomFault,
+        _ fault: Fault,
+        at start: Duration,
+        for length: Duration
+    ) -> Candidate? {
+        guard allows(kind) else { return nil }
+
+        let entry = FaultSchedule.Entry(at: start, Injection(fault, lifetime: fault.takesLifetime ? length : nil))
+        let scheduled = ScheduledFault(entry.ending(by: period.duration), in: periodIndex)
+        return Candidate(fault: scheduled, kind: kind, priority: priority)
+    }
+}
+
+extension FaultPeriod {
+    /// Returns the start of a fault that is meant for a request at this time.
+    func time(before request: Instant) -> Duration {
+        max(.zero, request - start - .microseconds(1)).roundedDown(to: SingleFaults.tick)
+    }
+}
