@@ -2,30 +2,27 @@
 
 import Foundation
 
-/// Measures how well the default random faults find bugs, and checks that they let correct clients pass.
+/// Measures how soon the search finds bugs, and checks that it lets correct clients pass.
 @main struct Corpus {
-    /// The clients whose results were known while the fault generator was written.
-    static let development: [any Subject.Type] = [
-        ConfigWatcher.self, Counter.self, Discovery.self, Election.self, FencedLock.self, Registration.self,
-        Semaphore.self, TenantCleaner.self, WorkQueue.self, Balancer.self, Instancer.self, Settings.self,
+    static let clients: [any Subject.Type] = [
+        Balancer.self, ConfigWatcher.self, Counter.self, Discovery.self, Election.self, FencedLock.self, Instancer.self,
+        Membership.self, PeriodicJob.self, Registration.self, ResultStore.self, RouteTable.self, Router.self,
+        Semaphore.self, Settings.self, TenantCleaner.self, WorkQueue.self,
     ]
 
-    /// The clients that were written after the generator was finished.
-    static let heldOut: [any Subject.Type] = [Membership.self, PeriodicJob.self, ResultStore.self, Router.self]
-
     static let usage = """
-        usage: Corpus bugs [OPTION...] [NAME...]       search for each bug, in 200 seeds
-               Corpus correct [OPTION...] [NAME...]    run each correct client with 1,000 seeds
+        usage: Corpus bugs [OPTION...] [NAME...]       count the runs until each bug shows
+               Corpus correct [OPTION...] [NAME...]    give each correct client 1,000 runs
 
           NAME           a client or a bug, such as Counter or Counter.ignoresLostCAS (default: all)
-          --seeds N      the number of seeds
+          --starts N     the number of searches for each bug, 1,000 seeds apart (default: 10)
+          --seeds N      the number of runs of a search (default: 200 for a bug)
           --from N       the first seed (default: 1)
-          --reports      print the report of each failure
+          --reports      print the report of each search
         """
 
     private var names: [String] = []
-    private var seedCount: Int?
-    private var firstSeed = 1
+    private var numbers: [String: Int] = [:]
     private var printsReports = false
 
     static func main() async {
@@ -41,78 +38,58 @@ import Foundation
         var rest = arguments
         while let argument = rest.popFirst() {
             switch argument {
-            case "--seeds", "--from":
+            case "--starts", "--seeds", "--from":
                 guard let number = rest.popFirst().flatMap({ Int32($0) }), number > 0 else { return nil }
-                if argument == "--seeds" {
-                    seedCount = Int(number)
-                } else {
-                    firstSeed = Int(number)
-                }
+                numbers[argument] = Int(number)
             case "--reports": printsReports = true
             default: names.append(argument)
             }
         }
     }
 
-    /// Returns true if every bug was found.
+    /// Returns true if every bug was found in time, from at least nine of ten starts.
     private func searchForBugs() async -> Bool {
-        let selected = select(from: (Self.development + Self.heldOut).flatMap { $0.buggyVersions })
-        let heldOut = Set(Self.heldOut.flatMap { $0.buggyVersions }.map(\.name))
-
-        let first = await search(for: selected.filter { !heldOut.contains($0.name) }, title: "Development")
-        let second = await search(for: selected.filter { heldOut.contains($0.name) }, title: "Held out")
-        return first && second
-    }
-
-    private func search(for bugs: [Version], title: String) async -> Bool {
-        guard !bugs.isEmpty else { return true }
-
-        let seeds = seeds(defaultCount: 200)
-        var seedsNeeded: [Double] = []
-        var searches: [Version.Search] = []
-        Self.show("| \(title) | first failing seed | CPU seconds until found | with shrinking |\n|---|---|---|---|")
-
-        for bug in bugs {
-            let search = await bug.search(seeds)
-            let seed = search.failure.flatMap { $0.isFailedCheck ? $0.seed : nil }
-            searches.append(search)
-            seedsNeeded.append(seed.map { Double($0 - firstSeed + 1) } ?? .infinity)
-
-            let result = seed.map(String.init) ?? (search.failure == nil ? "missed" : "error")
-            let times = String(format: "%.2f | %.2f", search.untilFound, search.untilReported)
-            Self.show("| \(bug.name) | \(result) | \(times) |")
-            if let failure = search.failure, printsReports || !failure.isFailedCheck {
-                Self.show(failure.report)
-            }
-        }
-
-        let found = seedsNeeded.count(where: \.isFinite)
-        let means = [searches.map(\.untilFound).geometricMean, searches.map(\.untilReported).geometricMean]
-        Self.show(String(format: "| geometric mean | | %.2f | %.2f |\n", means[0], means[1]))
-        Self.show("\(title): found \(found) of \(bugs.count); the median is \(seedsNeeded.median) seeds.\n")
-        return found == bugs.count
-    }
-
-    /// Returns true if there was no false alarm.
-    private func runCorrectClients() async -> Bool {
-        let seeds = seeds(defaultCount: 1000)
         var hasPassed = true
+        Self.show("| Bug | median | in time | CPU seconds | runs until the first failure |\n|---|---|---|---|---|")
 
-        for client in select(from: (Self.development + Self.heldOut).map { $0.correctVersion }) {
-            let failures = await client.failures(in: seeds)
-            Self.show("\(client.name): \(seeds.count - failures.count) of \(seeds.count) seeds passed")
-            for failure in failures {
-                Self.show(printsReports ? failure.report : "  \(failure.headline)")
+        for bug in select(from: Self.clients.flatMap { $0.buggyVersions }) {
+            var searches: [Version.Search] = []
+            for start in 0..<numbers["--starts", default: 10] {
+                let search = await bug.search(seeds(defaultCount: 200, offset: start * 1_000), parallel: false)
+                searches.append(search)
+                if printsReports || !search.hasPassed && search.failedRun == nil {
+                    Self.show(search.report)
+                }
             }
 
-            // Half of the seeds must have evidence, as with the trait.
-            hasPassed = hasPassed && failures.allSatisfy(\.isInconclusive) && failures.count * 2 <= seeds.count
+            let runs = searches.map { $0.failedRun ?? .max }.sorted()
+            let texts = runs.map { $0 == .max ? "missed" : String($0) }
+            let inTime = runs.count { $0 <= bug.runs }
+            let columns = [
+                "`\(bug.name)`", texts[runs.count / 2], "\(inTime) within \(bug.runs)",
+                String(format: "%.2f", searches.map(\.cpuSeconds).reduce(0, +) / Double(runs.count)),
+                texts.joined(separator: " "),
+            ]
+            Self.show("| \(columns.joined(separator: " | ")) |")
+            hasPassed = hasPassed && inTime * 10 >= runs.count * 9
         }
         return hasPassed
     }
 
-    private func seeds(defaultCount: Int) -> ClosedRange<Int> {
-        firstSeed...(firstSeed + (seedCount ?? defaultCount) - 1)
+    /// Returns true if there was no false alarm.
+    private func runCorrectClients() async -> Bool {
+        var hasPassed = true
+        for client in select(from: Self.clients.map { $0.correctVersion }) {
+            let search = await client.search(seeds(defaultCount: client.runs), parallel: true)
+            Self.show(search.hasPassed ? search.report : "\(client.name): \(search.report)")
+            hasPassed = hasPassed && search.hasPassed
+        }
+        return hasPassed
+    }
+
+    private func seeds(defaultCount: Int, offset: Int = 0) -> ClosedRange<Int> {
+        let first = numbers["--from", default: 1] + offset
+        return first...(first + numbers["--seeds", default: defaultCount] - 1)
     }
 
     /// Returns the versions that the command line asks for. Exits if there are none, so that a typo can't pass.
@@ -135,9 +112,4 @@ import Foundation
         FileHandle.standardError.write(Data((message + "\n").utf8))
         exit(2)
     }
-}
-
-extension [Double] {
-    fileprivate var median: Double { (sorted()[(count - 1) / 2] + sorted()[count / 2]) / 2 }
-    fileprivate var geometricMean: Double { exp(map { log($0) }.reduce(0, +) / Double(count)) }
 }

@@ -42,6 +42,7 @@ final class Election {
 
 extension Election: Subject {
     static let cluster = FakeConsul.Options(servers: 3, clients: 2)
+    static let bugsWithTwoHolders: [Bug] = [.leadsWhileCutOff]
 
     static func test(_ sim: FakeConsul.Simulation, bug: Bug?) async throws {
         var isLeading: [() -> Bool] = []

@@ -65,6 +65,7 @@ final class FencedLock {
 
 extension FencedLock: Subject {
     static let cluster = FakeConsul.Options(servers: 3, clients: 2)
+    static let bugsWithTwoHolders: [Bug] = [.noFencingToken]
 
     static func test(_ sim: FakeConsul.Simulation, bug: Bug?) async throws {
         let storage = Storage()

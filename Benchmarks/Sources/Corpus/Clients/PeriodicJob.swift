@@ -67,6 +67,7 @@ final class PeriodicJob {
 
 extension PeriodicJob: Subject {
     static let cluster = FakeConsul.Options(servers: 3, clients: 2)
+    static let bugsWithTwoHolders: [Bug] = [.unlocksByDeleting]
 
     static func test(_ sim: FakeConsul.Simulation, bug: Bug?) async throws {
         var isWorking: [() -> Bool] = []

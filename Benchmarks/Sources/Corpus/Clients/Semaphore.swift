@@ -72,6 +72,7 @@ final class Semaphore: Sendable {
 
 extension Semaphore: Subject {
     static let cluster = FakeConsul.Options(servers: 3, clients: 3)
+    static let bugsWithTwoHolders: [Bug] = [.outlivesSession, .takesErrorForDeadHolder]
 
     static func test(_ sim: FakeConsul.Simulation, bug: Bug?) async throws {
         var isHolding: [() -> Bool] = []
