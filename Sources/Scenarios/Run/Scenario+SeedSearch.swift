@@ -13,7 +13,7 @@ extension Scenario {
     /// - Parameters:
     ///   - seeds: at least one seed. Only the first million count.
     ///   - progress: called after each run with the number of completed runs, by one thread at a time.
-    /// - Returns: the first run that fails, with its random faults shrunk, or else the last one that passes. Not every
+    /// - Returns: the first failing run, with its random faults shrunk, or else the last passing run. Not every
     ///   run has to exercise every expectation, but if most are inconclusive, or one lacks data, the result is
     ///   such a run.
     public func run(

@@ -56,7 +56,7 @@ extension FakeConsul.Simulation {
                     faultFilter: filter,
                     begin: {},
                     finish: { result in
-                        // The search may choose no random fault, or one that doesn't exercise every expectation.
+                        // The search may choose too few faults to exercise every expectation.
                         if case .inconclusive(let reason) = result.verdict, result.lacksData || !result.hasChosenFaults
                         {
                             run.evidence.openGap("the scenario: " + reason)

@@ -83,7 +83,7 @@ package final class SharedSearch: Sendable {
     package var hasEnded: Bool { state { $0.diagnosis != nil || $0.conclusion != nil } }
     package var snapshot: SeedSearch { state { $0 } }
 
-    /// Stores the failure for the next search, or removes one that has been fixed. A read-only disk is no error.
+    /// Stores the failure for the next search, or removes it once it is fixed. Ignores file errors.
     package func rememberResult() {
         guard let file else { return }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// What the code under test has done with Consul's API in one run.
+/// The requests and locks of the code under test in one run.
 struct ProgramProfile: Sendable {
     /// The requests of one client in one class.
     struct Requests: Sendable {
@@ -9,7 +9,7 @@ struct ProgramProfile: Sendable {
         var times: [Instant] = []
         /// The same, without writes that got `false`.
         var successes: [Instant] = []
-        /// The first one that the client gave up on, and the time after which it did.
+        /// The arrival time of the first request that timed out, and how long the client waited.
         var timeout: (request: Instant, after: Duration)?
 
         var isRecurring: Bool { times.count > 2 || kind.isBlocking }

@@ -165,7 +165,7 @@ struct FaultPlanner {
     }
 }
 
-/// What the runs of a search have covered.
+/// The number of faults and schedules that a search has tried.
 struct SearchCoverage {
     /// The number of single faults that apply to the program.
     let singleCount: Int
@@ -187,7 +187,7 @@ struct SearchCoverage {
             + "and \(counted(randomSchedules, "random schedule"))"
     }
 
-    /// What the budget or the test's duration was too short for.
+    /// Warnings that the search had too few runs, or that the test is too short.
     var limits: [String] {
         var limits: [String] = []
         let left = singleCount - singles - ineffectiveSingles + recoveriesLeft

@@ -52,7 +52,7 @@ struct RandomSchedules {
         case .variations:
             guard let fixtures = period.fixtures else { return [] }
 
-            // Of the variations that exclude each other, the first would always win.
+            // Some variations exclude each other. Without shuffling, the first would always win.
             var all = DataVariation.allCases.filter { period.kinds.contains(.variation($0)) }
             generator.random.shuffle(&all)
             let compatible = all.reduce([]) { $0.contains(where: $1.excludes) ? $0 : $0 + [$1] }

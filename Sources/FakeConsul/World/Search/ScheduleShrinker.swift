@@ -10,7 +10,7 @@ struct ScheduleShrinker {
         /// Removes faults. The shrinker's parts are indexes of these sources.
         case removing(Shrinker, [Source])
         case fixingTargets
-        /// Tries the faults with other seeds, where one that has only shifted the timing is not needed.
+        /// Tries other seeds, to remove faults that only shift the timing.
         case changingSeeds(tried: Int, confirmed: Int)
         /// Shortens the fault with this index.
         case shortening(Int)

@@ -265,7 +265,7 @@ package struct SeedSearch {
     /// The ID of the run that a diagnosis is about.
     package var currentID: Int { countedCount }
 
-    /// What the runs have covered, and what they were too few or too short for; nil if the search has not aimed.
+    /// A description of the coverage and its limits; nil if the search has not aimed its faults.
     package var coverage: String? {
         planner.map { ([$0.coverage.text] + $0.coverage.limits).joined(separator: "; ") }
     }

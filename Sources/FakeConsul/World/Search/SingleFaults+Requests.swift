@@ -172,7 +172,7 @@ extension SingleFaults {
 }
 
 extension RequestClass {
-    /// Returns the fault that fails the next such request, or one that is parked, with 500.
+    /// Returns a fault that responds with 500 to the next request of this class, or to a parked query.
     func failure(at agent: String?) -> Fault {
         isBlocking ? rule(.noLeader, at: agent) : trigger(.reject, at: agent)
     }
