@@ -97,11 +97,16 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
 
     /// Advances the cluster, and wakes the clients that are due.
     ///
-    /// While clients are sleeping, this steps from event to event, so that a busy machine does not look like a slow
-    /// cluster to them.
+    /// While the clock runs or clients are sleeping, this steps from event to event. Otherwise, a busy machine would
+    /// look like a slow cluster to those clients, and in the journal.
     private func catchUp(to time: Instant) {
         for _ in 0..<Self.maxEventsToCatchUp {
-            guard clock.nextWakeUp != nil, let next = nextEvent, next < time else { break }
+            let isRunning = !clock.virtual.isPaused
+            if isRunning {
+                performEffects()
+            }
+
+            guard isRunning || clock.nextWakeUp != nil, let next = nextEvent, next < time else { break }
             step(to: next)
         }
         step(to: time)

@@ -26,6 +26,21 @@ struct HostTimeTests {
         expectEqual(statuses, Array(repeating: 200, count: 50))
     }
 
+    @Test(arguments: ["/v1/agent/self", "/v1/kv/a"])
+    func request_isNotAffected_whenOnlyTheProcessWasHeldUp(path: String) throws {
+        let configuration = try AgentConfiguration.development("simulation { servers = 1 clients = 2 }")
+        let host = Host(loop: makeEventLoop(), plan: WorldPlan(configuration, seed: 1))
+        defer { host.close() }
+        try host.perform(.inject(Injection(.slow("c2", latency: .milliseconds(100)))))
+
+        let request = try require(Request(method: "GET", target: path, headers: [], body: []))
+        host.world.received(request, id: host.requests.add(to: 1) { _, _ in }, at: 1)
+        _ = host.run(upTo: host.loop.clock.now + .milliseconds(200))
+
+        expectEqual(host.exposure.succeeded, 1)
+        expectEqual(host.exposure.affected, 0)
+    }
+
     /// At a rate of 20, half a second without CPU time is ten seconds of a scenario.
     @Test func simulatedClients_doNotNotice_thatTheProcessWasHeldUp() throws {
         let configuration = try AgentConfiguration.development("simulation { servers = 3 clients = 1 }")
