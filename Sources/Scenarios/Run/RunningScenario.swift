@@ -606,6 +606,10 @@ package final class RunningScenario {
             invariantChecks += faultLog.gaps.map { ScenarioRun.Check(name: "the faults", verdict: .inconclusive($0)) }
         }
 
+        invariantChecks += testbed.healthCheckGaps.prefix(1).map {
+            ScenarioRun.Check(name: "the health checks", verdict: .inconclusive($0))
+        }
+
         if let violation = timeline.safetyViolation {
             findings.append(("election safety violated: \(violation)", now))
         }

@@ -146,6 +146,9 @@ struct AlertJudge {
         let firing = runs.filter { !$0.alerts[number].firing.isEmpty }
         let deciding = options.checksEachScenario || firing.isEmpty ? runs : firing
         var gaps = alert.inputs.jobs.compactMap { job in deciding.compactMap { $0.coverage.gaps[job.name] }.first }
+        if alert.inputs.jobs.contains(where: \.isExporter) {
+            gaps += deciding.compactMap(\.healthCheckGap).prefix(1)
+        }
         if firing.isEmpty, !runs.contains(where: { $0.hasFault }) {
             gaps.append("nothing happens in the scenario; add a step with a fault")
         }

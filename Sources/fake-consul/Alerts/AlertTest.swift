@@ -117,7 +117,7 @@ struct AlertTest: Sendable {
             histories += zip(group, try evaluate(group, on: log, over: length, every: interval)).map { ($0.number, $1) }
         }
 
-        return AlertRun(
+        var result = AlertRun(
             ended.run,
             end: ended.at - start,
             length: length,
@@ -125,6 +125,8 @@ struct AlertTest: Sendable {
             mismatches: alerts.map { $0.inputs.mismatch(in: log.labelSets) },
             coverage: log.coverage
         )
+        result.healthCheckGap = testbed.healthCheckGaps.first
+        return result
     }
 
     /// Evaluates alerts with promtool on everything that was scraped.
@@ -295,6 +297,8 @@ struct AlertRun: Sendable {
     let coverage: ScrapeLog.Coverage
     /// True if a step ran, or a load started after the healthy period.
     let hasFault: Bool
+    /// The reason why the exporter may report a wrong status for some health check.
+    var healthCheckGap: String?
     /// The time from the last step until all faults had ended.
     let finalOutage: Range<Duration>?
 

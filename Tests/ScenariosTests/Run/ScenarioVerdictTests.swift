@@ -229,6 +229,23 @@ struct ScenarioVerdictTests {
         expectEqual(run.verdict.name, verdict, "\(run)")
     }
 
+    @Test(arguments: [
+        (#"HTTP = "http://127.0.0.1:8500/v1/status/leader""#, "passed"),
+        (#"HTTP = "http://127.0.0.1:1/""#, "failed"),
+        (#"GRPC = "127.0.0.1:1""#, "inconclusive"),
+    ])
+    func healthCheck_passes_onlyIfItsTargetResponds(target: String, verdict: String) throws {
+        let text = """
+            given {
+              request = "PUT /v1/agent/service/register"
+              body = { Name = "web", Check = { \(target), Interval = "5s", Status = "passing" } }
+            }
+            expect { always = "instances of web >= 1" }
+            """
+        let run = try Self.scenario(text).run()
+        expectEqual(run.verdict.name, verdict, "\(run)")
+    }
+
     @Test func search_passes_onlyIfHalfOfTheSeedsHaveEvidence() throws {
         let expectation = #"expect { that = "leader elected"  within = "40s"  after = "no leader" }"#
         let scenario = try Self.scenario(Self.step(#"crash = "s1""#) + expectation)

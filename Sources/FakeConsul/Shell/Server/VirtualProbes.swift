@@ -3,16 +3,17 @@
 /// Runs the agents' HTTP and TCP checks on the `ClientNetwork`.
 final class VirtualProbes {
     fileprivate let network: ClientNetwork
-    private let evidence: SimulationEvidence
+    private let evidence: SimulationEvidence?
     /// The advice for a check whose target is not in the simulation.
     private let cure: String
     private var running: [ProbeID: any ExternalTask] = [:]
     /// The targets that have refused a check.
     fileprivate var refusedTargets: Set<VirtualAddress> = []
+    private var hasSkipped = false
 
     fileprivate var driver: any WorldDriver { network.driver }
 
-    init(on network: ClientNetwork, evidence: SimulationEvidence, cure: String) {
+    init(on network: ClientNetwork, evidence: SimulationEvidence?, cure: String) {
         self.network = network
         self.evidence = evidence
         self.cure = cure
@@ -47,12 +48,18 @@ final class VirtualProbes {
         task?.cancel()
     }
 
-    /// Cancels all probes. A check whose target never was in the simulation makes the run inconclusive.
+    /// The reasons why the status of some check may not be the real one.
+    var gaps: [String] {
+        let skipped = "a health check did not run, because only HTTP and TCP checks without TLS are simulated"
+        let unknown = refusedTargets.filter { !network.hasHadServer(at: $0) }.map(\.text).sorted()
+        return (hasSkipped ? [skipped] : [])
+            + unknown.map { "a health check failed because nothing in the simulation ever listened at \($0): \(cure)" }
+    }
+
+    /// Cancels all probes. Any gap makes the run inconclusive.
     func close() {
-        for target in refusedTargets.filter({ !network.hasHadServer(at: $0) }).map(\.text).sorted() {
-            evidence.openGap(
-                "a health check failed because nothing in the simulation ever listened at \(target): \(cure)"
-            )
+        for gap in gaps {
+            evidence?.openGap(gap)
         }
 
         running.keys.sorted { $0.number < $1.number }.forEach(cancel)
@@ -60,7 +67,7 @@ final class VirtualProbes {
 
     /// Ends a probe without a result, so that its check keeps its status.
     fileprivate func skip(_ id: ProbeID) {
-        evidence.openGap("a health check did not run, because only HTTP and TCP checks without TLS are simulated")
+        hasSkipped = true
         cancel(id)
     }
 

@@ -50,6 +50,8 @@ package class Testbed {
     /// The time of the cluster's current event. On a busy machine, a running clock is ahead of it.
     package var now: Instant { cluster.now }
     package var seed: UInt64 { cluster.random.seed }
+    /// The reasons why the status of some health check may not be the real one.
+    package var healthCheckGaps: [String] { [] }
 
     package func after(_ delay: Duration, _ work: @escaping () -> Void) {
         driver.after(delay, work)

@@ -3,6 +3,10 @@
 /// A testbed that has its own cluster without sockets, and moves its clock.
 package final class EmbeddedTestbed: Testbed {
     private let embedded: EmbeddedWorld
+    private let probeNetwork: ClientNetwork
+    private let probes: VirtualProbes
+
+    package override var healthCheckGaps: [String] { probes.gaps }
 
     /// Starts a cluster without sockets, whose clock moves only on request. When this returns, the cluster has leaders.
     ///
@@ -66,23 +70,26 @@ package final class EmbeddedTestbed: Testbed {
         plan.startsCold = false
         plan.recording = recording
         embedded = EmbeddedWorld(plan, now: .simulationStart)
+        probeNetwork = ClientNetwork(on: embedded, hasLatency: true)
+        probes = VirtualProbes(on: probeNetwork, evidence: nil, cure: "use simulated service instances, or a TTL check")
         super.init(embedded)
-        embedded.onEffect = { [weak embedded] effect in
-            guard let embedded else { return }
-
-            // There is nothing outside the simulation: probes succeed, and external servers do not respond.
-            switch effect {
-            case .stop(let agent, _):
-                embedded.world.recorder?.end()
-                embedded.world.cluster.crash(embedded.world.cluster.agents[agent])
-            case .probe(let id, _):
-                embedded.world.report(.probe(id, ProbeResult(status: .passing, output: "")))
-            default:
-                _ = embedded.world.performIsolated(effect)
-            }
-        }
-
+        embedded.onEffect = { [weak self] in self?.perform($0) }
         embedded.perform()
+    }
+
+    deinit {
+        probes.close()
+        probeNetwork.http.closeAll()
+        embedded.cancelAll()
+    }
+
+    private func perform(_ effect: Effect) {
+        if case .stop(let agent, _) = effect {
+            embedded.world.recorder?.end()
+            cluster.crash(cluster.agents[agent])
+        } else if !probes.perform(effect), !embedded.world.performIsolated(effect) {
+            probeNetwork.http.perform(effect)
+        }
     }
 
     /// Writes out the rest of the recording, if there is one.
