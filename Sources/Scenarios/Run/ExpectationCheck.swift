@@ -252,6 +252,9 @@ struct ExpectationCheck {
                 "it was only met after the final healing; to expect a recovery, end the fault with for or heal"
             )
         }
+        if condition.isUpperLimit == expected.mode.hasToHold, let name = run.watchersWithHiddenOutage(condition) {
+            return .inconclusive("a blocking query that hangs is no error; expect outdated of \(name) = 0 instead")
+        }
         // With a fault, staying true is a result, as for the leader while a follower crashes.
         if wasAlwaysTrue, !run.timeline.faults.contains(where: { $0.state != nil }) {
             return .inconclusive("it was true from the start; if it should stay true, use always")
@@ -383,6 +386,24 @@ extension RunningScenario {
         case .backends, .outdated: viewCounts[load ?? -1]?.keys.contains { $0.lastResult != .nothing } ?? false
         case .errors, .requests, .slowest, .outage, .missing, .leaders, .elections, .index: true
         }
+    }
+
+    /// Returns the name of the watchers that a limit on outages is about, if a fault has lasted longer than that limit.
+    fileprivate func watchersWithHiddenOutage(_ condition: Condition) -> String? {
+        guard condition.measure == .outage, case .number(let bound, _) = condition.bound,
+            timeline.faults.contains(where: { Double((($0.to ?? now) - $0.from).nanoseconds) >= bound })
+        else {
+            return nil
+        }
+
+        let loads = condition.load(in: scenario).map { [scenario.loads[$0]] } ?? scenario.loads
+        let areWatchers = loads.allSatisfy { load in
+            switch load.clients {
+            case .watchers, .keyWatchers: true
+            default: false
+            }
+        }
+        return areWatchers ? loads.first?.name : nil
     }
 
     /// Returns true if a client has had no response since it sent a request before a given time. Only loads without

@@ -246,6 +246,13 @@ struct ScenarioVerdictTests {
         expectEqual(run.verdict.name, verdict, "\(run)")
     }
 
+    @Test func outageOfWatchers_isInconclusive_whenTheirQueriesMayHang() throws {
+        let text = Self.step(#"pause = "clients"  for = "40s""#) + #"expect { that = "outage of a < 10s" }"#
+        let run = try Self.scenario(Self.web + Self.watchers + text).run()
+        expectEqual(run.verdict.name, "inconclusive")
+        expect(run.verdict.reason, contains: "outdated of a")
+    }
+
     @Test func search_passes_onlyIfHalfOfTheSeedsHaveEvidence() throws {
         let expectation = #"expect { that = "leader elected"  within = "40s"  after = "no leader" }"#
         let scenario = try Self.scenario(Self.step(#"crash = "s1""#) + expectation)
