@@ -79,6 +79,16 @@ struct CopyAccessTests {
         expectEqual(String(decoding: bytes, as: UTF8.self), encoded(new))
     }
 
+    @Test func secret_isReplacedInUpperCase() {
+        let (old, new) = ("bbbbbbbb-1111-2222-3333-444444444444", "cccccccc-5555-6666-7777-888888888888")
+        var replacer = SecretReplacer()
+        replacer.add(old, replacement: new)
+
+        var bytes = Array(old.uppercased().utf8)
+        expectEqual(replacer.replace(in: &bytes), true)
+        expectEqual(String(decoding: bytes, as: UTF8.self), new)
+    }
+
     @Test func recording_replays_withTheNewSecrets() throws {
         let recorded = RecordedWorld(try plan())
         let token = try newWebToken(in: plan())

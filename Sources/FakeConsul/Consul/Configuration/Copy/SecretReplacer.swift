@@ -24,7 +24,9 @@ struct SecretReplacer {
         guard secret != replacement, secret.utf8.count >= Self.lengthRange.lowerBound else { return }
 
         let escaped = String(QueryParameters(pairs: [("t", secret)]).encoded.dropFirst(2))
-        for spelling in [secret, escaped] {
+        // In another case, a secret such as `root` is more likely a word.
+        let otherCases = UUIDText.isValid(secret) ? [secret.uppercased(), secret.lowercased()] : []
+        for spelling in [secret, escaped] + otherCases {
             let bytes = Array(spelling.utf8.prefix(Self.lengthRange.upperBound))
             let fits = replacement.utf8.count == bytes.count
             replacements[bytes[...]] = fits ? Array(replacement.utf8) : bytes.map { _ in UInt8(ascii: "x") }
