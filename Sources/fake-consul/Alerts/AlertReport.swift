@@ -11,7 +11,7 @@ struct AlertReport: Sendable {
         let runs: Int
         /// The seeds with which the alert does not fire after the first step.
         let silentSeeds: [UInt64]
-        /// The earliest and latest time at which the alert first fires; nil if it never does.
+        /// The earliest and latest time at which the alert first fires; nil if it never does, or already did.
         let firesAfter: ClosedRange<Duration>?
         /// The earliest and latest time at which the alert finally resolves; nil if it resolves in no run.
         let clearsAfter: ClosedRange<Duration>?
@@ -80,7 +80,9 @@ extension AlertReport.Summary {
                 continue
             }
 
-            starts.append(first.from - run.start)
+            if !run.alerts[alert].firing.contains(where: { $0.from < run.start && $0.to > run.start }) {
+                starts.append(first.from - run.start)
+            }
             if last.to < run.length {
                 ends.append(last.to - run.start)
             }
@@ -124,7 +126,7 @@ extension AlertTest {
 extension AlertReport: CustomStringConvertible {
     var description: String {
         var rows = [[verdict.description]]
-        if alerts.contains(where: { $0.scenarios.contains { $0.fired > 0 } }) {
+        if alerts.contains(where: { $0.scenarios.contains { $0.firesAfter != nil } }) {
             rows.append(["", "FIRES AFTER", "CLEARS AFTER", ""])
         }
 

@@ -68,6 +68,13 @@ struct AlertSubject: Sendable {
 struct AlertVerdictTests {
     typealias Subject = AlertSubject
 
+    @Test func alertThatAlreadyFires_hasNoTimeUntilItFires() throws {
+        let report = try Subject(expression: "consul_server_isLeader == 0", steps: [Self.totalOutage]).test()
+        expectEqual(report.alerts[0].scenarios[0].fired, 1)
+        expectNil(report.alerts[0].scenarios[0].firesAfter)
+    }
+
+    private static let totalOutage = #"step { at = "1s"  crash = "servers"  for = "30s" }"#
     private static let down = #"up{job="consul"} == 0"#
     private static let missing = #"sum(up{job="consul"}) < 3"#
     private static let bothLosses = [Subject.quorumLoss, Subject.leaderLoss]
