@@ -194,8 +194,22 @@ extension World {
 
         guard !new.isEmpty else { return false }
 
+        new.forEach(recordIfExhausted)
         intercept(request, id: id, at: agent, with: (wire.interceptions[id]?.matches ?? []) + new, isNew: serial == nil)
         return true
+    }
+
+    /// Ends a rule in diagrams after its last request, unless it still holds requests that only undoing it releases.
+    private func recordIfExhausted(_ match: WireRuleTable.Match) {
+        if case .hang = match.plan.handling {
+            return
+        }
+
+        if cluster.faults.rules.entries.contains(where: { $0.serial == match.serial && $0.isExhausted }),
+            let fault = cluster.faults.active.first(where: { $0.ruleSerial == match.serial })
+        {
+            history.recordEnd(of: fault.id, at: cluster.now)
+        }
     }
 
     func intercept(_ request: Request, id: RequestID, at agent: Int, with matches: [WireRuleTable.Match], isNew: Bool) {

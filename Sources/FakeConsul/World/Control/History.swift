@@ -210,6 +210,10 @@ final class History {
 
     // MARK: Faults
 
+    func recordEnd(of fault: FaultID, at now: Instant) {
+        faults.recordEnd(fault.description, at: now)
+    }
+
     private func recordStart(_ fault: ActiveFault, in cluster: Cluster) {
         let state = cluster.state(of: fault)
         faults.recordStart(

@@ -76,6 +76,18 @@ struct ExposureTests {
         expectEqual(testbed.journal.exposure.succeeded, policy == "allow" ? 1 : 0)
     }
 
+    @Test func wireRule_endsInDiagrams_afterItsLastRequest() throws {
+        let testbed = try EmbeddedTestbed(simulation: .null, configuration: "", seed: 1)
+        var rule = WireRule("", .all, .respondEarly())
+        rule.count = 2
+        try testbed.perform(.inject(Injection(.wire(rule))))
+
+        for isActive in [true, false] {
+            testbed.send("GET", "/v1/kv/a", by: "app", to: 0, within: .seconds(1)) { _ in }
+            expectEqual(testbed.driver.world.history.faults.all.map { $0.to == nil }, [isActive])
+        }
+    }
+
     @Test(arguments: [(1, "inconclusive"), (9, "inconclusive"), (10, "passed")])
     func search_needsEvidenceInHalfOfItsSeeds(passCount: Int, verdict: String) throws {
         var search = RunTally()
