@@ -127,9 +127,13 @@ extension RunningScenario {
         if !faults.isEmpty {
             // The command may inject faults of its own.
             exposure.affected = min(exposure.affected, exposures(to: faults).reduce(0) { $0 + $1.affected })
-            gap =
-                exposure.verdict.isPass
-                ? missedStep.map { "it sent no request during step \($0 + 1)" } : exposure.verdict.reason
+            if exposure.affected > 0 {
+                gap = gap ?? missedStep.map { "it sent no request during step \($0 + 1)" }
+            } else {
+                gap =
+                    gap
+                    ?? (testbed.journal.mayLackRefusals ? "no effect of a fault was observed" : exposure.verdict.reason)
+            }
             detail += ", \(exposure.affected) affected by a fault"
         } else if requestsBeforeSteps == exposure.requests {
             gap = gap ?? "it sent no request after the first step"
@@ -153,17 +157,23 @@ extension RunningScenario {
     /// is usually harmless.
     private var missedStep: Int? {
         scenario.steps.indices.first { step in
-            let own = exposures(to: timeline.faults.filter { $0.step == step })
+            let faults = timeline.faults.filter { $0.step == step }
+            let own = exposures(to: faults)
             return !own.isEmpty && !scenario.steps[step].isOptional
-                && own.allSatisfy { $0.concurrent + $0.affected == 0 }
+                && own.allSatisfy { $0.concurrent + $0.affected == 0 } && !faults.contains(where: mayHaveRefused)
         }
+    }
+
+    private func mayHaveRefused(_ fault: Timeline.Span) -> Bool {
+        let start = testbed.now - now
+        return testbed.journal.mayLackRefusals(since: start + fault.from, until: fault.to.map { start + $0 })
     }
 
     /// Notes on what the number of the command's requests doesn't show.
     private var limitsOfEvidence: [String] {
         var notes =
             testbed.journal.mayLackRefusals
-            ? ["refused connections are not visible, and only count if it uses the agent before and soon after"] : []
+            ? ["refused connections are not checked, because a real port can't observe them"] : []
         if isCutShort, let stepsEndedAt,
             timeline.faults.contains(where: { $0.step != nil && $0.to ?? now >= stepsEndedAt })
         {

@@ -62,29 +62,6 @@ struct CallRuleTests {
         }
     }
 
-    /// The program calls web-1 until the fault, and then web-2. None of its calls is refused.
-    @Test(arguments: [("web-1", true, 30, 1), ("web-1", false, 30, 0), ("web-1", true, 20, 0), ("web-3", true, 30, 0)])
-    func refusal_affectsACall_whenItResetsAConnectionInUse(
-        target: String,
-        keepsAlive: Bool,
-        count: Int,
-        affected: Int
-    ) throws {
-        let testbed = try Scenario(parsing: #"servers = 1  instances "web" { count = 3 }"#).makeTestbed(seed: 1)
-        for second in 0..<count {
-            if second == 20 {
-                try testbed.perform(.inject(Injection(.wire(WireRule("", RequestMatch(agent: target), .refuse)))))
-            }
-
-            var request = try require(Request(method: "GET", target: "/", headers: [], body: []))
-            request.remoteAddress = "127.0.0.1:\(40_000 + (keepsAlive ? second / 20 : second))"
-            testbed.driver.send(request, to: Instance.first + second / 20, within: .seconds(1)) { _ in }
-            testbed.advance(by: .seconds(1))
-        }
-
-        expectEqual(testbed.journal.exposure.affected, affected)
-    }
-
     @Test func existingInstances_areUsed_whateverTheirNames() throws {
         try expectEqual(findings(of: nil, existing: 9, seed: 1), [])
         try expectEqual(findings(of: .givesUp, existing: 3, seed: 1), ["tries no other instance (refusing-instance)"])

@@ -20,6 +20,8 @@ struct ScenarioVerdictTests {
 
     private static let writers = #"load "a" { writers = 2  keys = "a/"  rate = "2/s" } "#
     private static let idleWriters = #"load "a" { writers = 1  keys = "a/"  rate = "1/h"  at = "59s" } "#
+    private static let notChecked =
+        "INCONCLUSIVE: no effect of a fault was observed; refused connections are not checked"
     private static let web = #"given { register = "web"  instances = 2 } "#
     private static let watchers = #"load "a" { watchers = 2  service = "web" } "#
     private static let lockers =
@@ -153,9 +155,8 @@ struct ScenarioVerdictTests {
             ([1, 20], #"pause = "c1""#, "INCONCLUSIVE: 2 requests, but no fault affected any"),
             ([1, 7], #"pause = "c1""#, "PASS: 2 requests, 2 succeeded, 1 affected by a fault"),
             ([1, 7], #"pause = "c2""#, "INCONCLUSIVE: 2 requests, but no fault affected any"),
-            ([1], #"crash = "c1""#, "INCONCLUSIVE: 1 request, but no fault affected any"),
-            ([1, 25], #"crash = "c1""#, "INCONCLUSIVE: 2 requests, but no fault affected any"),
-            ([1, 13], #"crash = "c1""#, "PASS: 2 requests, 2 succeeded, 1 affected by a fault; refused connections"),
+            ([1], #"crash = "c1""#, notChecked),
+            ([1, 13], #"crash = "c1""#, notChecked),
             ([7], resetRule("/v1/kv/a/*"), "INCONCLUSIVE: 1 request, but no fault affected any"),
             ([7], resetRule("/v1/kv/b"), "INCONCLUSIVE: 1 request, but none succeeded"),
             ([1, 7], resetRule("/v1/kv/b"), "PASS: 2 requests, 1 succeeded, 1 affected by a fault"),

@@ -50,18 +50,9 @@ final class ExposureTracker {
     private var lastResponses: [String: LastResponse] = [:]
     /// The application processes that have sent a request, with the fault that has stopped each one since then.
     private var processes: [String: Cause?] = [:]
-    /// The ports that have reopened, with the time by which a client that was refused meanwhile would be back.
-    private var reopenedPorts: [Int: (closedAt: Instant, deadline: Instant)] = [:]
-    /// The real connection that carried the latest requests to each receiver.
-    private var connections: [Int: (client: String, firstUse: Instant, lastUse: Instant)] = [:]
-    /// The time at which a port was closed while its connection was in use, until the next request.
-    private var connectionResetAt: Instant?
 
     /// The time that a cluster may need after a fault, to elect a leader and to reconnect.
     private static let recoveryTime = Duration.seconds(30)
-    private static let minRetryTime = Duration.seconds(2)
-    /// A connection is in use if it has carried requests for this long, and has not been idle for as long.
-    private static let keepAliveTime = Duration.seconds(5)
     /// The time for which a fault is remembered. No blocking query or TCP timeout takes longer.
     private static let retention = Duration.seconds(1_000)
     private static let maxCauses = 2 * FaultTable.maxActiveFaults
@@ -129,31 +120,6 @@ final class ExposureTracker {
         }
     }
 
-    /// Records the end of a time in which a real port refused connections, which the simulation can't see.
-    ///
-    /// A client of that port counts as affected if it is back within the length of the outage, as one is that polls
-    /// or backs off exponentially.
-    func portReopened(of receiver: Int, closedAt: Instant, now: Instant) {
-        if receivers.contains(receiver) {
-            reopenedPorts[receiver] = (closedAt, now + max(Self.minRetryTime, now - closedAt))
-        }
-    }
-
-    /// Records that a port has reset its connections. A client that had kept one alive counts as affected at its next
-    /// request, because it may turn to another instance without ever being refused.
-    func portClosed(of receiver: Int, now: Instant) {
-        guard let (_, firstUse, lastUse) = connections.removeValue(forKey: receiver) else { return }
-
-        if lastUse - firstUse >= Self.keepAliveTime, now - lastUse < Self.keepAliveTime {
-            connectionResetAt = now
-        }
-    }
-
-    func connectionUsed(from client: String, to receiver: Int, now: Instant) {
-        let known = connections[receiver].flatMap { $0.client == client ? $0.firstUse : nil }
-        connections[receiver] = (client, known ?? now, now)
-    }
-
     func expectClient(of receiver: Int) {
         receivers.insert(receiver)
     }
@@ -171,24 +137,6 @@ final class ExposureTracker {
         if let name = record.process, case let cause?? = processes.updateValue(nil, forKey: name) {
             count(&record, asAffectedBy: [cause])
         }
-
-        if !reopenedPorts.isEmpty, let port = reopenedPorts.removeValue(forKey: record.agent),
-            record.at <= port.deadline
-        {
-            count(&record, asAffectedBy: causesOfClosedPort(at: port.closedAt))
-        }
-
-        if let resetAt = connectionResetAt {
-            connectionResetAt = nil
-            count(
-                &record,
-                asAffectedBy: record.at - resetAt < Self.keepAliveTime ? causesOfClosedPort(at: resetAt) : []
-            )
-        }
-    }
-
-    private func causesOfClosedPort(at time: Instant) -> [Cause] {
-        causes.filter { $0.since <= time && $0.end >= time && $0.symptoms.overlaps(.error + .interception) }
     }
 
     func requestEnded(_ record: inout JournalRecord) {

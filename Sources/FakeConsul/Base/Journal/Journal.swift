@@ -45,9 +45,6 @@ final class Journal {
         let isOwn = request.isOwn
         if !isOwn, request.remoteAddress != Request.inProcessAddress {
             coverage.recordSocketClient(of: agent)
-            if !hasAllRefusals {
-                exposure.connectionUsed(from: request.remoteAddress, to: agent, now: now)
-            }
         }
 
         add(id, isOwn: isOwn, isSimulated: request.isSimulated, now: now) { number in
@@ -198,14 +195,6 @@ final class Journal {
     }
 
     func recordPort(of agent: Int, isClosed: Bool, now: Instant) {
-        if !isClosed, !hasAllRefusals, coverage.socketReceivers.contains(agent),
-            let start = coverage.closingTime(of: agent)
-        {
-            exposure.portReopened(of: agent, closedAt: start, now: now)
-        }
-        if isClosed {
-            exposure.portClosed(of: agent, now: now)
-        }
         coverage.recordPort(of: agent, isClosed: isClosed, now: now)
     }
 

@@ -49,11 +49,6 @@ struct JournalCoverage {
         closures[receiver] = periods
     }
 
-    /// Returns the time since which a port has been closed; nil if it is open.
-    func closingTime(of receiver: Int) -> Instant? {
-        closures[receiver]?.last.flatMap { $0.end == .latest ? $0.start : nil }
-    }
-
     /// Returns the receivers whose port was closed at some time in a period, in order.
     func closedPorts(since: Instant?, until: Instant?) -> [Int] {
         func overlaps(_ closure: Closure) -> Bool {

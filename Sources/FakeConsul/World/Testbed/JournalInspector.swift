@@ -40,10 +40,12 @@ package final class JournalInspector {
     }
 
     /// True if a real port was closed that the code under test has used.
-    package var mayLackRefusals: Bool {
+    package var mayLackRefusals: Bool { mayLackRefusals(since: nil, until: nil) }
+
+    package func mayLackRefusals(since: Instant?, until: Instant?) -> Bool {
         let journal = cluster.journal
         return !journal.hasAllRefusals
-            && !journal.exposure.receivers.isDisjoint(with: journal.coverage.closedPorts(since: nil, until: nil))
+            && !journal.exposure.receivers.isDisjoint(with: journal.coverage.closedPorts(since: since, until: until))
     }
 
     package var newestRequest: UInt64 { cluster.journal.total }
