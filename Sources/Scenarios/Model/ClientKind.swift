@@ -180,7 +180,7 @@ final class TaskRunner {
     /// The number of failures that determine the current back-off, and the time of the first one.
     private var failures = (count: 0, since: Duration.zero)
     private var index: UInt64 = 0
-    private var now: Duration { client.run.now }
+    private var now: Duration { client.run.clientTime }
 
     /// The timeout for clients that have none of their own.
     private static let defaultTimeout = Duration.seconds(3_600)

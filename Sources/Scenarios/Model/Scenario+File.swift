@@ -10,6 +10,8 @@ extension Scenario {
         package var name = ""
         /// The flags that have changed the scenario, for the command that reproduces a run.
         package var flags: [String] = []
+        /// How to reproduce a run, if not with `scenario run`.
+        package var reproduction: String?
         fileprivate var document: LocatedDocument?
 
         /// Prefixes the error with its location: `outage.hcl:12:8: crash: must be a string`.

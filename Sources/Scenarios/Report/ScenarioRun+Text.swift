@@ -22,7 +22,7 @@ extension ScenarioRun: CustomStringConvertible {
             lines += (allChecks.isEmpty ? ["  " + verdict.reason] : checkLines) + ["  " + statistics + seedNote]
         } else {
             lines += ["  " + statistics] + historyLines
-            lines.append("  Reproduce it with: " + command)
+            lines.append("  Reproduce it with: " + (scenario.source.reproduction ?? command))
         }
 
         return lines.joined(separator: "\n")
@@ -32,9 +32,8 @@ extension ScenarioRun: CustomStringConvertible {
     private var historyLines: [String] {
         let end = violations.first?.at ?? duration
         var commandLines: [String] = []
-        if let (status, timeline) = commandExit {
-            let hasFailed = status != 0 && !wasStopped
-            commandLines = (hasFailed ? timeline : timeline.ending(at: end)).lines.map { "  " + $0 }
+        if let (hasFailed, timeline, startupTime) = commandExit {
+            commandLines = (hasFailed ? timeline : timeline.ending(at: startupTime + end)).lines.map { "  " + $0 }
             if hasFailed, violations.first?.what.hasPrefix("the command") == true {
                 return (hasChosenFaults ? randomFaultLines : []) + commandLines
             }

@@ -37,6 +37,13 @@ final class ActionRunner {
     /// The faults that a reset has removed, by their position in the timeline.
     private var suspendedFaults: [Int] = []
     private var resetCount = 0
+    /// The number of faults that actions have injected since the last reset.
+    private var injectionCount = 0
+    /// True if an action may have injected faults through the control API.
+    private var hasUntrackedFaults = false
+
+    /// True if a fault is known not to be the scenario's.
+    var hasForeignFaults: Bool { !hasUntrackedFaults && testbed.state.injectionCount > injectionCount }
 
     /// The maximum number of retries, one per second, for a request or a fault that the cluster cannot execute.
     private static let maxRetries = 60
@@ -89,6 +96,7 @@ final class ActionRunner {
         case .advance(let time):
             testbed.controlClock(.advance(by: time, .lapse), completion: run.ifAlive(done))
         case .run(let command):
+            hasUntrackedFaults = true
             testbed.run(command) { done($0) }
         case .save(let name):
             send(ActionRequest("GET", "/v1/snapshot")) { [self] response in
@@ -99,6 +107,7 @@ final class ActionRunner {
             restore(name, done)
         case .put, .delete, .register, .deregister, .mark, .request:
             let requests = requests(for: action, of: step)
+            hasUntrackedFaults = hasUntrackedFaults || requests.contains(where: \.isForSimulation)
             if run.command != nil {
                 writes.append(requests.filter { !$0.isForSimulation })
             }
@@ -124,7 +133,7 @@ final class ActionRunner {
                 state: fault,
                 step: step,
                 agents: fault?.agents ?? [],
-                from: run.now
+                from: max(run.now, .zero)
             )
         )
 
@@ -158,6 +167,7 @@ final class ActionRunner {
                 return done("scenarios can't inject faults into a multi-process cluster")
             }
 
+            injectionCount += 1
             injected(state)
             track(state, of: step, for: injection.lifetime, done)
         } catch {
@@ -167,6 +177,7 @@ final class ActionRunner {
 
             guard attemptsLeft > 0 else { return done(error.reason) }
             run.after(.seconds(1)) { [self] in
+                guard !run.isCutShort else { return done(nil) }
                 inject(injection, of: step, attemptsLeft: attemptsLeft - 1, done, injected)
             }
         }
@@ -379,6 +390,7 @@ final class ActionRunner {
     /// Remembers the active faults, because a reset is about to remove them.
     func suspendFaults() {
         resetCount += 1
+        injectionCount = 0
         forgetLogs()
         suspendedFaults = run.timeline.faults.indices.filter { run.timeline.faults[$0].to == nil }
     }

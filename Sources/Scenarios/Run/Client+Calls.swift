@@ -87,7 +87,7 @@ extension Client {
         let response = RequestEvent.Response(
             isError: !errorMessage.isEmpty,
             status: status,
-            took: run.now - sent,
+            took: run.clientTime - sent,
             message: errorMessage.truncated
         )
 

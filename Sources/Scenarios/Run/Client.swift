@@ -183,7 +183,7 @@ final class Client {
             run.lookups += 1
         }
 
-        return run.now
+        return run.clientTime
     }
 
     /// Sends a request. The statuses in `expectedStatuses` do not count as errors.
@@ -225,7 +225,7 @@ final class Client {
             RequestEvent.Response(
                 isError: !isSuccess,
                 status: status,
-                took: run.now - sent,
+                took: run.clientTime - sent,
                 message: message
             )
         )
@@ -304,14 +304,14 @@ final class Client {
         onResponse: @escaping (ConsulResponse) -> Void,
         next: @escaping (UInt64) -> Void
     ) {
-        let sent = run.now
+        let sent = run.clientTime
         let target = target + "index=\(index)&wait=5m"
         send("GET", target, within: .seconds(330), expectedStatuses: expectedStatuses) { [self] response, isSuccess in
             guard isSuccess else { return waitWithBackoff(.zero) { next(index) } }
 
             onResponse(response)
             // Treat an immediate response without a newer index as an error, to avoid a busy loop.
-            if response.indexOrZero <= index, index > 0, run.now - sent < .seconds(1) {
+            if response.indexOrZero <= index, index > 0, run.clientTime - sent < .seconds(1) {
                 failures += 1
             }
 
@@ -363,7 +363,7 @@ final class Client {
             "TTL": .string(GoDuration.format(job.ttl)),
         ]
 
-        let sentAt = run.now
+        let sentAt = run.clientTime
         send("PUT", "/v1/session/create", body.compact) { [self] response, isSuccess in
             guard isSuccess, let id = response.json["ID"]?.text else {
                 return waitWithBackoff(.seconds(1)) { [self] in createSession(for: job) }
@@ -377,7 +377,7 @@ final class Client {
     /// Renews the session until it has expired, or may have.
     private func renew(_ id: String, for job: Job) {
         let end = session.since + job.ttl
-        wait(end - run.now) { [self] in
+        wait(end - run.clientTime) { [self] in
             if session == (id, end - job.ttl) {
                 loseSession(for: job)
             }
@@ -386,7 +386,7 @@ final class Client {
         wait(job.ttl / 3) { [self] in
             guard session.id == id else { return }
 
-            let sentAt = run.now
+            let sentAt = run.clientTime
             send("PUT", "/v1/session/renew/" + id, within: job.ttl / 2) { [self] response, isSuccess in
                 guard session.id == id else { return }
 

@@ -27,7 +27,7 @@ struct ExpectationCheck {
     private var evaluations = 0
     /// True if the expectation was still not met when the run healed its last faults.
     var dependsOnHealing = false
-    /// True if the command has reset the cluster, and with it what the expectation measures.
+    /// True if the command has reset the cluster or injected a fault, which changes what the expectation measures.
     private var isInterrupted = false
     /// True if that doesn't matter, because the expectation says nothing about the command.
     var isSkipped: Bool { isInterrupted && failedAt == nil && expected?.condition.isAboutPath == false }
@@ -204,11 +204,22 @@ struct ExpectationCheck {
         falseSince = nil
     }
 
+    /// Limits on elections and on the simulated clients hold for the scenario's faults, but not for further ones.
+    mutating func commandInjectedFault() {
+        guard let condition = expected?.condition, !condition.isAboutPath,
+            ![.value, .instances].contains(condition.measure)
+        else { return }
+
+        isInterrupted = true
+        falseSince = nil
+    }
+
     /// Evaluates the expectation at the end of the run.
     mutating func conclude(_ assertion: Expect.Assertion, _ run: RunningScenario) {
         if isInterrupted {
             verdict =
-                failedAt == nil ? .inconclusive("not checked, because the command has reset the cluster") : verdict
+                failedAt == nil
+                ? .inconclusive("not checked, because the command has \(run.interference ?? "")") : verdict
             return
         }
 

@@ -66,8 +66,20 @@ package final class RunningScenario {
     private let startCommand: () -> Void
     private var isCommandOver: Bool
     private var recorder: TimelineRecorder?
-    /// The command's exit status, and the run up to its exit.
-    private(set) var commandExit: (status: Int32, timeline: RunTimeline)?
+    /// The run up to the command's exit. Its timeline begins `startupTime` before the scenario's clock.
+    typealias CommandExit = (hasFailed: Bool, timeline: RunTimeline, startupTime: Duration)
+    private(set) var commandExit: CommandExit?
+    /// The time from the start of the command to that of the scenario's clock; nil until then.
+    private var startupTime: Duration?
+    /// The part of the wait for the command's first request that was not needed.
+    private var skippedTime = Duration.zero
+    /// The number of the command's reads that have avoided an outage, as they were meant to.
+    private(set) var readsWithoutLeader = 0
+    /// What the command has done that keeps expectations from being checked, such as `reset the cluster`.
+    private(set) var interference: String?
+    /// True if the command is being terminated because it has outlasted the scenario.
+    package var isStoppingCommand = false
+    private var isAwaitingCommand = false
     /// Called once if only the command keeps the run from ending.
     package var onAwaitingCommand: (() -> Void)?
     private var finish: (ScenarioRun) -> Void
@@ -87,13 +99,13 @@ package final class RunningScenario {
     }
 
     private let timing: Timing
-    /// How long a step waits for its condition.
+    /// How long a step waits for its condition, and the first step for the command's first request.
     private static let conditionTimeout = Duration.seconds(600)
     /// An upper limit that no reasonable scenario reaches.
     private static let maxEvents = 10_000_000
     static let journalCapacity = 200_000
-    /// The exit statuses of a command that SIGINT or SIGTERM has ended.
-    static let stopStatuses: [Int32] = [130, 143]
+    /// The exit statuses of a command that `timeout`, SIGINT or SIGTERM has ended.
+    private static let stopStatuses: [Int32] = [124, 130, 143]
 
     init(
         _ resolved: ResolvedScenario,
@@ -128,6 +140,8 @@ package final class RunningScenario {
 
     /// The time since the run started.
     var now: Duration { testbed.now - startedAt }
+    /// The time for the simulated clients. Unlike `now`, it doesn't jump at the command's first request.
+    var clientTime: Duration { now - skippedTime }
     /// True from the end of the setup until the run starts.
     package var isWarmingUp: Bool { now < .zero }
 
@@ -154,7 +168,7 @@ package final class RunningScenario {
     /// Records that a client sent a request or received a response.
     @discardableResult
     func record(_ client: Client, _ response: RequestEvent.Response?) -> Duration {
-        guard now >= .zero else { return now }
+        guard now >= .zero else { return clientTime }
 
         requests.append(RequestEvent(at: now, load: client.load, client: client.number, response: response))
         if requests.count == Self.maxEvents {
@@ -164,7 +178,7 @@ package final class RunningScenario {
             observer.changed()
         }
 
-        return now
+        return clientTime
     }
 
     func viewChanged(_ client: Client, after old: Client.View) {
@@ -225,21 +239,48 @@ package final class RunningScenario {
 
     /// Gives the clients time for their first requests, which are not counted, and then starts the run.
     private func warmUp() {
-        startedAt = testbed.now + timing.warmUpTime + timing.baselineTime
+        // A command may run with a paused clock, so it must not wait for a warm-up that nothing needs.
+        let isNeeded = command == nil || !scenario.loads.isEmpty || !scenario.given.isEmpty
+        let time = isNeeded ? timing.warmUpTime + timing.baselineTime : .zero
+        startedAt = testbed.now + time + (command == nil ? .zero : Self.conditionTimeout)
         for load in resolved.starts.indices where resolved.starts[load] == nil {
             startClients(of: load)
         }
-        testbed.after(timing.warmUpTime + timing.baselineTime) { [self] in begin() }
+
+        testbed.after(time) { [self] in
+            command == nil ? begin() : awaitFirstRequest()
+            startCommand()
+        }
+    }
+
+    private func awaitFirstRequest() {
+        recorder = testbed.recordTimeline()
+        observeCommand()
+
+        // If the setup has closed a port, the first request may be unable to arrive.
+        let isBlocked = !timeline.faults.isEmpty && testbed.journal.hasClosedPort
+        testbed.after(isBlocked || exposure.requests > 0 ? .zero : Self.conditionTimeout) { [self] in begin() }
+    }
+
+    private func observeCommand() {
+        testbed.journal.setCapacity(Self.journalCapacity)
+        testbed.journal.afterNextRequest { [weak self] in self?.begin() }
+        testbed.journal.observeReadsWithoutLeader { [weak self] in self?.readsWithoutLeader += 1 }
     }
 
     private func begin() {
+        guard startupTime == nil else { return }
+
+        skippedTime = command == nil ? .zero : startedAt - testbed.now
+        startupTime = command == nil ? .zero : Self.conditionTimeout - skippedTime
+        startedAt = startedAt - skippedTime
+        recorder?.note("its clock starts", from: "scenario")
         if faultFilter == nil {
             faultLog.start = startedAt
         }
-        recorder = command == nil ? nil : testbed.recordTimeline()
 
         // Reports show the callers of each instance, and checks of the journal need all of it.
-        let readsJournal = command != nil || resolved.expectations.contains { $0?.condition.isAboutPath ?? true }
+        let readsJournal = resolved.expectations.contains { $0?.condition.isAboutPath ?? true }
         if readsJournal || !testbed.state.instances(since: startedAt).isEmpty {
             testbed.journal.setCapacity(Self.journalCapacity)
         }
@@ -267,7 +308,6 @@ package final class RunningScenario {
         }
 
         evaluate()
-        startCommand()
     }
 
     private func startStep(_ step: Int) {
@@ -450,6 +490,13 @@ package final class RunningScenario {
     private func evaluate() {
         guard !isOver, pendingResets == 0 else { return }
 
+        if command != nil, actions.hasForeignFaults {
+            interference = interference ?? "injected its own faults"
+            for index in checks.indices {
+                checks[index].commandInjectedFault()
+            }
+        }
+
         timeline.sample(at: testbed, now, changed: observer.takeChangedAgents())
         for step in progress.indices {
             if let condition = condition(for: step), isTriggered(condition, after: step - 1) {
@@ -471,17 +518,33 @@ package final class RunningScenario {
     // MARK: Finishing
 
     /// Handles the exit of the command under test. Steps that have not started yet are skipped.
-    package func commandExited(with status: Int32) {
+    package func commandExited(with status: Int32, wasOverloaded: Bool = false) {
+        begin()
         isCommandOver = true
-        commandExit = recorder.map { (status, $0.timeline) }
-        if Self.stopStatuses.contains(status) {
-            let reason = """
-                the command was stopped by a signal, so its result is unknown. Let a service exit with status 0 on \
-                SIGTERM, or test it with `fake-consul exam`
+        var doubt: String?
+        if isStoppingCommand || Self.stopStatuses.contains(status) {
+            doubt = """
+                it was stopped, so its result is unknown. Let a service exit with status 0 on SIGTERM, without \
+                `timeout`, or test it with `fake-consul exam`. For long tests, increase convergence_timeout
                 """
-            invariantChecks.append(ScenarioRun.Check(name: "the exit status", verdict: .inconclusive(reason)))
+        } else if wasOverloaded {
+            doubt = "the machine was overloaded; run it again"
+        }
+
+        let failure = "the command exited with status \(status)"
+        commandExit = recorder.map { (status != 0 && doubt == nil, $0.timeline, startupTime ?? .zero) }
+        if status != 0, let doubt {
+            invariantChecks.append(.init(name: "the exit status", verdict: .inconclusive("\(failure), but \(doubt)")))
         } else if status != 0 {
-            findings.append(("the command exited with status \(status)", now))
+            findings.append((failure, now))
+        }
+
+        // The command may have left faults of its own.
+        if healedAt != nil {
+            actions.healAll()
+        }
+        if isAwaitingCommand {
+            testbed.after(.zero) { [self] in awaitConvergence(since: now) }
         }
         if stepsEndedAt == nil {
             isCutShort = true
@@ -525,8 +588,9 @@ package final class RunningScenario {
         }
 
         healedAt = now
-        actions.healAll()
-        testbed.after(timing.coolDownTime) { [self] in awaitConvergence() }
+        // A command's own faults last until it exits.
+        !isCommandOver && actions.hasForeignFaults ? actions.undoAll() : actions.healAll()
+        testbed.after(timing.coolDownTime) { [self, now] in awaitConvergence(since: now) }
     }
 
     /// Returns the reason why a step or load that waited for a condition never started.
@@ -543,33 +607,35 @@ package final class RunningScenario {
     }
 
     /// Waits until the cluster has converged and the command has exited.
-    private func awaitConvergence() {
-        guard !isOver, let healedAt else { return }
+    private func awaitConvergence(since start: Duration) {
+        guard !isOver else { return }
 
         evaluate()
-        if !isCommandOver {
-            onAwaitingCommand.take()?()
+        guard isCommandOver else {
+            isAwaitingCommand = true
+            onAwaitingCommand?()
+            return
         }
 
         let pendingReason = testbed.state.convergenceProblem ?? checks.lazy.compactMap(\.pending).first
-        if !isCommandOver || pendingReason != nil && now < healedAt + scenario.convergenceTimeout {
-            return testbed.after(.seconds(1)) { [self] in awaitConvergence() }
+        if pendingReason != nil, now < start + scenario.convergenceTimeout {
+            return testbed.after(.seconds(1)) { [self] in awaitConvergence(since: start) }
         }
         if let pendingReason {
             return end(with: (.notConverged, pendingReason))
         }
 
         isOver = true
-        awaitEqualState()
+        awaitEqualState(since: start)
     }
 
     /// Waits until all servers have the same data, now that the clients have stopped writing.
-    private func awaitEqualState() {
+    private func awaitEqualState(since start: Duration) {
         guard let difference = testbed.state.difference else { return readBack(kvHistory.keys.sorted()[...]) }
-        if now > (healedAt ?? .zero) + scenario.convergenceTimeout + .seconds(10) {
+        if now > start + scenario.convergenceTimeout + .seconds(10) {
             return end(with: (.notConverged, difference))
         }
-        testbed.after(.milliseconds(100)) { [self] in awaitEqualState() }
+        testbed.after(.milliseconds(100)) { [self] in awaitEqualState(since: start) }
     }
 
     /// Reads back every key that was written, to detect lost writes.
@@ -622,6 +688,7 @@ package final class RunningScenario {
 extension RunningScenario: ResetDelegate {
     package func worldWillReset() {
         pendingResets += 1
+        interference = "reset the cluster"
         exposureBeforeReset = exposure
         timeline.keepExposure(in: testbed.journal)
         actions.suspendFaults()
@@ -631,7 +698,7 @@ extension RunningScenario: ResetDelegate {
         observer.observeCluster()
         faultLog.observeWorld()
         testbed.journal.excludeSimulatedClients()
-        testbed.journal.setCapacity(Self.journalCapacity)
+        observeCommand()
         for index in checks.indices {
             checks[index].clusterWasReset()
         }

@@ -77,10 +77,12 @@ extension RunningScenario {
             )
         }
 
-        if command != nil {
-            checks.append(ScenarioRun.Check(name: "the command", verdict: commandVerdict))
-        }
-        return checks
+        guard command != nil else { return checks }
+
+        // Steps wait for the first request, so its absence explains all other gaps.
+        return (exposure.requests == 0 ? [] : checks) + [
+            ScenarioRun.Check(name: "the command", verdict: commandVerdict)
+        ]
     }
 
     private func missingEffect(of step: Int) -> String? {
@@ -88,6 +90,10 @@ extension RunningScenario {
             return "it injected no random fault"
         }
         guard !scenario.steps[step].isOptional else { return nil }
+
+        if isCutShort, !timeline.faults.contains(where: { $0.step == step }) {
+            return "the command exited before its fault was possible"
+        }
 
         // The seed has picked these faults without knowing what the clients send.
         if case .fault(.randomFaults(let kinds, _)) = scenario.steps[step].action,
@@ -127,7 +133,7 @@ extension RunningScenario {
         if !faults.isEmpty {
             // The command may inject faults of its own.
             exposure.affected = min(exposure.affected, exposures(to: faults).reduce(0) { $0 + $1.affected })
-            if exposure.affected > 0 {
+            if exposure.affected + readsWithoutLeader > 0 {
                 gap = gap ?? missedStep.map { "it sent no request during step \($0 + 1)" }
             } else {
                 gap =
@@ -135,6 +141,7 @@ extension RunningScenario {
                     ?? (testbed.journal.mayLackRefusals ? "no effect of a fault was observed" : exposure.verdict.reason)
             }
             detail += ", \(exposure.affected) affected by a fault"
+            detail += readsWithoutLeader > 0 ? ", \(readsWithoutLeader) served without a leader" : ""
         } else if requestsBeforeSteps == exposure.requests {
             gap = gap ?? "it sent no request after the first step"
         }
@@ -179,10 +186,10 @@ extension RunningScenario {
         {
             notes.append("it exited during a fault, so its recovery is not tested")
         }
-        if exposureBeforeReset != nil {
+        if let interference {
             let skipped = zip(scenario.expectations, checks).filter { $1.isSkipped }.map { $0.0.text }
             notes.append(
-                "it reset the cluster"
+                "it \(interference)"
                     + (skipped.isEmpty ? "" : ", so these are not checked: " + skipped.joined(separator: ", "))
             )
         }

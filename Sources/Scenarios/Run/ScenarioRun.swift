@@ -68,10 +68,7 @@ public struct ScenarioRun: Sendable {
     let calls: [String: [JournalEntry]]
     package let duration: Duration
     let commandUnderTest: [String]?
-    /// The command's exit status, and the run up to its exit.
-    let commandExit: (status: Int32, timeline: RunTimeline)?
-    /// True if SIGINT or SIGTERM has ended the command.
-    var wasStopped: Bool { RunningScenario.stopStatuses.contains(commandExit?.status ?? 0) }
+    let commandExit: RunningScenario.CommandExit?
     let healedAt: Duration?
     let faults: RunFaults
     /// True if the random faults are not those of the seed.
@@ -203,7 +200,7 @@ extension Scenario {
     /// - Parameters:
     ///   - settings: nil for the random faults of the seed.
     ///   - command: the command under test. The run does not end until it exits.
-    ///   - begin: called when the scenario's clock starts, to launch the command.
+    ///   - begin: called after the warm-up, to launch the command. The scenario's clock starts at its first request.
     ///   - finish: called once with the result.
     package func start(
         on testbed: Testbed,
@@ -416,7 +413,7 @@ struct Timeline {
     }
 
     mutating func recordEnd(_ fault: Int, at time: Duration) {
-        faults[fault].to = faults[fault].to ?? time
+        faults[fault].to = faults[fault].to ?? max(time, faults[fault].from)
     }
 
     /// Stores the counts of all faults so far, because a reset is about to reuse their IDs.

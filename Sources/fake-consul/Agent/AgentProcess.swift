@@ -2,6 +2,7 @@
 
 import FakeConsul
 import FakeConsulLibC
+import Scenarios
 
 /// The process behind `fake-consul agent`, which runs a single agent or a whole simulated cluster.
 final class AgentProcess {
@@ -22,13 +23,9 @@ final class AgentProcess {
     let log: ProcessLog
     var notifier = ServiceNotifier(socket: Environment["NOTIFY_SOCKET"])
     var isReady = false
-    /// True once the command of `run` has been sent a signal that normally ends it.
-    var wasInterrupted = false
-    let randomFaultsDuration: Duration?
-    let excludedFaults: [String]
-    let randomFaultKinds: [RandomFault]
-    var randomFaultsStart: Instant?
-    var randomFaultsID: FaultID?
+    /// The scenario of `-sim-random-faults`.
+    var randomFaults: Scenario?
+    private var runningScenario: RunningScenario?
 
     /// Starts the agents and opens their listeners. They serve requests once `run` is called.
     ///
@@ -36,8 +33,6 @@ final class AgentProcess {
     ///   - warnings: warnings about the configuration, for the log.
     ///   - scenarios: the scenarios that the web UI offers.
     ///   - configurationPaths: the configuration files and directories.
-    ///   - randomFaultsDuration: how long to inject random faults once the agents are ready; nil for none.
-    ///   - excludedFaults: the names of the default kinds to leave out of those.
     ///   - watchStarter: starts the configuration's watches.
     ///   - replicationTimeouts: how long to wait for the other processes of the cluster.
     ///   - reload: reads the configuration again, for SIGHUP.
@@ -46,8 +41,6 @@ final class AgentProcess {
         warnings: [String] = [],
         scenarios: ScenarioLibrary? = nil,
         configurationPaths: [String] = [],
-        randomFaultsDuration: Duration? = nil,
-        excludedFaults: [String] = [],
         watchStarter: WatchStarter? = nil,
         replicationTimeouts: ReplicationTimeouts = .init(),
         reload: @escaping () throws -> AgentConfiguration
@@ -57,9 +50,6 @@ final class AgentProcess {
         self.configuration = configuration
         self.reload = reload
         self.configurationPaths = configurationPaths
-        self.randomFaultsDuration = randomFaultsDuration
-        self.excludedFaults = excludedFaults
-        randomFaultKinds = try Self.randomFaultKinds(without: excludedFaults)
         self.watchStarter = watchStarter
         // `-sim-seed` must accept the seed that the process prints, and takes only 63 bits.
         seed = configuration.simulation.seed ?? SystemRandomNumberGenerator.seed() >> 1
@@ -217,6 +207,17 @@ final class AgentProcess {
         let signals = SignalSource(handled, on: loop) { [weak self] in self?.received($0) }
         whenReady { $0.announceReady() }
         return run(until: signals)
+    }
+
+    /// Starts the random faults of `agent`, whose clients are like a command that never exits.
+    func startRandomFaults() {
+        do {
+            runningScenario = try randomFaults?.start(on: Testbed(host), for: []) { _ in }
+            host.resetDelegate = runningScenario
+        } catch {
+            Terminal.printError("-sim-random-faults: \(error)")
+            stop(with: 1)
+        }
     }
 
     /// Starts the watches and the file handling. Returns an error message if the configuration is invalid.

@@ -121,15 +121,33 @@ enum AgentCommand {
             throw CommandError("-sim-random-faults: cannot be combined with a join; use `sim random-faults` after it")
         }
 
-        return try AgentProcess(
+        let kinds = try randomFaultKinds(without: flags.excludedFaults)
+        let process = try AgentProcess(
             configuration,
             warnings: warnings + Machine.bindWarnings(for: configuration),
             scenarios: .library,
             configurationPaths: flags.configurationPaths,
-            randomFaultsDuration: flags.randomFaultsDuration,
-            excludedFaults: flags.excludedFaults,
             watchStarter: AgentWatches.start
         ) { try Machine.load(flags, copy: configuration.simulation.copy).configuration }
+
+        process.randomFaults = flags.randomFaultsDuration.map { duration in
+            var scenario = Scenario("") {
+                Step(at: .zero, .fault(.randomFaults(kinds, seed: process.seed)), for: duration)
+            }
+            scenario.source.name = "random faults"
+            scenario.source.reproduction = "-sim-seed \(process.seed)"
+            return scenario
+        }
+        return process
+    }
+
+    private static func randomFaultKinds(without names: [String]) throws -> [RandomFault] {
+        do {
+            let excluded = try names.flatMap { try RandomFault.read(.string($0), at: "") }
+            return try RandomFault.select(RandomFault.defaults, without: excluded)
+        } catch let error as FakeConsulError {
+            throw FakeConsulError(error.reason, field: "-sim-random-faults-without")
+        }
     }
 
     static func describe(_ error: any Error) -> String {
@@ -142,14 +160,17 @@ enum AgentCommand {
 }
 
 enum RunCommand {
-    fileprivate static let usage = CommandHelp(of: "run").usage(of: "fake-consul run")
+    fileprivate static let usage = CommandHelp(of: "run").usage(
+        of: "fake-consul run",
+        [("Simulation Options", AgentCommand.flags.flags.filter { $0.name.hasPrefix("sim-") } + [allowInconclusive])]
+    )
 
     static let defaultFlags = ["-dev", "-http-port=0"]
     /// The only flag that `agent` doesn't have.
     fileprivate static let allowInconclusive = FlagSet.Flag(
         "sim-allow-inconclusive",
         isSwitch: true,
-        "With several releases: exit with status 0 instead of 3 if nothing failed, but a check lacks evidence."
+        "Exit with status 0 instead of 3 if nothing failed, but a check lacks evidence."
     )
 
     fileprivate static func run(_ arguments: [String]) -> Int32 {
@@ -173,7 +194,7 @@ enum RunCommand {
         }
 
         guard !command.isEmpty else {
-            Terminal.printError("No command to run\n\n\(usage)")
+            Terminal.printError("No command to run\n\n" + CommandHelp(of: "run").usage(of: "fake-consul run"))
             return 1
         }
 
@@ -185,32 +206,55 @@ enum RunCommand {
         do {
             let names = list.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
             let releases = try names.map { try Subcommand.release($0, of: "sim-consul-version") }.sorted()
-            guard let verdict = try run(command, options, releases, recordingTo: values["sim-record"] ?? "") else {
-                return 128 + SIGINT
-            }
-
+            let verdict = try run(command, options, releases, recordingTo: values["sim-record"] ?? "")
             Terminal.printError("\n\(verdict)")
             return verdict.exitStatus(allowingInconclusive: allowsInconclusive)
         } catch {
-            Terminal.printError("fake-consul run: \(AgentCommand.describe(error))")
-            return 1
+            return report(error, prefix: "fake-consul run: ")
         }
     }
 
     /// Runs the command against a new simulation. Returns its exit status, unless random faults haven't tested it.
     static func run(_ command: [String], _ flags: AgentFlags, allowsInconclusive: Bool = false) -> Int32 {
         do {
-            let process = try start(flags)
-            process.configuration.simulation.copy?.summary.forEach(Terminal.printError)
-            let status = process.run(command)
-            guard status == 0, let verdict = process.randomFaultsVerdict else { return status }
-
-            Terminal.printError("fake-consul run: \(verdict) (seed \(process.seed))")
+            let run = try run(command, in: start(flags))
+            guard let verdict = run.scenarioRun?.verdict, run.status == 0 else { return run.status ?? 1 }
             return verdict.exitStatus(allowingInconclusive: allowsInconclusive)
         } catch {
-            Terminal.printError("==> \(AgentCommand.describe(error))")
-            return 1
+            return report(error, prefix: "==> ")
         }
+    }
+
+    /// Prints an error, and returns its exit status.
+    private static func report(_ error: any Error, prefix: String) -> Int32 {
+        let message = AgentCommand.describe(error)
+        if !message.isEmpty {
+            Terminal.printError(prefix + message)
+        }
+        return (error as? CommandError)?.status ?? 1
+    }
+
+    /// Runs the command, and prints the report of its random faults or its failure.
+    private static func run(_ command: [String], in process: AgentProcess) throws -> CommandRun {
+        let simulation = process.configuration.simulation
+        simulation.copy?.summary.forEach(Terminal.printError)
+        let run = CommandRun(command, in: process)
+        try run.run(process.randomFaults)
+
+        run.scenarioRun.map { Terminal.printError("\($0)") }
+        guard let status = run.status, status != 0 else { return run }
+
+        var lines = run.timeline
+        if !simulation.recording.isEmpty {
+            lines.append("Replay it with: fake-consul replay \(simulation.recording)")
+        } else if simulation.seed == nil, run.scenarioRun == nil {
+            lines.append("Reproduce it with: -sim-seed \(process.seed)")
+        }
+
+        if !lines.isEmpty {
+            CommandRun.printNotice((["the command exited with status \(status)"] + lines).joined(separator: "\n"))
+        }
+        return run
     }
 
     private static func start(_ flags: AgentFlags) throws -> AgentProcess {
@@ -228,13 +272,13 @@ enum RunCommand {
     /// Runs the command against each release and prints a table of the results.
     ///
     /// - Parameter path: the file for the recording of the first run; empty for a temporary one.
-    /// - Returns: the verdict for all runs; nil after Ctrl-C.
+    /// - Returns: the verdict for all runs.
     private static func run(
         _ command: [String],
         _ options: [String],
         _ releases: [ConsulRelease],
         recordingTo path: String
-    ) throws -> Verdict? {
+    ) throws -> Verdict {
         let recording = path.isEmpty ? "\(Environment["TMPDIR"] ?? "/tmp")/fake-consul-\(getpid()).simrec" : path
         var verdicts: [Verdict] = []
         defer {
@@ -249,7 +293,7 @@ enum RunCommand {
             Terminal.printError("fake-consul run: with Consul \(release)")
             let own = ["-sim-consul-version=\(release)", "-sim-record=" + (verdicts.isEmpty ? recording : "")]
             let start = ContinuousClock.now
-            guard let verdict = try check(command, AgentFlags(parsing: options + own), with: release) else { break }
+            let verdict = try check(command, AgentFlags(parsing: options + own), with: release)
 
             let time = GoDuration.format(.milliseconds((ContinuousClock.now - start).milliseconds / 100 * 100))
             rows.append(["\(release)", time, verdict.description])
@@ -257,7 +301,6 @@ enum RunCommand {
         }
 
         Terminal.printError("\n" + Terminal.table(rows).joined(separator: "\n"))
-        guard verdicts.count == releases.count else { return nil }
 
         for (release, verdict) in zip(releases, verdicts) where verdict.isFailure && !verdicts[0].isFailure {
             if let report = try? UpgradeReport(Recording(path: recording), to: release), !report.findings.isEmpty {
@@ -271,9 +314,8 @@ enum RunCommand {
         )
     }
 
-    /// Runs the command against one of several releases. Returns nil after Ctrl-C, which is meant for all runs.
-    private static func check(_ command: [String], _ flags: AgentFlags, with release: ConsulRelease) throws -> Verdict?
-    {
+    /// Runs the command against one of several releases.
+    private static func check(_ command: [String], _ flags: AgentFlags, with release: ConsulRelease) throws -> Verdict {
         let process: AgentProcess
         do {
             process = try start(flags)
@@ -282,9 +324,11 @@ enum RunCommand {
         }
 
         let simulation = process.configuration.simulation
-        simulation.copy?.summary.forEach(Terminal.printError)
-        let status = process.run(command)
-        guard status != 128 + SIGINT else { return nil }
+        let run = try run(command, in: process)
+        let failure = run.status == 0 ? nil : "the command exited with status \(run.status ?? 1)"
+        if let failure, run.wasOverloaded {
+            return .inconclusive("\(failure), but the machine was overloaded")
+        }
 
         var gaps: [String] = []
         if simulation.release != release {
@@ -293,12 +337,12 @@ enum RunCommand {
         if try Machine.settings(of: flags).settings["simulation"]?["agent_versions"] != nil {
             gaps.append("the agents in agent_versions keep their releases: remove that setting")
         }
-        if let verdict = process.randomFaultsVerdict, !verdict.isPass {
+        if let verdict = run.scenarioRun?.verdict, !verdict.isPass {
             gaps.append(verdict.reason)
         }
 
         return Verdict(
-            violation: status == 0 ? nil : "the command exited with status \(status)",
+            violation: failure,
             gaps: gaps,
             evidence: Verdict.Evidence(process.host.exposure.requests, "request"),
             otherwise: "the command sent no request: check that it uses CONSUL_HTTP_ADDR"

@@ -195,15 +195,17 @@ private enum ExamRunner {
             loop.stop()
         }
 
-        let signals = SignalSource([SIGINT, SIGTERM, SIGHUP], on: loop) { _ in task.cancel() }
+        var interruption: Int32?
+        let signals = SignalSource(ProgramLauncher.interrupts, on: loop) { signal in
+            interruption = interruption ?? signal
+            task.cancel()
+        }
         loop.run()
         signals.close()
-        guard let result = result({ $0 }) else { throw CommandError("the exam was interrupted") }
 
-        do {
-            return try result.get()
-        } catch is CancellationError {
-            throw CommandError("the exam was interrupted")
+        guard interruption == nil, let result = result({ $0 }) else {
+            throw CommandError.interrupted(by: interruption ?? SIGINT)
         }
+        return try result.get()
     }
 }

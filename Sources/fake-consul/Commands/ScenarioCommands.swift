@@ -275,9 +275,8 @@ enum ScenarioCommand {
     ) throws -> ScenarioRun {
         let search = try ScenarioSearch(scenario, options, command: command)
         try search.perform { settings in
-            let (run, wasInterrupted) = try execute(scenario, for: command, settings, recording: recording)
+            let run = try execute(scenario, for: command, settings, recording: recording)
             guard search.engine.runCount != 1 || settings.isRerun else { return run }
-            guard !wasInterrupted else { throw CommandError("the search was interrupted at seed \(run.seed)") }
 
             let isBaseline = run.settings.schedule.faults == [] && run.failures.isEmpty
             let result = isBaseline ? "No failure without random faults (seed \(run.seed))" : run.summary
@@ -292,7 +291,7 @@ enum ScenarioCommand {
         for command: [String],
         _ settings: RunSettings,
         recording: String?
-    ) throws -> (run: ScenarioRun, wasInterrupted: Bool) {
+    ) throws -> ScenarioRun {
         var arguments = ["-dev", "-http-port=0", "-sim-seed=\(settings.schedule.seed)", "-hcl=" + scenario.settings]
         for (name, value) in scenario.simulationSettings.members {
             arguments.append("-sim-\(String(name.map { $0 == "_" ? "-" : $0 }))=\(value.text)")
@@ -302,40 +301,11 @@ enum ScenarioCommand {
             arguments.append("-sim-record=" + recording)
         }
 
-        let process = try AgentCommand.start(AgentFlags(parsing: arguments))
-        var running: RunningScenario?
-        var result: Result<ScenarioRun, any Error>?
-        var isRunning = false
-        _ = process.run(command) { status in
-            isRunning = false
-            running?.commandExited(with: status)
-            if result != nil {
-                process.stop(with: 0)
-            }
-        } onReady: { testbed, start in
-            let begin = {
-                isRunning = true
-                start()
-            }
+        let run = CommandRun(command, in: try AgentCommand.start(AgentFlags(parsing: arguments)))
+        run.exitTimeout = scenario.convergenceTimeout
+        try run.run(scenario, settings)
 
-            do {
-                running = try scenario.start(on: testbed, settings, for: command, begin: begin) {
-                    result = .success($0)
-                    if !isRunning {
-                        process.stop(with: 0)
-                    }
-                }
-                process.host.resetDelegate = running
-                running?.onAwaitingCommand = {
-                    Terminal.printError("The scenario has run all its steps, and waits for the command to exit.")
-                }
-            } catch {
-                result = .failure(error)
-                process.stop(with: 0)
-            }
-        }
-
-        guard let result else { throw CommandError("the scenario was interrupted") }
-        return (try result.get(), process.wasInterrupted)
+        guard let result = run.scenarioRun else { throw CommandError("the scenario did not finish") }
+        return result
     }
 }

@@ -140,7 +140,7 @@ struct EvidenceTableTests {
         let request = try require(Request(method: "PUT", target: subject.path, headers: [], body: []))
         let worker = Worker(subject)
         for second in Worker.seconds {
-            if worker.sends(at: second) {
+            if worker.sendsAsCommand(at: second) {
                 testbed.driver.send(request, to: 0) { worker.record($1?.status.code ?? 0) }
             }
             testbed.advance(by: .seconds(1))
@@ -179,11 +179,11 @@ struct EvidenceTableTests {
     private func run(_ subject: Subject) async throws -> Outcome {
         let (seed, time) = try Self.seedWithImmediateErrors(subject.settings)
         let prefix = subject == .misspelledPath ? "/v1" : ""
-        let steps = [(0, time), (Worker.outage.lowerBound, .seconds(60)), (Worker.seconds.upperBound, .seconds(1))].map
+        let steps = [(0, time), (Worker.outage.lowerBound, .seconds(90)), (Worker.seconds.upperBound, .seconds(1))].map
         { second, wait in
             let write = #""$0" kv put -http-addr "http://$CONSUL_HTTP_ADDR\#(prefix)" a b || has_failed=1;"#
             return
-                #""$0" sim reset; \#(Worker(subject).sends(at: second) ? write : "") "$0" sim advance \#(GoDuration.format(wait));"#
+                #""$0" sim reset; \#(Worker(subject).sendsAsCommand(at: second) ? write : "") "$0" sim advance \#(GoDuration.format(wait));"#
         }
 
         let script = steps.joined() + (subject == .neverRecovering ? #"[ -z "$has_failed" ]"# : "true")
@@ -230,6 +230,11 @@ struct EvidenceTableTests {
             case .onlyAfter: second >= Self.outage.upperBound
             case .correct, .alwaysDenied, .misspelledPath, .neverRecovering: !hasGivenUp
             }
+        }
+
+        /// The faults wait for a command's first request, so it can only miss them after that.
+        func sendsAsCommand(at second: Int) -> Bool {
+            sends(at: second) || second == 0 && subject == .onlyAfter
         }
 
         func record(_ status: Int) {

@@ -157,8 +157,8 @@ struct ScenarioVerdictTests {
             ([1, 7], #"pause = "c2""#, "INCONCLUSIVE: 2 requests, but no fault affected any"),
             ([1], #"crash = "c1""#, notChecked),
             ([1, 13], #"crash = "c1""#, notChecked),
-            ([7], resetRule("/v1/kv/a/*"), "INCONCLUSIVE: 1 request, but no fault affected any"),
-            ([7], resetRule("/v1/kv/b"), "INCONCLUSIVE: 1 request, but none succeeded"),
+            ([1, 7], resetRule("/v1/kv/a/*"), "INCONCLUSIVE: 2 requests, but no fault affected any"),
+            ([15, 21], #"pause = "c1""#, "PASS: 2 requests, 2 succeeded, 1 affected by a fault"),
             ([1, 7], resetRule("/v1/kv/b"), "PASS: 2 requests, 1 succeeded, 1 affected by a fault"),
         ] as [([Int], String, String)]
     )
@@ -168,13 +168,53 @@ struct ScenarioVerdictTests {
         expectEqual(run.passed, verdict.hasPrefix("PASS"))
     }
 
+    @Test(arguments: [12, 29])
+    func commandsOwnFault_doesNotFailTheScenario(second: Int) throws {
+        let text = Self.step(#"pause = "c1"  for = "5s""#) + #"expect { always = "leader elected" }"#
+        let run = try runCommand(requestingAt: [1, 7], in: text, ownFault: (second, .crash(.leader)))
+        expect(run.passed, "\(run)")
+        expect(run.description, contains: "it injected its own faults, so these are not checked: always leader")
+    }
+
+    @Test(arguments: [
+        (1, false, "failed"), (1, true, "inconclusive"), (0, true, "passed"), (124, false, "inconclusive"),
+    ])
+    func command_isNotBlamed_forAnOverloadOrATimeLimit(status: Int, wasOverloaded: Bool, verdict: String) throws {
+        let run = try runCommand(requestingAt: [1], in: "", status: Int32(status), wasOverloaded: wasOverloaded)
+        expectEqual(run.verdict.name, verdict, "\(run)")
+    }
+
+    @Test(arguments: [("/v1/catalog/services?cached", "passed"), ("/v1/agent/self", "inconclusive")])
+    func cachedRead_isEvidence_whileThereIsNoLeader(target: String, verdict: String) throws {
+        let run = try runCommand(
+            requestingAt: [1, 20],
+            in: Self.step(#"crash = "majority"  for = "20s""#),
+            target: target
+        )
+        expectEqual(run.verdict.name, verdict, "\(run)")
+    }
+
+    @Test func simulatedClients_doNotNotice_theWaitForTheCommand() throws {
+        let text = #"given { slow = "servers"  latency = "200ms" }  expect { that = "slowest of a < 10s" }"#
+        let run = try runCommand(requestingAt: [15], in: text)
+        expect(run.passed, "\(run)")
+    }
+
     /// Runs a command that reads a key through c1, next to simulated writers. It exits after 30 seconds.
-    private func runCommand(requestingAt seconds: [Int], in text: String) throws -> ScenarioRun {
-        let scenario = try Self.scenario(Self.writers + text)
+    private func runCommand(
+        requestingAt seconds: [Int],
+        in text: String,
+        target: String = "/v1/kv/b",
+        ownFault: (at: Int, fault: Fault)? = nil,
+        status: Int32 = 0,
+        wasOverloaded: Bool = false
+    ) throws -> ScenarioRun {
+        var scenario = try Self.scenario(Self.writers + text)
+        scenario.duration = ownFault == nil ? scenario.duration : .seconds(15)
         let testbed = try scenario.makeTestbed(seed: 1)
         defer { testbed.cancelTimers() }
 
-        var request = try require(Request(method: "GET", target: "/v1/kv/b", headers: [], body: []))
+        var request = try require(Request(method: "GET", target: target, headers: [], body: []))
         request.remoteAddress = "127.0.0.1:50000"
         var result: ScenarioRun?
         let running = try scenario.start(on: testbed, for: ["tests"], timing: .init(warmUpTime: .zero)) { result = $0 }
@@ -182,8 +222,12 @@ struct ScenarioVerdictTests {
             testbed.after(.seconds(second)) { testbed.driver.send(request, to: 3) { _, _ in } }
         }
 
+        if let (second, fault) = ownFault {
+            testbed.after(.seconds(second)) { _ = try? testbed.perform(.inject(Injection(fault))) }
+        }
+
         testbed.advance(by: .seconds(30))
-        running.commandExited(with: 0)
+        running.commandExited(with: status, wasOverloaded: wasOverloaded)
         _ = withExtendedLifetime(running) { testbed.advance(within: .seconds(600)) { result != nil } }
         return try require(result)
     }
@@ -203,12 +247,12 @@ struct ScenarioVerdictTests {
                 #"expect { journal = { match = { method = "PUT" }  at_least = 1 } }"#, false,
                 "0 requests, expected at least"
             ),
-            (#"expect { journal = { match = { method = "PUT" }  exactly = 0 } }"#, true, "1 request, 0 matching"),
-            (#"expect { that = "requests of /v1/kv/* > 1" }"#, false, "(got 1)"),
+            (#"expect { journal = { match = { method = "PUT" }  exactly = 0 } }"#, true, "2 requests, 0 matching"),
+            (#"expect { that = "requests of /v1/kv/* > 2" }"#, false, "(got 2)"),
         ] as [(String, Bool, String)]
     )
     func command_isJudgedByItsOwnRequests(text: String, passes: Bool, message: String) throws {
-        let run = try runCommand(requestingAt: [7], in: text)
+        let run = try runCommand(requestingAt: [0, 7], in: text)
         expectEqual(run.passed, passes, "\(run)")
         expect(run.description, contains: message)
     }

@@ -30,6 +30,8 @@ final class Journal {
     var details: DetailLog?
     /// Called when a request of the code under test has ended. They must not use the journal.
     var outcomeObservers: [(JournalRecord) -> Void] = []
+    /// Called once, when the next such request starts. It must not use the journal.
+    var onNextRequest: (() -> Void)?
 
     static let defaultCapacity = 10_000
     static let maxCapacity = 1_000_000
@@ -228,6 +230,7 @@ final class Journal {
         record.isUnderTest = !isOwn && (testsSimulatedClients || !isSimulated)
         if record.isUnderTest {
             exposure.requestStarted(&record)
+            onNextRequest.take()?()
         }
         if record.endedAt != nil {
             countOutcome(of: &record)

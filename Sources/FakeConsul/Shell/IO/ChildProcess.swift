@@ -21,7 +21,7 @@ package struct ChildProcess {
         defer { closeDescriptor(ends.writer) }
 
         do throws(IOError) {
-            id = try Self.spawn(path, arguments, environment, output: ends.writer)
+            id = try Self.spawn(path, arguments, environment, output: ends.writer, hasOwnGroup: true)
         } catch {
             closeDescriptor(ends.reader)
             throw error
@@ -30,18 +30,20 @@ package struct ChildProcess {
         output = ends.reader
     }
 
-    /// Starts a command in the foreground, with our input, output and process group.
+    /// Starts a command in the foreground, with our input and output.
     ///
     /// - Parameters:
     ///   - environment: its environment variables, as `NAME=value`.
     ///   - input: a descriptor that it reads instead of our input.
+    ///   - hasOwnGroup: true to start a new process group, which can't read from our terminal.
     package init(
         inForeground arguments: [String],
         environment: [String],
-        input: Int32? = nil
+        input: Int32? = nil,
+        hasOwnGroup: Bool = false
     ) throws(IOError) {
         let path = try Self.find(arguments.first, environment)
-        id = try Self.spawn(path, arguments, environment, input: input, output: nil)
+        id = try Self.spawn(path, arguments, environment, input: input, output: nil, hasOwnGroup: hasOwnGroup)
         output = -1
     }
 
@@ -120,7 +122,8 @@ package struct ChildProcess {
         _ arguments: [String],
         _ environment: [String],
         input: Int32? = nil,
-        output: Int32?
+        output: Int32?,
+        hasOwnGroup: Bool
     ) throws(IOError) -> pid_t {
         var actions = Platform.emptySpawnActions
         var attributes = Platform.emptySpawnAttributes
@@ -136,6 +139,9 @@ package struct ChildProcess {
             posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0)
             posix_spawn_file_actions_adddup2(&actions, output, 1)
             posix_spawn_file_actions_adddup2(&actions, output, 2)
+        }
+
+        if hasOwnGroup {
             posix_spawnattr_setpgroup(&attributes, 0)
             flags |= POSIX_SPAWN_SETPGROUP
         }

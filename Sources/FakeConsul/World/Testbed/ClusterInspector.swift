@@ -158,6 +158,9 @@ package struct ClusterInspector {
         cluster.faults.undoneByClients[fault].map { cluster.journal.exposure.total.requests - $0 }
     }
 
+    /// The number of faults that anyone has injected since the last reset.
+    package var injectionCount: Int { cluster.faults.lastNumber }
+
     package func isActive(_ fault: FaultID) -> Bool {
         cluster.faults[fault] != nil
     }

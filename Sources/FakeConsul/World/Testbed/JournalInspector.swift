@@ -48,6 +48,28 @@ package final class JournalInspector {
             && !journal.exposure.receivers.isDisjoint(with: journal.coverage.closedPorts(since: since, until: until))
     }
 
+    package var hasClosedPort: Bool { !cluster.journal.coverage.closedPorts(since: cluster.now, until: nil).isEmpty }
+
+    /// Calls a closure right after the next request of the code under test has arrived, unless a reset comes first.
+    package func afterNextRequest(_ work: @escaping () -> Void) {
+        cluster.journal.onNextRequest = { [weak driver] in driver?.after(.zero, work) }
+    }
+
+    /// Until the next reset, calls a closure for each cached or stale read of the code under test that succeeds while
+    /// there is no leader.
+    package func observeReadsWithoutLeader(_ observer: @escaping () -> Void) {
+        cluster.journal.outcomeObservers.append { [weak driver] record in
+            guard let cluster = driver?.world.cluster, record.hasSucceeded, record.responseIndex > 0 else { return }
+
+            let query = QueryParameters.parse(record.query)
+            if query["cached"] ?? query["stale"] != nil,
+                cluster.runningLeader(of: cluster.datacenter(of: record)) == nil
+            {
+                observer()
+            }
+        }
+    }
+
     package var newestRequest: UInt64 { cluster.journal.total }
 
     /// Returns the requests to agents after this number that the journal still has, without those of the scenario

@@ -151,7 +151,7 @@ struct CommandLineTests {
         }
 
         let lateStep = #"step { at = "1h"  register = "web" }"#
-        let early = try await runScenario(lateStep, "true")
+        let early = try await runScenario(lateStep, "fake-consul members")
         expectEqual(early.status, 3, "\(early)")
         expect(early.errors, contains: "not run, because the command exited", "\(early)")
 
@@ -159,19 +159,19 @@ struct CommandLineTests {
         let pipe = folder.path + "/pipe"
         expectEqual(mkfifo(pipe, 0o600), 0)
         let steps = #"step { at = "0s"  run = "echo > \#(pipe)" }"#
-        let passed = try await runScenario(steps, "cat \(pipe); fake-consul kv put a b")
+        let passed = try await runScenario(steps, "fake-consul members; cat \(pipe); fake-consul kv put a b")
         expectEqual(passed.status, 0, "\(passed)")
 
         let idle = try await runScenario(
             steps + "\n" + #"load "dns" { resolvers = 1  service = "consul" }"#,
-            "cat \(pipe)"
+            "true"
         )
         expectEqual(idle.status, 3, "\(idle)")
         expect(idle.errors, contains: "it sent no request")
 
-        let failed = try await runScenario(steps, "cat \(pipe); exit 7")
+        let failed = try await runScenario(steps, "exit 7")
         expectEqual(failed.status, 2, "\(failed)")
-        expect(failed.errors, contains: "-seed 1 -- sh -c 'cat \(pipe); exit 7'", "\(failed)")
+        expect(failed.errors, contains: "-seed 1 -- sh -c 'exit 7'", "\(failed)")
     }
 
     @Test func run_setsTheAddresses_forItsCommand() async throws {

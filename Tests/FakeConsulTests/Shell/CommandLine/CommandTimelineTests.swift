@@ -64,13 +64,44 @@ struct CommandTimelineTests {
         }
     }
 
-    @Test func scenario_saysThatItWaitsForAService_andDoesNotFailWhenThatIsStopped() async throws {
-        folder.write(Array("servers = 1".utf8), to: "s.hcl")
-        let service = "fake-consul kv put a 1; fake-consul sim advance 30s; kill $PPID; exec sleep 600"
+    @Test func scenario_stopsAService_andDoesNotFailIt() async throws {
+        folder.write(Array(#"servers = 1  convergence_timeout = "1s""#.utf8), to: "s.hcl")
+        let service = "fake-consul kv put a 1; fake-consul sim advance 30s; exec sleep 600"
         let outcome = try await run("scenario run s.hcl", service)
         expectEqual(outcome.status, 3, "\(outcome)")
         expect(outcome.errors, contains: "waits for the command to exit")
         expect(outcome.errors, contains: "Let a service exit with status 0 on SIGTERM")
+    }
+
+    @Test(
+        arguments: ["run", "run -sim-random-faults 1m", "scenario run s.hcl", "exam -only baseline"],
+        [SIGINT, SIGTERM]
+    )
+    func interrupt_hasTheSameStatusInAllTools(tool: String, signal: Int32) async throws {
+        folder.write(Array("servers = 1".utf8), to: "s.hcl")
+        // The exam would end by itself if its program exited.
+        let outcome = try await run(tool, "kill -\(signal) $PPID; " + (tool.hasPrefix("exam") ? "sleep 600" : "exit 2"))
+        expectEqual(outcome.status, 128 + signal, "\(outcome)")
+        expect(!outcome.errors.contains("seed"), outcome.errors)
+    }
+
+    @Test(
+        .enabled(if: FileManager.default.fileExists(atPath: "/proc/self"), "needs /proc"),
+        arguments: ["run", "scenario run s.hcl"],
+        ["exit 1", "kill $PPID; wait"]
+    )
+    func command_leavesNoProcessBehind(tool: String, ending: String) async throws {
+        folder.write(Array("servers = 1".utf8), to: "s.hcl")
+        let script = "mkfifo up down; (echo > up; read line < down) & read line < up; printf $!; "
+        let id = try await require(Int(run(tool, script + ending).output))
+        expect(!FileManager.default.fileExists(atPath: "/proc/\(id)/exe"))
+    }
+
+    @Test func run_mentionsWatches_andListsItsFlags() async throws {
+        folder.write(Array(#"watches = [{ type = "nodes", args = ["true"] }]"#.utf8), to: "w.hcl")
+        try await expect(run("run -config-file w.hcl", "true").errors, contains: "has watches")
+        let help = try await run("run -h")
+        expect(help.output + help.errors, contains: "-sim-ready-file")
     }
 
     @Test func seeds_runTheCommandUntilItFails() async throws {

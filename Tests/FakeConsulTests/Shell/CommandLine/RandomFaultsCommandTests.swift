@@ -70,17 +70,16 @@ struct RandomFaultsCommandTests {
 
     @Test func run_injectsRandomFaults_andExplainsHowToRepeatThem() async throws {
         let run = Self.run + ["-sim-servers=3", "-sim-random-faults=2m", "--", "sh", "-c"]
-        let failed = try await BuiltCommand.run(run + ["fake-consul sim advance 20s; fake-consul sim faults; exit 3"])
-        expectEqual(failed.status, 3)
-        expect(failed.output, contains: "f1 random_faults seed 7")
-        expect(failed.errors, contains: "dc1=3+0 -- fake-consul sim random-faults -for 2m0s -seed 7 -print")
-
-        let healed = try await BuiltCommand.run(run + ["fake-consul sim heal; fake-consul members"])
-        expect(healed.errors, contains: "INCONCLUSIVE: the command ended the random faults early")
+        let script = "fake-consul sim advance 5m; fake-consul members; fake-consul sim advance 1m; exit 7"
+        let failed = try await BuiltCommand.run(run + [script])
+        expectEqual(failed.status, 7)
+        expect(failed.errors, contains: "failed at 60.0s")
+        expect(failed.errors, contains: "starts: ")
+        expect(failed.errors, contains: "Reproduce it with: -sim-seed 7")
 
         let early = try await BuiltCommand.run(run + ["true"])
         expectEqual(early.status, 3)
-        expect(early.errors, contains: "INCONCLUSIVE: the code under test sent no request")
+        expect(early.errors, contains: "it sent no request")
     }
 
     @Test func scenario_isInconclusive_whenItsCommandHealsIt() async throws {

@@ -42,6 +42,7 @@ struct TestProcess {
         var variables = ProcessInfo.processInfo.environment
         // A failure that an earlier test run has left behind would change a search.
         variables["FAKE_CONSUL_CACHE"] = "off"
+        variables["FAKE_CONSUL_IGNORE_OVERLOAD"] = "1"
         variables.merge(environment) { $1 }
         child = try ChildProcess(
             inForeground: ["/bin/bash", "-c", Self.launcher, "bash", files.path, folder?.path ?? "."] + command,

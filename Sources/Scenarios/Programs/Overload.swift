@@ -2,7 +2,7 @@
 
 import FakeConsul
 
-/// The time that a test case has lost because the machine is busy.
+/// The time that a run has lost because the machine is busy.
 struct SchedulingDelay {
     /// The time spent waiting for a CPU. Work can move between threads, so their waits add up.
     var total = Duration.zero
@@ -20,7 +20,7 @@ struct SchedulingDelay {
     }
 }
 
-/// Decides from the delays of a test case whether the machine is overloaded.
+/// Decides from the delays of a run whether the machine is overloaded.
 struct OverloadDetector {
     /// The sum of all delays since it was last reset.
     var lostTime = Duration.zero
@@ -97,54 +97,43 @@ struct DelayMeter {
     }
 }
 
-/// Decides which test cases run when. On an overloaded machine, it repeats them and runs fewer at a time.
-struct ExamSchedule {
-    /// One run of a test case.
-    struct Attempt: Sendable {
-        /// The index of the test case.
-        let testCase: Int
-        fileprivate let jobs: Int
+/// Watches for an overload while a command runs in real time, whatever the virtual clock does.
+package final class OverloadMonitor {
+    private let loop: EventLoop
+    private let launcher: ProgramLauncher
+    private let isRelevant: () -> Bool
+    private var meter: DelayMeter
+    private var detector = OverloadDetector()
+    private var deadline: Instant
+    private var wasOverloaded = false
+
+    private static let interval = Duration.seconds(1)
+
+    /// - Parameter isRelevant: returns false while delays don't matter, as when the command is still compiling.
+    package init(of launcher: ProgramLauncher, on loop: EventLoop, while isRelevant: @escaping () -> Bool) {
+        self.loop = loop
+        self.launcher = launcher
+        self.isRelevant = isRelevant
+        deadline = loop.clock.now
+        meter = DelayMeter(virtualTime: deadline)
+        tick()
     }
 
-    /// The maximum number of test cases that run concurrently.
-    private(set) var jobs: Int
-    /// The test cases that have to run, for the first time or again.
-    private(set) var waiting: [Int]
-    /// True if an attempt was discarded because of an overload.
-    private(set) var hasRepeated = false
-    private var runningCount = 0
-    /// The number of consecutive attempts that found the machine overloaded although they ran alone.
-    private var failuresAlone = 0
-
-    private static let maxFailuresAlone = 3
-
-    init(testCases: Int, jobs: Int) {
-        self.jobs = max(1, min(jobs, testCases))
-        waiting = Array(0..<testCases)
-    }
-
-    /// Returns an attempt to start now; nil if none may start, or if the machine is too busy for any.
-    mutating func next() -> Attempt? {
-        guard runningCount < jobs, failuresAlone < Self.maxFailuresAlone, !waiting.isEmpty else { return nil }
-
-        runningCount += 1
-        return Attempt(testCase: waiting.removeFirst(), jobs: jobs)
-    }
-
-    /// Records the end of an attempt. If it was overloaded, its test case waits again.
-    mutating func end(_ attempt: Attempt, wasOverloaded: Bool) {
-        defer { runningCount -= 1 }
-        guard wasOverloaded else { return failuresAlone = 0 }
-
-        waiting.append(attempt.testCase)
-        hasRepeated = true
-        if attempt.jobs == 1 {
-            failuresAlone += 1
+    /// Returns true if the machine has been overloaded at any time so far.
+    @discardableResult
+    package func measure() -> Bool {
+        let now = loop.clock.now
+        let delay = meter.measure(virtualTime: min(deadline, now), processes: launcher.processIDs)
+        if isRelevant() {
+            detector.record(delay, at: now)
+            wasOverloaded = wasOverloaded || detector.isOverloaded
         }
+        return wasOverloaded
+    }
 
-        // An overload affects all running attempts, but only the first of them lowers the limit.
-        if attempt.jobs == jobs {
-            jobs = max(1, min(jobs, runningCount) / 2)
-        }
+    private func tick() {
+        measure()
+        deadline = loop.clock.now + Self.interval
+        loop.schedule(after: Self.interval, owner: self) { $0.tick() }
     }
 }

@@ -1,0 +1,269 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+import FakeConsulLibC
+
+/// Starts and stops programs that find a simulation through environment variables. `run`, scenarios and the
+/// exam all use it.
+package final class ProgramLauncher {
+    private let loop: EventLoop
+    private let environment: () -> [String]
+    private let inheritsStreams: Bool
+    private var programs: [RunningProgram] = []
+
+    /// How long programs get to exit after SIGTERM.
+    private static let gracePeriod = Duration.seconds(10)
+
+    /// The signals that end a run early. Its exit status is then 128 plus the signal's number.
+    package static let interrupts = [SIGINT, SIGTERM, SIGHUP, SIGQUIT]
+
+    /// - Parameter inheritsStreams: true to give programs our input, output and terminal, and not capture their output.
+    package init(on loop: EventLoop, inheritsStreams: Bool = false, environment: @escaping () -> [String]) {
+        self.inheritsStreams = inheritsStreams
+        self.loop = loop
+        self.environment = environment
+    }
+
+    /// Runs a shell command, and calls `done` with an error message if it fails.
+    package func runShell(_ command: String, _ done: @escaping (String?) -> Void) {
+        start(["/bin/sh", "-c", command]) { status, _ in
+            done(status == 0 ? nil : "the command exited with status \(status)")
+        }
+    }
+
+    /// - Parameters:
+    ///   - variables: additional environment variables, as `NAME=value`.
+    ///   - limit: the time after which the program is killed; nil for none.
+    ///   - onExit: called with the exit status as a shell reports it, and the tail of the captured output or the reason
+    ///     why the program could not start. Child processes may still be running.
+    package func start(
+        _ command: [String],
+        with variables: [String] = [],
+        limit: Duration? = nil,
+        onExit: @escaping (_ status: Int32, _ output: String) -> Void
+    ) {
+        let program = RunningProgram(on: loop, onExit)
+        programs.removeAll(where: \.isFinished)
+        programs.append(program)
+        program.start(command, variables + environment(), inheritsStreams: inheritsStreams)
+
+        if let limit {
+            loop.schedule(after: limit) {
+                if !program.hasExited {
+                    program.kill()
+                }
+            }
+        }
+    }
+
+    /// The process IDs of the programs that are running.
+    var processIDs: [String] { programs.compactMap(\.processID) }
+
+    /// Notices exits at once, and not at the next poll. Call it on SIGCHLD.
+    package func collectExits() {
+        for program in programs {
+            program.collect()
+        }
+    }
+
+    /// Returns true if a signal probably comes from the keyboard, so that the programs have received it, too.
+    package func isFromTerminal(_ signal: Int32) -> Bool {
+        inheritsStreams && [SIGINT, SIGQUIT].contains(signal) && terminalForegroundGroup() == getpgrp()
+    }
+
+    /// Sends a signal to the programs, but not to their children.
+    package func forward(_ signal: Int32) {
+        for id in processIDs.compactMap({ pid_t($0) }) {
+            ChildProcess.send(signal, to: id)
+        }
+    }
+
+    /// Terminates all programs and their children, and kills those that don't exit in time. Then calls `done`.
+    package func terminateAll(_ done: @escaping () -> Void) {
+        stopAll(with: SIGTERM, done)
+    }
+
+    /// Like `terminateAll`, with any signal.
+    package func stopAll(with signal: Int32, _ done: @escaping () -> Void) {
+        for program in programs {
+            program.send(signal)
+        }
+        waitForExit(until: loop.clock.now + Self.gracePeriod, done)
+    }
+
+    private func waitForExit(until deadline: Instant, _ done: @escaping () -> Void) {
+        if programs.contains(where: \.hasProcesses), loop.clock.now < deadline {
+            loop.schedule(after: .milliseconds(10)) { [self] in waitForExit(until: deadline, done) }
+            return
+        }
+
+        for program in programs.takeAll() {
+            program.kill()
+        }
+
+        done()
+    }
+
+    /// Wraps a closure so that any thread can call it. The closure runs on the simulation's thread.
+    func callback(_ onExit: @escaping (Int32, String) -> Void) -> @Sendable (Int32, String) -> Void {
+        nonisolated(unsafe) let onExit = onExit
+        return { [loop] status, output in loop.perform { onExit(status, output) } }
+    }
+
+    // MARK: Ports
+
+    /// The last port that was handed out. The system's ephemeral ports are above this range.
+    private static let lastPort = Locked(Int.random(in: 20_000..<30_000))
+
+    /// Returns the first of `count` consecutive free ports. Each call returns a different range.
+    static func freePorts(_ count: Int) -> Int {
+        lastPort { last in
+            var first = last + 1
+            for port in last + 1..<32_000 where port - first < count {
+                if !isFree(port) {
+                    first = port + 1
+                }
+            }
+
+            last = first + count < 32_000 ? first + count : 20_000
+            return first
+        }
+    }
+
+    private static func isFree(_ port: Int) -> Bool {
+        guard let address = SocketAddress(ip: "127.0.0.1", port: UInt16(port)),
+            let descriptor = try? Sockets.open(address.family, .stream)
+        else {
+            return false
+        }
+        defer { closeDescriptor(descriptor) }
+        return (try? Sockets.bind(descriptor, to: address)) != nil
+    }
+}
+
+/// Returns the process group that may read from our terminal; nil if we have no terminal.
+private func terminalForegroundGroup() -> pid_t? {
+    let terminal = open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC)
+    guard terminal >= 0 else { return nil }
+    defer { closeDescriptor(terminal) }
+    return tcgetpgrp(terminal)
+}
+
+/// A program and its children.
+///
+/// They have their own process group, unless they share our terminal: its input and Ctrl-C reach only one group.
+private final class RunningProgram: ReadinessHandler {
+    private let loop: EventLoop
+    private var onExit: ((Int32, String) -> Void)?
+    private var child: ChildProcess?
+    private var isOutputOpen = false
+    private var output: [UInt8] = []
+    private(set) var hasExited = false
+    /// The environment variable that identifies the program's children in our process group; nil if it has its own.
+    private var marker: String?
+
+    var hasProcesses: Bool { !hasExited || !members.isEmpty }
+    var isFinished: Bool { !isOutputOpen && !hasProcesses }
+
+    var processID: String? { hasExited ? nil : child.map { String($0.id) } }
+
+    private static let maxOutputSize = 64 << 10
+
+    init(on loop: EventLoop, _ onExit: @escaping (Int32, String) -> Void) {
+        self.loop = loop
+        self.onExit = onExit
+    }
+
+    func start(_ command: [String], _ environment: [String], inheritsStreams: Bool) {
+        do throws(IOError) {
+            if inheritsStreams {
+                marker = terminalForegroundGroup().map { _ in
+                    "FAKE_CONSUL_PROGRAM_\(UInt64.random(in: 0...UInt64.max))=1"
+                }
+                let variables = environment + [marker].compactMap { $0 }
+                child = try ChildProcess(inForeground: command, environment: variables, hasOwnGroup: marker == nil)
+            } else {
+                let child = try ChildProcess(command, environment: environment)
+                self.child = child
+                isOutputOpen = loop.watch(child.output, self)
+            }
+
+            poll(after: .milliseconds(1))
+        } catch {
+            output = Array(error.message.utf8)
+            loop.later { [self] in finish(127) }
+        }
+    }
+
+    private func poll(after delay: Duration) {
+        guard !hasExited else { return }
+
+        loop.schedule(after: delay) { [self] in
+            collect()
+            poll(after: min(delay * 2, .milliseconds(50)))
+        }
+    }
+
+    func collect() {
+        guard !hasExited, let status = child?.collectStatus() else { return }
+
+        // Children may keep the output open for longer.
+        read()
+        finish(status)
+    }
+
+    private func finish(_ status: Int32) {
+        hasExited = true
+        onExit.take()?(status, String(decoding: output, as: UTF8.self))
+    }
+
+    func ready(_ readiness: Readiness) {
+        read()
+    }
+
+    private func read() {
+        for _ in 0..<16 {
+            guard isOutputOpen, let bytes = child?.read(maxBytes: 16 << 10) else { return }
+            if bytes.isEmpty {
+                return closeOutput()
+            }
+            output = (output + bytes).suffix(Self.maxOutputSize)
+        }
+
+        // A program that prints continuously must not starve the simulation.
+        loop.later { [self] in read() }
+    }
+
+    private func closeOutput() {
+        guard isOutputOpen, let child else { return }
+        isOutputOpen = false
+        loop.close(child.output)
+    }
+
+    /// The running processes of the program. Only Linux lists them.
+    private var members: [pid_t] {
+        guard let child else { return [] }
+
+        let group = marker == nil ? child.id : getpgrp()
+        guard killpg(group, 0) == 0 else { return [] }
+
+        return ((try? Files.names(in: "/proc")) ?? []).compactMap { pid_t($0) }.filter { id in
+            // A zombie has no environment.
+            guard getpgid(id) == group, let bytes = try? Files.read("/proc/\(id)/environ") else { return false }
+            return marker.map { bytes.split(separator: 0).contains(ArraySlice($0.utf8)) } ?? !bytes.isEmpty
+        }
+    }
+
+    func send(_ signal: Int32) {
+        guard let child else { return }
+
+        for id in marker == nil ? [-child.id] : Set(members + (hasExited ? [] : [child.id])).sorted() {
+            ChildProcess.send(signal, to: id)
+        }
+    }
+
+    func kill() {
+        send(SIGKILL)
+        closeOutput()
+    }
+}
