@@ -6,8 +6,6 @@ package indirect enum ControlOperation: Sendable {
     case inject(Injection)
     /// Injects random faults with a schedule that a search has chosen.
     case injectSchedule(Injection, FaultSchedule)
-    /// Injects random faults as if they had started this long ago, to continue them after a reset.
-    case resumeSchedule(Injection, after: Duration)
     /// Ends one fault, with everything that it has created.
     case undo(FaultID)
     /// Ends all faults.
@@ -31,7 +29,7 @@ package indirect enum ControlOperation: Sendable {
 package struct ControlResult {
     /// The faults that were injected or undone.
     package var faults: [FaultState] = []
-    /// The entries that `injectSchedule` or `resumeSchedule` is going to play.
+    /// The entries that `injectSchedule` is going to play.
     package var entries: [FaultSchedule.Entry] = []
     /// The names of the servers that have started an election.
     var candidates: [String] = []
@@ -91,12 +89,6 @@ extension World {
         case .injectSchedule(let injection, let schedule):
             result.faults = [try inject(injection, playing: schedule)]
             result.entries = schedule.entries
-        case .resumeSchedule(let injection, let elapsed):
-            result.faults = [try inject(injection, after: elapsed)]
-            result.entries = (cluster.faults[result.faults[0].id]?.entries ?? []).compactMap { entry in
-                let rest = entry.at < elapsed ? entry.injection.remainder(after: elapsed - entry.at) : entry.injection
-                return rest.map { FaultSchedule.Entry(at: max(.zero, entry.at - elapsed), $0) }
-            }
         case .undo(let id):
             if let fault = cluster.faults[id], !fault.isPart {
                 result.faults = [cluster.state(of: fault)]
@@ -137,11 +129,10 @@ extension World {
 
     private func inject(
         _ injection: Injection,
-        after elapsed: Duration = .zero,
         playing schedule: FaultSchedule? = nil
     ) throws(FakeConsulError) -> FaultState {
         // A rejected fault doesn't use up an ID.
-        let state = try start(injection, as: FaultID(cluster.faults.lastNumber + 1), after: elapsed, playing: schedule)
+        let state = try start(injection, as: FaultID(cluster.faults.lastNumber + 1), playing: schedule)
         cluster.faults.lastNumber += 1
         return state
     }
@@ -150,21 +141,19 @@ extension World {
     ///
     /// - Parameters:
     ///   - isPart: true for a part of a named failure.
-    ///   - elapsed: the part of the lifetime that has already passed.
     ///   - schedule: the schedule of random faults; nil to draw it.
     @discardableResult
     func start(
         _ injection: Injection,
         as id: FaultID,
         isPart: Bool = false,
-        after elapsed: Duration = .zero,
         playing schedule: FaultSchedule? = nil
     ) throws(FakeConsulError) -> FaultState {
         guard cluster.faults.active.count < FaultTable.maxActiveFaults else {
             throw FakeConsulError("too many active faults (limit \(FaultTable.maxActiveFaults)): undo some first")
         }
 
-        var fault = ActiveFault(id: id, injection: injection, since: cluster.now - elapsed, isPart: isPart)
+        var fault = ActiveFault(id: id, injection: injection, since: cluster.now, isPart: isPart)
         let state: FaultState
         switch injection.fault {
         case .fail(let failure, let agent):
@@ -201,7 +190,7 @@ extension World {
         }
 
         if let lifetime = injection.lifetime, cluster.faults[id] != nil {
-            let expiry = cluster.schedule(after: lifetime - elapsed, owner: self) { $0.end(id) }
+            let expiry = cluster.schedule(after: lifetime, owner: self) { $0.end(id) }
             cluster.faults[id]?.expiry = expiry
         }
         return state
@@ -310,11 +299,6 @@ extension ControlOperation: BinaryCodable {
     fileprivate func validate() throws(FakeConsulError) {
         switch self {
         case .inject(let injection), .injectSchedule(let injection, _): try injection.validate()
-        case .resumeSchedule(let injection, let elapsed):
-            try injection.validate()
-            guard injection.fault.isSchedule, elapsed >= .zero, elapsed < injection.lifetime ?? .zero else {
-                throw FakeConsulError("only random faults that have not ended can be resumed")
-            }
         case .elect(let selector): _ = try AgentSelector(selector.description)
         case .addApplication(_, _, let restart): try restart.validate()
         case .undo, .heal, .addInstances, .exitApplication, .destroyMachines, .clearJournal, .beginRun: break
@@ -335,7 +319,6 @@ extension ControlOperation: BinaryCodable {
             let entries = schedule.entries
             writer.enumCase(8, injection.body, schedule.seed, entries.map(\.at), entries.map(\.injection.body))
         case .exitApplication(let name, let status, let reason): writer.enumCase(9, name, status, reason)
-        case .resumeSchedule(let injection, let elapsed): writer.enumCase(10, injection.body, elapsed)
         case .beginRun: writer.enumCase(11)
         }
     }
@@ -387,8 +370,6 @@ extension ControlOperation: BinaryCodable {
             self = .injectSchedule(try Self.injection(from: &reader), try Self.schedule(from: &reader))
         case 9:
             self = .exitApplication(try reader.value(), status: try reader.value(), reason: try reader.value())
-        case 10:
-            self = .resumeSchedule(try Self.injection(from: &reader), after: try reader.value())
         case 11:
             self = .beginRun
         case let kind:

@@ -47,16 +47,7 @@ extension World {
         let state = cluster.register(ActiveFault(id: fault.id, injection: seeded, since: fault.since))
         cluster.faults[fault.id]?.entries = schedule.entries
 
-        // A schedule that is resumed starts with the faults that would still be active.
-        let elapsed = cluster.now - fault.since
-        let past = schedule.entries.prefix { $0.at < elapsed }
-        for (index, entry) in past.enumerated() {
-            if let rest = entry.injection.remainder(after: elapsed - entry.at) {
-                startEntry(rest, at: index, of: fault.id)
-            }
-        }
-
-        play(schedule, from: past.count, as: fault.id)
+        play(schedule, from: 0, as: fault.id)
         return state
     }
 

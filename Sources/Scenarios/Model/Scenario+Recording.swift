@@ -291,7 +291,7 @@ private struct RecordedSteps {
             if let renamed = try? renamedInjection(injection.json) {
                 add(.fault(renamed.fault), at: time, named: name, for: renamed.lifetime)
             }
-        case .injectSchedule, .resumeSchedule:
+        case .injectSchedule:
             start = start ?? time - .seconds(1)
             for entry in result.entries {
                 guard let renamed = try? renamedInjection(entry.injection.json) else { continue }

@@ -84,7 +84,7 @@ enum SimAPI {
             switch operation {
             case .undo(let id) where result.faults.isEmpty: throw SimFaultEndpoint.unknown(id.description)
             case .inject, .undo: .json(result.faults[0])
-            case .heal, .beginRun, .injectSchedule, .resumeSchedule, .addInstances, .addApplication, .exitApplication,
+            case .heal, .beginRun, .injectSchedule, .addInstances, .addApplication, .exitApplication,
                 .destroyMachines:
                 .json(result.faults)
             case .elect: .json(["agents": result.candidates] as JSONMembers)
