@@ -89,10 +89,11 @@ extension World {
             var response = response
             response.headers[.contentLength] = String(max(0, response.body.count + by))
             cluster.effects.append(.hangUp(id, .respondAndClose, response))
-        case .reset(nil):
+        case .reset(let bytes?) where !response.body.isEmpty:
+            // A client would not notice a reset after the whole response.
+            cluster.effects.append(.hangUp(id, .resetWithin(afterBytes: min(bytes, response.body.count - 1)), response))
+        case .reset:
             cluster.effects.append(.hangUp(id, .reset, response))
-        case .reset(let bytes?):
-            cluster.effects.append(.hangUp(id, .resetWithin(afterBytes: bytes), response))
         case .emptyReply:
             cluster.effects.append(.hangUp(id, .emptyReply, response))
         case .garbage(let count):

@@ -46,7 +46,7 @@ public enum WireAction: Hashable, Sendable {
 
     /// Makes `Content-Length` too large by this number, or too small if it is negative. Then closes the connection.
     case wrongLength(by: Int)
-    /// Resets the connection before the response, or after a number of bytes of its body.
+    /// Resets the connection before the response, or after a number of bytes of its body, but before its end.
     case reset(afterBytes: Int? = nil)
     /// Closes the connection without a response.
     case emptyReply

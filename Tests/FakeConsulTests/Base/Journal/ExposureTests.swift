@@ -76,6 +76,17 @@ struct ExposureTests {
         expectEqual(testbed.journal.exposure.succeeded, policy == "allow" ? 1 : 0)
     }
 
+    @Test(arguments: ["/v1/kv/missing", "/v1/health/service/missing"])
+    func resetInBody_alsoFailsAShorterResponse(target: String) throws {
+        let testbed = try EmbeddedTestbed(simulation: .null, configuration: "", seed: 1)
+        try testbed.perform(.inject(Injection(.wire(WireRule("", .all, .reset(afterBytes: 10))))))
+        testbed.send("GET", target, by: "app", to: 0, within: .seconds(1)) { _ in }
+        testbed.advance(by: .seconds(1))
+
+        expectEqual(testbed.journal.exposure.errors, 1)
+        expectEqual(testbed.journal.exposure.succeeded, 0)
+    }
+
     @Test func wireRule_endsInDiagrams_afterItsLastRequest() throws {
         let testbed = try EmbeddedTestbed(simulation: .null, configuration: "", seed: 1)
         var rule = WireRule("", .all, .respondEarly())
