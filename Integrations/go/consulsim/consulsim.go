@@ -53,8 +53,8 @@ type Config struct {
 	Sequential bool
 	// AllowInconclusive accepts a test that lacks evidence, such as one without requests.
 	AllowInconclusive bool
-	// AllowRetryStorms accepts code that repeats a failing request 100 times without a delay.
-	AllowRetryStorms bool
+	// DisabledRules names the rules that the code may violate, such as "no back-off". See docs/reference/rules.md.
+	DisabledRules []string
 	// SimulatesTelemetry makes the agents collect logs and metrics, which takes longer.
 	SimulatesTelemetry bool
 

@@ -153,7 +153,7 @@ func TestRetryStorm(t *testing.T) {
 		t.Inject(fakeconsul.Crash("c1"))
 		for put("key", "") != nil {
 		}
-	}, "failed", "AllowRetryStorms")
+	}, "failed", `DisabledRules: []string{"no back-off"}`)
 }
 
 func TestFailureIsShrunkAndReproduced(t *testing.T) {

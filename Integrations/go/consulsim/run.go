@@ -58,7 +58,7 @@ type run struct {
 	checker     *checker
 	// exit reports an outcome, and ends the process.
 	exit func(outcome)
-	// recoveryTime holds the nanoseconds that RandomFaults has waited for half-open queries, which TimeLimit excludes.
+	// recoveryTime holds the nanoseconds that the test has waited for a recovery, which TimeLimit excludes.
 	recoveryTime atomic.Int64
 
 	// mu guards the other fields, and the state of processes and sockets. Only one goroutine runs at a time, and none
@@ -227,8 +227,6 @@ func (r *run) deliver() {
 			r.processes[e.Name].latest.terminate()
 		case "address":
 			r.agent(e.Name).Host = e.address().Addr()
-		case "retry_storm":
-			r.failLocked("retry storm", e.Message+" To accept that, set AllowRetryStorms.")
 		default:
 			r.network.handle(e)
 		}

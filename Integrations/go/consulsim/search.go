@@ -87,7 +87,8 @@ func search(t *testing.T, call callID, config Config) (result, error) {
 		"command":             command(t),
 		"advice":              advice,
 		"allow_inconclusive":  config.AllowInconclusive,
-		"allow_retry_storms":  config.AllowRetryStorms,
+		"disabled_rules":      config.DisabledRules,
+		"rules_option":        "DisabledRules: []string{%s}",
 		"simulates_telemetry": config.SimulatesTelemetry,
 	}, &first)
 	if c.err == nil {

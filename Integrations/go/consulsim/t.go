@@ -62,6 +62,8 @@ func (t *T) runBody(body func(*T)) {
 	defer t.cancel()
 
 	body(t)
+	for t.awaitRecovery(true) {
+	}
 	t.run.awaitCheck()
 
 	gaps, err := t.Gaps()
@@ -173,13 +175,19 @@ func (t *T) RandomFaults(duration time.Duration, options ...FaultOption) {
 		t.Fatalf("RandomFaults: %v", err)
 	}
 
+	t.awaitRecovery(false)
+	done()
+}
+
+// awaitRecovery waits as long as the simulator asks, after random faults or the body. It returns false if that is no time.
+func (t *T) awaitRecovery(isFinal bool) bool {
 	var recovery struct{ Duration time.Duration }
-	if err := t.run.change(object{"op": "recovery"}, &recovery); err != nil {
-		t.Fatalf("RandomFaults: %v", err)
+	if err := t.run.change(object{"op": "recovery", "final": isFinal}, &recovery); err != nil {
+		t.Fatalf("recovery: %v", err)
 	}
 	t.run.recoveryTime.Add(int64(recovery.Duration))
 	time.Sleep(recovery.Duration)
-	done()
+	return recovery.Duration > 0
 }
 
 // The methods of testing.TB

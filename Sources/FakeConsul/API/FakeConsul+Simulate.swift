@@ -17,7 +17,8 @@ extension FakeConsul {
     /// ```
     ///
     /// The body and all tasks that it starts run one at a time, in an order that the seed picks. Whenever all of them
-    /// wait, the clock moves to the next event. When the body returns, the remaining tasks are cancelled.
+    /// wait, the clock moves to the next event. When the body returns, the run continues until each ``ClientRule`` has
+    /// decided whether your code has recovered. Then the remaining tasks are cancelled.
     ///
     /// A task that leaves the simulation fails the run when it comes back, uses the simulation, or sleeps on a real
     /// clock. Not every such task can be noticed, so check with `eventually` that your code has done its work.
@@ -29,7 +30,7 @@ extension FakeConsul {
     /// - Parameters:
     ///   - timeLimit: the virtual time after which a body that hasn't returned fails.
     ///   - allowsInconclusive: true to return the report of a run that lacks evidence, instead of throwing.
-    ///   - allowsRetryStorms: true to accept code that repeats a failing request 100 times without a delay.
+    ///   - disabledRules: the names of the rules that the code may violate, such as `no back-off`.
     ///   - function: the test's name for the command that reproduces a failed run, unless the simulation knows it.
     ///   - fileID: the caller's file, for error messages.
     ///   - line: the caller's line, for error messages.
@@ -42,7 +43,7 @@ extension FakeConsul {
     public func simulate(
         timeLimit: Duration = .seconds(3600),
         allowsInconclusive: Bool = false,
-        allowsRetryStorms: Bool = false,
+        disabledRules: [String] = [],
         function: String = #function,
         fileID: StaticString = #fileID,
         line: UInt = #line,
@@ -60,11 +61,11 @@ extension FakeConsul {
         }
 
         let callSite = CallSite(fileID, line)
+        let disabledRules = try ClientRule.named(disabledRules, field: "disabledRules")
         let body: @Sendable (Simulation) async throws -> Void = { sim in
-            if !allowsRetryStorms {
-                sim.run.detectRetryStorms()
-            }
+            sim.run.log.rules.disabledRules = disabledRules
             try await body(sim)
+            try await sim.awaitRecovery()
         }
 
         options.seedRun?.beginSimulation()
@@ -100,7 +101,7 @@ extension FakeConsul {
     /// Starts a cluster, runs your own code inside it, and stops it.
     ///
     /// The run is the same as with
-    /// ``simulate(timeLimit:allowsInconclusive:allowsRetryStorms:function:fileID:line:_:)``. Without the
+    /// ``simulate(timeLimit:allowsInconclusive:disabledRules:function:fileID:line:_:)``. Without the
     /// trait, a failed `#expect` doesn't end the run and isn't shrunk, so use `always` and `eventually`.
     ///
     /// - Returns: the summary of the run.
@@ -110,7 +111,7 @@ extension FakeConsul {
         _ options: Options,
         timeLimit: Duration = .seconds(3600),
         allowsInconclusive: Bool = false,
-        allowsRetryStorms: Bool = false,
+        disabledRules: [String] = [],
         function: String = #function,
         fileID: StaticString = #fileID,
         line: UInt = #line,
@@ -122,7 +123,7 @@ extension FakeConsul {
             try await $0.simulate(
                 timeLimit: timeLimit,
                 allowsInconclusive: allowsInconclusive,
-                allowsRetryStorms: allowsRetryStorms,
+                disabledRules: disabledRules,
                 fileID: fileID,
                 line: line,
                 body

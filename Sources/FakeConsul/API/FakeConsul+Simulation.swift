@@ -2,7 +2,7 @@
 
 extension FakeConsul {
     /// The inside of a simulation, as the body of
-    /// ``FakeConsul/simulate(timeLimit:allowsInconclusive:allowsRetryStorms:function:fileID:line:_:)`` sees it.
+    /// ``FakeConsul/simulate(timeLimit:allowsInconclusive:disabledRules:function:fileID:line:_:)`` sees it.
     ///
     /// All tasks of a simulation share one thread, and alternate only where they suspend. The closures that you pass to
     /// it therefore don't have to be `Sendable`, and can share the body's variables.

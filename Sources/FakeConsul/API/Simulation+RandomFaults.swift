@@ -50,6 +50,13 @@ extension FakeConsul.Simulation {
         }
     }
 
+    func awaitRecovery() async throws {
+        while run.scheduler.isCurrent, run.isRunning, let time = run.log.continueRecovery() {
+            run.timeLimit += time
+            try await clock.sleep(for: time)
+        }
+    }
+
     private func undo(_ schedule: FaultID) async {
         // After a failure, the cluster keeps the state that the test may want to inspect.
         if run.isRunning {

@@ -389,6 +389,8 @@ package final class World {
         let isFrozen = cluster.journal.open(id).map { cluster.links[MachineID($0.agent)] == .frozen } ?? false
         if !willRespond || isFrozen {
             cluster.journal.recordEnd(id, .hangUp, now: cluster.now)
+        } else {
+            cluster.journal.reportHangUp(id, now: cluster.now)
         }
 
         return willRespond

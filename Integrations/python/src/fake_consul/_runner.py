@@ -66,7 +66,7 @@ def simulate(
     allow_outside: Sequence[str] = (),
     time_limit: float = 3600,
     allow_inconclusive: bool = False,
-    allow_retry_storms: bool = False,
+    disabled_rules: Sequence[str] = (),
     simulates_telemetry: bool = False,
     parallel: bool = True,
     _framework: Framework | None = None,
@@ -85,7 +85,7 @@ def simulate(
       path of a Unix socket. The runs share them, so they take place one at a time.
     - `time_limit`: the virtual seconds after which a body that hasn't returned fails.
     - `allow_inconclusive`: accepts a test that lacks evidence, such as one without requests.
-    - `allow_retry_storms`: accepts code that repeats a failing request 100 times without a delay.
+    - `disabled_rules`: the rules that the code may violate, such as `["no back-off"]`.
     - `simulates_telemetry`: makes the agents collect logs and metrics, which takes longer.
     - `parallel`: false to perform one run at a time, for runs that share a file or a database.
 
@@ -105,6 +105,8 @@ def simulate(
         raise TypeError(f"seeds must be a collection, such as range({seeds}) or [{seeds}].")
     if isinstance(regressions, str):
         raise TypeError("regressions must be a list of schedules, so put it in [ ].")
+    if isinstance(disabled_rules, str):
+        raise TypeError("disabled_rules must be a list of names, so put it in [ ].")
     if not isinstance(hosts or {}, Mapping):
         raise TypeError('hosts must be a dictionary, such as {"consul": "localhost"}.')
     if not 0 < time_limit <= _MAX_TIME_LIMIT:
@@ -125,7 +127,7 @@ def simulate(
         command=(f"PYTHONHASHSEED={hash_seed} " if hash_seed.isdigit() else "") + framework.command,
         advice=_ADVICE,
         allow_inconclusive=allow_inconclusive,
-        allow_retry_storms=allow_retry_storms,
+        disabled_rules=list(disabled_rules),
         simulates_telemetry=simulates_telemetry,
     )
     allowlist = Allowlist(allow_outside, hosts or {})

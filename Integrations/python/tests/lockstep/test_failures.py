@@ -250,7 +250,7 @@ def test_a_retry_loop_without_a_delay_fails():
                 sock.connect_ex(("localhost", 8500))
 
     assert "retried 100 times" in report(body)
-    simulate(body, allow_retry_storms=True, allow_inconclusive=True)
+    simulate(body, disabled_rules=["no back-off"], allow_inconclusive=True)
 
 
 async def get(url):

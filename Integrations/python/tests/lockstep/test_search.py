@@ -63,7 +63,7 @@ def test_a_parked_watch_needs_a_timeout():
         simulate(partial(body, timeout=None), seeds=range(5))
 
 
-@pytest.mark.consul_simulation(allow_retry_storms=True)
+@pytest.mark.consul_simulation(disabled_rules=["no back-off"])
 @pytest.mark.parametrize(
     "inject", [lambda faults: faults.crash("c1"), lambda faults: faults.wire(actions.reset())]
 )

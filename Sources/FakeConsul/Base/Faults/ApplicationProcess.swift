@@ -2,6 +2,19 @@
 
 /// A process of the code under test, on the machine of an agent. The core decides when it runs, and a driver runs it.
 package struct ApplicationProcess: Equatable, Sendable {
+    struct Exit: Equatable {
+        let status: Int
+        /// One line, optionally followed by a traceback.
+        var reason = ""
+
+        var summary: String {
+            let line = reason.prefix(200).prefix { !$0.isNewline }
+            return "exits with status \(status)" + (line.isEmpty ? "" : ": \(line)")
+        }
+
+        var details: String { String(reason.drop { !$0.isNewline }) }
+    }
+
     /// The number of the first process. Agents and service instances have lower ones.
     static let first = 1 << 21
     static let maxCount = 1_000
@@ -19,7 +32,7 @@ package struct ApplicationProcess: Equatable, Sendable {
     package var incarnation = 0
     var restart = RestartPolicy.never
     /// How the process has exited by itself. Nil once it has started again, or a fault keeps it down.
-    var exitSummary: String?
+    var exit: Exit?
     /// True if the driver can deliver SIGTERM. Otherwise, a graceful restart kills the process.
     var receivesSignals = false
     /// True from SIGTERM until the process is dead.
@@ -49,8 +62,8 @@ struct ApplicationProcesses {
         return number
     }
 
-    mutating func setExitSummary(_ summary: String?, of number: Int) {
-        all[number - ApplicationProcess.first].exitSummary = summary
+    mutating func setExit(_ exit: ApplicationProcess.Exit?, of number: Int) {
+        all[number - ApplicationProcess.first].exit = exit
     }
 
     mutating func enableSignals(of name: String) {

@@ -32,6 +32,12 @@ final class Journal {
     var outcomeObservers: [(JournalRecord) -> Void] = []
     /// Called once, when the next such request starts. It must not use the journal.
     var onNextRequest: (() -> Void)?
+    /// Called when such a request has started, before its receiver handles it. A DNS query has no `Request`.
+    var onStart: ((JournalRecord, Request?) -> Void)?
+    /// Called when a client stops waiting for a request that will still get a response.
+    var onHangUp: ((JournalRecord) -> Void)?
+    /// Called when the port of an agent or an instance closes or reopens.
+    var onPortChange: ((_ receiver: Int) -> Void)?
 
     static let defaultCapacity = 10_000
     static let maxCapacity = 1_000_000
@@ -49,7 +55,7 @@ final class Journal {
             coverage.recordSocketClient(of: agent)
         }
 
-        add(id, isOwn: isOwn, isSimulated: request.isSimulated, now: now) { number in
+        add(id, request, isOwn: isOwn, isSimulated: request.isSimulated, now: now) { number in
             JournalRecord(
                 number: number,
                 at: now,
@@ -197,6 +203,9 @@ final class Journal {
     }
 
     func recordPort(of agent: Int, isClosed: Bool, now: Instant) {
+        if isClosed != (coverage.closingTime(of: agent) != nil) {
+            onPortChange?(agent)
+        }
         coverage.recordPort(of: agent, isClosed: isClosed, now: now)
     }
 
@@ -207,6 +216,7 @@ final class Journal {
 
     private func add(
         _ id: RequestID,
+        _ request: Request? = nil,
         isOwn: Bool = false,
         isSimulated: Bool,
         now: Instant,
@@ -221,6 +231,9 @@ final class Journal {
             record.isAffected = stalled.isAffected
             records[position(of: stalled.number)] = record
             open[id] = stalled.number
+            if record.isUnderTest {
+                onStart?(record, request)
+            }
             return
         }
 
@@ -231,6 +244,7 @@ final class Journal {
         if record.isUnderTest {
             exposure.requestStarted(&record)
             onNextRequest.take()?()
+            onStart?(record, request)
         }
         if record.endedAt != nil {
             countOutcome(of: &record)
@@ -305,6 +319,15 @@ final class Journal {
             record.blockedFor = now - parkedAt
             record.wakeReason = wakeReason
         }
+    }
+
+    /// Tells `onHangUp` how a request has ended for its client. The record stays open.
+    func reportHangUp(_ id: RequestID, now: Instant) {
+        guard let onHangUp, var record = open(id) else { return }
+
+        record.endedAt = now
+        record.wakeReason = .hangUp
+        onHangUp(record)
     }
 
     /// Records how long an agent has held the request. If several agents hold it in turn, the longest time counts.

@@ -19,8 +19,7 @@ final class LockstepRun {
     private var events: [JSONValue] = []
     /// True from a read of the cluster's state until its next change.
     private var isWatched = false
-    /// A failure that the simulator has found. It counts even if the other process ignores the event.
-    private var ownFailure: SimulationFailure?
+    private let rulesOption: String
 
     private var cluster: Cluster { driver.world.cluster }
 
@@ -30,11 +29,13 @@ final class LockstepRun {
     /// The latest deadline of a step, in nanoseconds: ten years.
     private static let maxTime = 315_360_000_000_000_000
 
-    init(_ configuration: AgentConfiguration, _ assignment: SeedSearch.Run) {
+    init(_ configuration: AgentConfiguration, _ assignment: SeedSearch.Run, of test: LockstepTest) {
         self.assignment = assignment
+        rulesOption = test.rulesOption
         let seed = assignment.settings.schedule.seed
         driver = EmbeddedWorld(WorldPlan(configuration, seed: seed), now: .simulationStart, keepsHistory: false)
         log = RunLog(on: driver, assignment.settings)
+        log.rules.disabledRules = test.disabledRules
         network = ClientNetwork(on: driver, hasLatency: true)
         network.retries = log.retries
         network.startDNS()
@@ -42,7 +43,7 @@ final class LockstepRun {
         probes = VirtualProbes(on: network, evidence: log.evidence, cure: cure)
         network.http.onRequest = { [world = driver.world, evidence = log.evidence] request in
             if world.lacksTelemetry(for: request) {
-                evidence.openGap("\(request.rawPath) has no data without the option simulates_telemetry")
+                evidence.recordLimitation("\(request.rawPath) has no data without the option simulates_telemetry")
             }
         }
 
@@ -148,6 +149,9 @@ final class LockstepRun {
         let process = action.process.flatMap(cluster.applications.named)
         let owner = VirtualSocket.Owner(agent: process?.agent, sender: process?.sender)
         log.recordRequest("\(action.kind.rawValue) \(number) \(action.address.text)", body: action.bytes)
+        if let process, action.opensSocket {
+            log.rules.client(ofProcess: process.name).usesNetwork = true
+        }
 
         switch action.kind {
         case .connect where process?.state == .dead, .listen where process?.state == .dead:
@@ -311,13 +315,6 @@ final class LockstepRun {
         return [:]
     }
 
-    func detectRetryStorms() {
-        log.onRetryStorm = { [weak self] failure in
-            self?.ownFailure = failure
-            self?.emit("retry_storm", ["message": failure.message])
-        }
-    }
-
     func note(_ fields: inout StrictObject) throws(FakeConsulError) -> JSONMembers {
         let text = try fields.requiredText("text", upTo: .max)
         let process = try fields.text("process")
@@ -338,8 +335,14 @@ final class LockstepRun {
         return ["id": playback.id.description]
     }
 
-    /// The time for which the test must still wait after its random faults.
-    var recoveryTime: Duration { driver.world.timeUntilHalfOpenQueriesAreOverdue }
+    /// Returns the time for which the test must still wait after its random faults, or after its body.
+    func recovery(_ fields: inout StrictObject) throws(FakeConsulError) -> JSONMembers {
+        let isFinal = try fields.bool("final") ?? false
+        try fields.finish()
+
+        let time = isFinal ? log.continueRecovery() ?? .zero : driver.world.timeUntilHalfOpenQueriesAreOverdue
+        return ["duration": Int(time.nanoseconds)]
+    }
 
     /// Handles a request to the control API, unless it would move the clock or wait.
     func control(_ fields: inout StrictObject) throws(FakeConsulError) -> JSONMembers {
@@ -402,7 +405,7 @@ final class LockstepRun {
 
     /// Ends the run with the other process's observations.
     func end(_ fields: inout StrictObject) throws(FakeConsulError) -> SimulationOutcome {
-        var failure = ownFailure
+        var failure: SimulationFailure?
         if var object = try fields.object("failure") {
             let identity = try object.text("identity")
             let message = try object.requiredText("message", upTo: .max)
@@ -435,7 +438,7 @@ final class LockstepRun {
         defer { close() }
 
         var outcome = log.finish()
-        outcome.failure = failure
+        outcome.conclude(with: failure, disablingRulesBy: rulesOption)
         return outcome
     }
 

@@ -106,8 +106,7 @@ package final class LockstepServer {
         case (.randomFaults, (_, let run)?):
             return try run.playRandomFaults(&fields)
         case (.recovery, (_, let run)?):
-            try fields.finish()
-            return ["duration": Int(run.recoveryTime.nanoseconds)]
+            return try run.recovery(&fields)
         case (.control, (_, let run)?):
             return try run.control(&fields)
         case (.host, (_, let run)?):
@@ -148,10 +147,7 @@ package final class LockstepServer {
         guard let assignment else { return ["trace": trace, "progress": progress] }
 
         configuration.isObserved = test.simulatesTelemetry
-        let run = LockstepRun(configuration, assignment)
-        if !test.allowsRetryStorms {
-            run.detectRetryStorms()
-        }
+        let run = LockstepRun(configuration, assignment, of: test)
         current = ((test, assignment), run)
         return ["trace": trace, "progress": progress, "run": run.description]
     }

@@ -4,7 +4,9 @@
 final class LockstepTest: Sendable {
     let search: SharedSearch
     let simulatesTelemetry: Bool
-    let allowsRetryStorms: Bool
+    let disabledRules: Set<ClientRule>
+    /// The code that disables a rule in the test's language.
+    let rulesOption: String
 
     private let test: Diagnosis.Test
     /// Every connection gets the result, but the reports are written once.
@@ -26,7 +28,8 @@ final class LockstepTest: Sendable {
         options.remembered = fields.take("remembered").flatMap { try? RememberedFailure($0) }
 
         simulatesTelemetry = try fields.bool("simulates_telemetry") ?? false
-        allowsRetryStorms = try fields.bool("allow_retry_storms") ?? false
+        disabledRules = try ClientRule.named(fields.texts("disabled_rules", upTo: 1_000) ?? [], field: "disabled_rules")
+        rulesOption = try fields.text("rules_option") ?? "disabled_rules=[%s]"
         test = Diagnosis.Test(
             name: try fields.requiredText("name"),
             command: try fields.requiredText("command"),

@@ -59,7 +59,7 @@ final class VirtualProbes {
     /// Cancels all probes. Any gap makes the run inconclusive.
     func close() {
         for gap in gaps {
-            evidence?.openGap(gap)
+            evidence?.recordLimitation(gap)
         }
 
         running.keys.sorted { $0.number < $1.number }.forEach(cancel)

@@ -175,7 +175,12 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     }
 
     private func lifetimeEnded(_ id: Int) {
-        lifetimes[id] = nil
+        // For the rules, a process without tasks has exited.
+        if let process = lifetimes.removeValue(forKey: id)?.process, process.state == .running, isRunning,
+            !lifetimes.values.contains(where: { $0.process === process })
+        {
+            log.rules.stop(log.rules.client(ofProcess: process.sender.process), by: .init(status: 0), restarts: false)
+        }
         scheduleSlice()
     }
 
@@ -212,7 +217,9 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
             scheduler.capturesUnstructuredTasks
             ? "a task of unknown origin ran: start it with Task { }, inside the body"
             : "the Swift runtime's enqueue hook doesn't work, is turned off, or another library has replaced it"
-        evidence.openGap("the process \(GoQuote.quote(process.name)) may have worked while stopped, because \(cause)")
+        evidence.recordLimitation(
+            "the process \(GoQuote.quote(process.name)) may have worked while stopped, because \(cause)"
+        )
     }
 
     private func nextID() -> Int {
@@ -296,13 +303,6 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     private var isComplete: Bool {
         guard let bodyReturnedAt, !evidence.awaitsFinalEvaluation else { return false }
         return tolerances.allSatisfy { $0.falseSince ?? .latest > bodyReturnedAt }
-    }
-
-    func detectRetryStorms() {
-        log.onRetryStorm = { [weak self, loop] storm in
-            let message = storm.message + " To accept that, pass allowsRetryStorms: true to simulate."
-            loop.perform { [self] in self?.fail(SimulationFailure(kind: storm.kind, message: message)) }
-        }
     }
 
     private func checkInvariants() {
@@ -556,8 +556,8 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         let resumedOutside = scheduler.hasForeignJob { $0 } ? SimulationFailure.resumedOutside(tasksOutside) : nil
         let cancellation = self.failure?.isCancellation == true ? self.failure : nil
         let failure = failure?.mentioning(unfinished: lateFailure == nil ? lifetimeNames : [])
-        outcome.failure =
-            cancellation ?? escape { $0 } ?? resumedOutside ?? failure?.followed(by: lateFailure) ?? lateFailure
+        let own = cancellation ?? escape { $0 } ?? resumedOutside ?? failure?.followed(by: lateFailure) ?? lateFailure
+        outcome.conclude(with: own, disablingRulesBy: "disabledRules: [%s]")
         if !scheduler.capturesUnstructuredTasks {
             outcome.failure = outcome.failure?.explainingUncapturedTasks
         }

@@ -34,10 +34,8 @@ extension Cluster {
             throw FakeConsulError("no process \(GoQuote.quote(name)) is running")
         }
 
-        let detail = reason.prefix(200).prefix { !$0.isNewline }
-        let summary = "exits with status \(status)" + (detail.isEmpty ? "" : ": \(detail)")
         if !process.isTerminating || status != ApplicationProcess.terminatedStatus {
-            applications.setExitSummary(summary, of: process.number)
+            applications.setExit(.init(status: status, reason: String(reason.prefix(4_000))), of: process.number)
         }
 
         if !process.isTerminating, process.restart.restarts(afterStatus: status) {
@@ -64,11 +62,11 @@ extension Cluster {
     func applyFaults(toApplication number: Int) {
         if faults.state(of: number).isDown {
             // A machine that boots also starts the processes that had exited.
-            applications.setExitSummary(nil, of: number)
+            applications.setExit(nil, of: number)
             changeApplication(number, to: .dead)
         } else if faults.restarts[number] != nil, applications[number]?.isTerminating == false {
             completeRestartIfOverdue(of: number)
-        } else if applications[number]?.exitSummary == nil {
+        } else if applications[number]?.exit == nil {
             runApplication(number)
         }
     }
@@ -76,7 +74,7 @@ extension Cluster {
     /// Starts a process unless it is alive, and freezes or resumes it as its faults demand.
     func runApplication(_ number: Int) {
         if applications[number]?.state == .dead {
-            applications.setExitSummary(nil, of: number)
+            applications.setExit(nil, of: number)
             changeApplication(number, to: .running)
         }
         changeApplication(number, to: faults.state(of: number).isFrozen ? .frozen : .running)

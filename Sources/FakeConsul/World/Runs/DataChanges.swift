@@ -110,21 +110,25 @@ struct DataChanges {
 
         let before = states(in: old.catalog)
         let after = states(in: new.catalog)
-        return Set(before.keys).union(after.keys).filter { before[$0] != after[$0] }.sorted(by: >).map { name in
-            let text = "\(name) is \(after[name] ?? "deregistered")"
-            return Change(kind: text, text: text, relevance: .error)
+        return Set(before.keys).union(after.keys).filter { before[$0]?.status != after[$0]?.status }.sorted(by: >).map {
+            name in
+            let text = "\(name) is \(after[name]?.status ?? "deregistered")"
+            return Change(kind: text, text: text + (after[name]?.output ?? ""), relevance: .error)
         }
     }
 
     /// Returns the state of each service and check that the entry may have changed.
-    private func states(in catalog: Catalog) -> [String: String] {
-        var states: [String: String] = [:]
+    private func states(in catalog: Catalog) -> [String: (status: String, output: String)] {
+        var states: [String: (status: String, output: String)] = [:]
         func add(_ services: [Stored<ServiceRecord>?], _ checks: [Stored<HealthCheck>?], on node: String) {
             for case let record? in services where record.value.service.name != "consul" {
-                states["service \(record.value.service.id) on \(node)"] = "registered"
+                states["service \(record.value.service.id) on \(node)"] = ("registered", "")
             }
             for case let check? in checks {
-                states["check \(check.value.id) on \(node)"] = check.value.status.name
+                let isExplained =
+                    check.value.status == .critical && !check.value.type.isEmpty && !check.value.output.isEmpty
+                let output = isExplained ? ": " + check.value.output.shortenedInTheMiddle(to: 140) : ""
+                states["check \(check.value.id) on \(node)"] = (check.value.status.name, output)
             }
         }
 

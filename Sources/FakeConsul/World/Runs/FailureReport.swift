@@ -17,11 +17,12 @@ struct FailureReport {
     var faultCount: Int?
     var details: Details?
     var isShrinkingIncomplete = false
+    var remarks: [String] = []
 
     private static let maxHTMLRows = 1_000
 
     var text: String {
-        var lines = ["\(name) failed after \(RunTimeline.format(run.duration)): \(run.verdict.reason)"]
+        var lines = ["\(name) failed after \(RunTimeline.format(run.duration)): \(run.verdict.reason)"] + remarks
 
         if let faultCount, faultCount > run.faults.count {
             let heading = "Faults that cause it (\(run.faults.count) of \(faultCount)):"

@@ -33,7 +33,8 @@ package struct RunFaults: Sendable {
             seed: schedule.seed,
             faults: periods.isEmpty ? nil : faults,
             omittedSteps: omitted,
-            maxRetries: schedule.maxRetries
+            maxRetries: schedule.maxRetries,
+            ongoingID: schedule.ongoingID
         )
     }
 }

@@ -6,14 +6,14 @@ package final class RunLog {
     package let faults: FaultLog
     let retries: RetryStormDetector
     let commits: CommitTracker
+    let rules: RuleChecker
 
     private let driver: any WorldDriver
     private let settings: RunSettings
     private let start: Instant
     private var requestHash = FNV1a()
-    /// Called if the code retries without a delay. It must not change the world.
-    var onRetryStorm: ((SimulationFailure) -> Void)?
-
+    /// What the clients were doing when the body returned; nil until then.
+    private var ongoingIDs: Set<String>?
     private var cluster: Cluster { driver.world.cluster }
     private var elapsed: Duration { cluster.now - start }
 
@@ -25,6 +25,9 @@ package final class RunLog {
         start = driver.world.cluster.now
         evidence = SimulationEvidence(driver.world.cluster)
         commits = CommitTracker(driver.world.cluster)
+        rules = RuleChecker(on: driver, commits: commits)
+        rules.idsWithoutFaults = settings.ongoingIDs
+        rules.reproducedID = settings.schedule.ongoingID
         if settings.recordsTimeline {
             driver.world.history.enable(in: driver.world.cluster)
             driver.world.recordTimeline(listsInProcessClients: true)
@@ -34,7 +37,7 @@ package final class RunLog {
         cluster.journal.hasAllRefusals = true
         cluster.journal.outcomeObservers.append { [weak self] record in
             if let self, retries.count(record) {
-                onRetryStorm?(
+                rules.report(
                     .retryStorm(of: retries.maxRetries, endingWith: record, at: cluster.name(of: record.agent))
                 )
             }
@@ -74,6 +77,8 @@ package final class RunLog {
             }
         }
 
+        rules.expectsAllToStart = true
+
         // A body that doesn't await its faults ends at once, and must not pass because one of them came first.
         let goal = evidence.declareSchedule()
         driver.after(min(.seconds(1), (injection.lifetime ?? .zero) / 2)) { [weak self] in self?.evidence.reach(goal) }
@@ -81,17 +86,32 @@ package final class RunLog {
         return playback
     }
 
-    /// Returns the outcome of the run up to now, unless it has failed.
+    /// Returns how long the run must continue after its body; nil once the rules have decided.
+    func continueRecovery() -> Duration? {
+        let isFirst = ongoingIDs == nil
+        ongoingIDs = ongoingIDs ?? (settings.recordsProfile && settings.ongoingIDs == nil ? rules.ongoingIDs : [])
+
+        let time = rules.continueRecovery()
+        if isFirst, time != nil {
+            note("returns, and the rules wait for the recovery", from: nil)
+        }
+        return time
+    }
+
+    /// Returns the outcome of the run up to now. The caller must `conclude` it.
     func finish() -> SimulationOutcome {
         var hash = requestHash
         hash.add(cluster.trace.hash.utf8)
+        let findings = rules.findings()
+        let idle = findings.filter { $0.rule == .neverStarts && $0.severity == .violation }
+        idle.map(\.text).forEach(evidence.recordLimitation)
         for gap in faults.gaps {
             evidence.openGap(gap)
         }
 
         let injected = faults.finish()
         var (summary, observed, gaps) = evidence.finish(in: driver.world, hasAllFaults: !settings.isSupplied)
-        summary.warnings += faults.warnings
+        summary.warnings += faults.warnings + findings.filter { $0.severity != .violation }.map(\.text).unique
 
         // A missed condition is no failure, because another seed may reach it.
         let reasons =
@@ -109,7 +129,11 @@ package final class RunLog {
             evidence: observed,
             gaps: gaps,
             details: driver.world.timeline?.details(with: driver.world.history),
-            faults: injected
+            faults: injected,
+            violations: findings.filter { $0.severity == .violation && $0.rule != .neverStarts },
+            ongoingIDs: ongoingIDs ?? [],
+            hasInvariants: evidence.hasInvariants,
+            limitations: evidence.limitations
         )
     }
 }
@@ -121,4 +145,10 @@ extension World {
     }
 
     private static let telemetryPaths = ["metrics", "metrics/stream", "monitor"].map { Array("/v1/agent/\($0)".utf8) }
+}
+
+extension RuleFinding {
+    fileprivate var text: String {
+        "the rule \(GoQuote.quote(rule.name)) \(severity == .notChecked ? "was not checked:" : "found that") \(message)"
+    }
 }

@@ -9,6 +9,8 @@ package struct RunSchedule: Hashable, Sendable {
     var omittedSteps: [Int] = []
     /// The number of failures in a row that count as a retry storm; nil for the default.
     var maxRetries: Int?
+    /// The obligation that the run has left unmet, if it takes the run without faults to know that it is one.
+    var ongoingID: String?
 
     private static let maxFaults = 100_000
 
@@ -24,6 +26,9 @@ package struct RunSchedule: Hashable, Sendable {
         if let maxRetries {
             members.append(("max_retries", maxRetries.document))
         }
+        if let ongoingID {
+            members.append(("ongoing", .string(ongoingID)))
+        }
 
         // Without single quotes, the same text fits between those of a shell and of Python.
         let parts = JSONValue.object(members).orderedJSON.split(separator: "'", omittingEmptySubsequences: false)
@@ -31,7 +36,7 @@ package struct RunSchedule: Hashable, Sendable {
     }
 
     /// True if the seed alone reproduces the run.
-    package var isOnlySeed: Bool { faults == nil && omittedSteps.isEmpty && maxRetries == nil }
+    package var isOnlySeed: Bool { faults == nil && omittedSteps.isEmpty && maxRetries == nil && ongoingID == nil }
 
     /// The variable to put in front of a test's command.
     package var assignment: String { isOnlySeed ? "FAKE_CONSUL_SEED=\(seed)" : "FAKE_CONSUL_SCHEDULE='\(text)'" }
@@ -61,6 +66,7 @@ extension RunSchedule {
             omittedSteps.append(number)
         }
         maxRetries = try fields.integer("max_retries", in: RetryStormDetector.limits)
+        ongoingID = try fields.text("ongoing")
         try fields.finish()
     }
 }

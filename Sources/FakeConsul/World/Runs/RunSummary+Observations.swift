@@ -7,10 +7,10 @@ extension RunSummary {
             elections += 1
         case .process(let number, .frozen) where number >= ApplicationProcess.first:
             processFreezes += 1
-        case .process(let number, .dead) where cluster.applications[number]?.exitSummary != nil:
+        case .process(let number, .dead) where cluster.applications[number]?.exit != nil:
             processExits += 1
-            if let exit = cluster.applications[number]?.exitSummary, !exit.hasSuffix("status 0") {
-                firstFailedExit = firstFailedExit ?? "\(cluster.name(of: number)) \(exit)"
+            if let exit = cluster.applications[number]?.exit, exit.status != 0 {
+                firstFailedExit = firstFailedExit ?? "\(cluster.name(of: number)) \(exit.summary)"
             }
         case .process(let number, .dead) where number >= ApplicationProcess.first:
             processKills += 1

@@ -53,6 +53,7 @@ package final class SimulationEvidence {
     var asyncConditionCount = 0
     private var openGaps: [Int: String] = [:]
     private var lastGap = 0
+    private(set) var limitations: [String] = []
     private var scheduleCount = 0
     private var invariants: [(name: String, since: Instant)] = []
     /// True if a scenario injects faults, which must then affect the code under test.
@@ -65,6 +66,7 @@ package final class SimulationEvidence {
         cluster.addObserver { [weak self] in self?.summary.count($1, in: $0) }
     }
 
+    var hasInvariants: Bool { !invariants.isEmpty }
     var awaitsFinalEvaluation: Bool { asyncConditionCount > 0 || asyncInvariants.contains { !$0.hasFinalEvaluation } }
 
     func addInvariant(_ name: String, at now: Instant) {
@@ -88,6 +90,14 @@ package final class SimulationEvidence {
         lastGap += 1
         openGaps[lastGap] = reason
         return lastGap
+    }
+
+    /// Opens a gap for something that the run could not simulate. The report of a failure lists it too.
+    func recordLimitation(_ reason: String) {
+        if !limitations.contains(reason) {
+            limitations.append(reason)
+            openGap(reason)
+        }
     }
 
     func closeGap(_ number: Int) {

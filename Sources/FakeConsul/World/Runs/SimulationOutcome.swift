@@ -11,6 +11,12 @@ package struct SimulationOutcome: Sendable {
     /// Nil unless the run has recorded its timeline.
     let details: FailureReport.Details?
     var faults: RunFaults
+    var violations: [RuleFinding] = []
+    /// What the clients were still doing at the end of a run without faults.
+    var ongoingIDs: Set<String> = []
+    var hasInvariants = false
+    /// The gaps that may explain a failure, unlike those that a failure causes.
+    var limitations: [String] = []
     /// True for a run of a command, which is slow and has no trace that could repeat.
     var isInRealTime = false
     /// Nil if the run has passed or is inconclusive.
@@ -24,6 +30,32 @@ package struct SimulationOutcome: Sendable {
 }
 
 extension SimulationOutcome {
+    /// Sets the failure. That of the test itself takes precedence over the rules.
+    ///
+    /// - Parameter option: the code that disables a rule, with `%s` for its quoted name.
+    mutating func conclude(with own: SimulationFailure?, disablingRulesBy option: String) {
+        guard own == nil, let first = violations.first else { return failure = own }
+
+        let name = GoQuote.quote(first.rule.name)
+        let code = option.cut(at: "%s").map { $0 + name + $1 } ?? option
+        let lines = [
+            "the rule \(name) was violated: \(first.message)", first.rule.reason, first.rule.advice,
+            "To accept this, set \(code)",
+        ]
+        failure = SimulationFailure(kind: .rule(first.rule), message: lines.joined(separator: "\n  "))
+        faults.schedule.ongoingID = first.ongoingID
+    }
+
+    /// The lines for a report about the run's other violations, and what it has not simulated.
+    var remarks: [String] {
+        let others = violations.map(\.rule).unique.filter { failure?.kind != .rule($0) }
+        return others.compactMap { rule in
+            violations.first { $0.rule == rule }.map {
+                "It also violates the rule \(GoQuote.quote(rule.name)): \($0.message)"
+            }
+        } + limitations.map { "Note: " + $0 }
+    }
+
     /// - Parameters:
     ///   - failure: has no identity if the run was aborted.
     ///   - duration: the time until the first failure, or else until the end.
@@ -66,6 +98,8 @@ struct SimulationFailure: Sendable {
         /// A failure that the seed repeats. Two runs with the same identity failed in the same way, even if the
         /// details differ.
         case repeatable(identity: String)
+        /// The violation of a rule, which the seed also repeats.
+        case rule(ClientRule)
         /// Part of the run took place outside the simulation.
         case escape
         /// The test was cancelled, or the simulation was stopped.

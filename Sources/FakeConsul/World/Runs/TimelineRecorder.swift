@@ -171,7 +171,7 @@ package final class TimelineRecorder {
         case .process(let number, let condition):
             // A fault's own row already says what it does at once.
             let isFirstStart = condition == .running && cluster.applications[number]?.incarnation == 1
-            if let exit = cluster.applications[number]?.exitSummary {
+            if let exit = cluster.applications[number]?.exit?.summary {
                 add("\(cluster.name(of: number)) \(exit)", .error)
             } else if lastFaultChange != cluster.now, !isFirstStart {
                 add("\(cluster.name(of: number)) is \(condition)", .error)

@@ -92,6 +92,7 @@ struct Diagnosis {
         var report = FailureReport(name: name, run: (described ?? first).report, details: described?.details)
         report.faultCount = described == nil || schedule.isOnlySeed && faultCount == 0 ? nil : faultCount
         report.isShrinkingIncomplete = isShrinkingIncomplete
+        report.remarks = (described ?? first).remarks
         return report
     }
 

@@ -70,6 +70,9 @@ package struct SeedSearch {
     private var phase = Phase.searching
     private var planner: FaultPlanner?
     private var baseline: RunSchedule?
+    private var ongoingIDs: Set<String>?
+    /// The first run that has violated a rule. It is repeated as the last run, unless an invariant fails before.
+    private var postponed: (name: String, settings: RunSettings, outcome: SimulationOutcome)?
     private(set) var tally = RunTally()
     /// The number of all runs, without reruns.
     private var limit: Int
@@ -81,6 +84,8 @@ package struct SeedSearch {
     static let maxRuns = 1_000_000
     /// Limits the memory for the outcomes that wait for a slow run.
     private static let maxUncounted = 128
+    /// The number of runs for which a search tries the invariants after the violation of a rule.
+    private static let maxRunsAfterViolation = 200
 
     init(_ options: Options) {
         // A test with one seed may rely on the effect of its faults, and then fails without them even after a fix.
@@ -114,6 +119,11 @@ package struct SeedSearch {
     /// Returns nil if no run can start before another one has ended, or if only reruns are left.
     mutating func nextRun() -> Run? {
         let id = startedCount
+        if case .searching = phase, id == limit, countedCount == limit, let postponed {
+            startedCount += 1
+            return Run(id: id, settings: postponed.settings)
+        }
+
         let position = id - examples.count
         let needed =
             planner == nil ? max(1, position - Self.maxUncounted) : FaultPlanner.prerequisiteCount(of: position)
@@ -128,6 +138,7 @@ package struct SeedSearch {
 
         let seed = seed(at: position)
         var settings = planner?.plan(at: position, seed: seed) ?? RunSettings(seed: seed)
+        settings.ongoingIDs = ongoingIDs
         if position == 0, hasBaseline {
             settings.schedule.faults = []
             settings.recordsProfile = true
@@ -142,11 +153,12 @@ package struct SeedSearch {
 
     /// Returns the next run of the diagnosis, unless one is in progress.
     mutating func nextRerun() -> Run? {
-        guard case .diagnosing(let diagnosis, isRerunning: false) = phase, let settings = diagnosis.nextRun else {
+        guard case .diagnosing(let diagnosis, isRerunning: false) = phase, var settings = diagnosis.nextRun else {
             return nil
         }
 
         phase = .diagnosing(diagnosis, isRerunning: true)
+        settings.ongoingIDs = ongoingIDs
         return Run(id: countedCount, settings: settings)
     }
 
@@ -182,8 +194,13 @@ package struct SeedSearch {
     }
 
     private mutating func count(_ outcome: SimulationOutcome, of run: Run) {
-        guard outcome.failure == nil else { return phase = .diagnosing(diagnose(outcome, of: run), isRerunning: false) }
-        guard outcome.gaps.isEmpty || !options.stopsAtGap else {
+        if case .rule? = outcome.failure?.kind, outcome.hasInvariants, baseline != nil, run.id < limit {
+            postponed = postponed ?? (name(of: run, outcome), run.settings, outcome)
+            limit = min(limit, run.id + Self.maxRunsAfterViolation)
+        } else if let failed = outcome.failure != nil ? outcome : run.id == limit ? postponed?.outcome : nil {
+            return phase = .diagnosing(diagnose(failed, of: run), isRerunning: false)
+        }
+        guard outcome.gaps.isEmpty || !options.stopsAtGap || postponed != nil else {
             return phase = .inconclusive(reason: outcome.gaps.joined(separator: "; "), run: name(of: run, outcome))
         }
 
@@ -192,6 +209,7 @@ package struct SeedSearch {
         let hasPeriods = !outcome.faults.periods.isEmpty
         if position == 0, hasBaseline, hasPeriods {
             baseline = outcome.faults.schedule
+            ongoingIDs = outcome.ongoingIDs
             planner = FaultPlanner(baseline: outcome.faults, shard: options.shard)
             tally.isAimed = true
         } else {
@@ -229,6 +247,10 @@ package struct SeedSearch {
 
     /// Returns the subject of a sentence about a run.
     func name(of run: Run, _ outcome: SimulationOutcome) -> String {
+        if run.id == limit, let postponed {
+            return postponed.name
+        }
+
         let position = run.id - examples.count
         if outcome.faults.schedule.isOnlySeed, !run.settings.isSupplied {
             return "Seed \(outcome.report.seed)"
@@ -250,7 +272,7 @@ package struct SeedSearch {
         if case .inconclusive(let reason, let run) = phase {
             return (.inconclusive(reason), "\(run) is inconclusive: \(reason).")
         }
-        guard case .searching = phase, countedCount == limit else { return nil }
+        guard case .searching = phase, countedCount == limit, postponed == nil else { return nil }
 
         let verdict = tally.verdict
         return switch verdict {

@@ -31,6 +31,14 @@ extension Testbed {
         driver.send(request, to: agent, within: limit, completion: completion)
     }
 
+    /// Sends a write to an agent. It bypasses wire rules, the journal and ACLs, and its response is ignored.
+    package func write(_ method: String, _ target: String, _ body: String = "", at agent: Int) {
+        if let request = request(method, target, Array(body.utf8), "") {
+            driver.world.sendInternal(request, at: agent)
+            driver.perform()
+        }
+    }
+
     private func send(
         _ request: Request,
         by client: String,

@@ -133,6 +133,9 @@ class Run(Control):
         def final_waits() -> Iterator[float]:
             """Yields seconds to wait after the body has returned, until the result is certain."""
             self.on_return()
+            while recovery := self.change("recovery", final=True)["duration"]:
+                self.extend_time_limit(recovery)
+                yield recovery / SECOND
             scheduler.check()
             # Later violations don't extend the run, because two conditions may alternate forever.
             violated = scheduler.alarms.keys() & scheduler.checks
@@ -327,9 +330,6 @@ class Run(Control):
                 agent = self.agents[event["name"]]
                 agent["host"] = event["host"]
                 self.on_address(agent)
-            elif event["event"] == "retry_storm":
-                message = event["message"] + " To accept that, pass allow_retry_storms=True."
-                self.scheduler.end(Failure(message, "retry storm", lists_tasks=True))
             elif event["event"] == "changed":
                 self._committed.clear()
             else:

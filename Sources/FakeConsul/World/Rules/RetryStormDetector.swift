@@ -54,7 +54,7 @@ final class RetryStormDetector {
         delayedSends += now == lastDelivery ? 0 : 1
     }
 
-    /// Returns the delay for an error on its way to a process. It keeps a storm that the test accepts affordable.
+    /// Returns the delay for an error on its way to a process. It keeps the rest of the run affordable.
     func delay(ofErrorFor process: String?, at now: Instant) -> Duration {
         slowed?.at == now && slowed?.process == process ? Self.slowdown : .zero
     }
@@ -95,15 +95,10 @@ final class RetryStormDetector {
     }
 }
 
-extension SimulationFailure {
+extension RuleFinding {
     static func retryStorm(of count: Int, endingWith record: JournalRecord, at receiver: String) -> Self {
-        let sender = record.process.map { "the process \(GoQuote.quote($0))" } ?? "the code under test"
-        let path = Redaction.path(record.path).prefix(200)
-        let call = record.method == .tcp ? "a connection to" : "\(record.method.name) \(path) at"
-        return Self(
-            kind: .repeatable(identity: "retry storm"),
-            message: "\(sender) retried \(count) times without a delay: \(call) \(receiver). "
-                + "Make it back off."
-        )
+        let sender = record.process.map { "the process " + $0 } ?? "the code under test"
+        let call = record.summary + (record.method == .tcp ? " to " : " at ") + receiver
+        return Self(.noBackOff, .violation, "\(sender) retried \(count) times without a delay: \(call)")
     }
 }

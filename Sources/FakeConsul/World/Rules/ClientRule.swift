@@ -1,0 +1,275 @@
+// SPDX-License-Identifier: MIT
+
+/// A mistake of Consul's clients that simulation tests and exams look for. `docs/reference/rules.md` lists them.
+public struct ClientRule: Hashable, Sendable {
+    /// The name in reports, by which a test can disable the rule: `no back-off`.
+    public let name: String
+    /// The consequences of the mistake in production.
+    public let reason: String
+    /// How to fix the mistake.
+    public let advice: String
+
+    /// All rules, in report order.
+    public static let all = ofEveryRun + ofExams
+
+    /// Returns the rules with these names. Throws if one is unknown, so that a typo doesn't go unnoticed.
+    package static func named(_ names: [String], field: String) throws(FakeConsulError) -> Set<Self> {
+        let known = all.map(\.name)
+        if let name = names.first(where: { !known.contains($0) }) {
+            let hint = SpellingSuggestion.hint(for: name, among: known) ?? "; see docs/reference/rules.md"
+            throw FakeConsulError("unknown rule \(GoQuote.quote(name))\(hint)", field: field)
+        }
+        return Set(all.filter { names.contains($0.name) })
+    }
+}
+
+/// What a rule has found in one run.
+public struct RuleFinding: Hashable, Sendable {
+    /// The effect of a finding on the verdict.
+    public enum Severity: String, Sendable, CaseIterable {
+        /// The run fails.
+        case violation
+        /// The behaviour is suspicious, but a correct program could have a reason for it.
+        case warning
+        /// The run could not observe what the rule needs.
+        case notChecked = "not checked"
+    }
+
+    /// The rule that has made the finding.
+    public let rule: ClientRule
+    /// The effect on the verdict.
+    public let severity: Severity
+    /// The program's behaviour, or the reason why it was not checked.
+    public let message: String
+    /// The ID of the unmet obligation, if only the run without faults shows that the client still has it.
+    var ongoingID: String?
+
+    package init(_ rule: ClientRule, _ severity: Severity = .violation, _ message: String) {
+        self.rule = rule
+        self.severity = severity
+        self.message = message
+    }
+}
+
+/// The rules that need only requests and Consul's data.
+extension ClientRule {
+    static let ofEveryRun: [Self] = [
+        .neverStarts, .exits, .noBackOff, .noTimeout, .timesOutEarly, .ignoresLowerIndex, .missesRenewals,
+        .doesNotReacquire, .leaksSessions, .registersOnce, .leaksRegistrations, .doesNotRestoreChecks,
+        .missesHeartbeats, .recoversSlowly, .sendsFailingRequests, .sendsTooManyRequests,
+    ]
+
+    package static let neverStarts = Self(
+        name: "never starts",
+        reason: "The test shows nothing about a process that does not run.",
+        advice: "Fix its start. For code that needs no network, use a plain task instead of a process."
+    )
+    package static let exits = Self(
+        name: "exits",
+        reason: "A Consul outage becomes an outage of the program, and all its replicas restart at the same time.",
+        advice: """
+            Keep running with the last known data, and retry. If a supervisor restarts the program, give the process \
+            a restart policy, or run the exam with: sh -c 'while :; do ./my-service; sleep 1; done'
+            """
+    )
+    package static let noBackOff = Self(
+        name: "no back-off",
+        reason: "Every replica sends the most requests just when Consul is struggling, which delays its recovery.",
+        advice: """
+            Use exponential back-off after errors, up to 10 or 30 seconds. Add jitter, so that replicas don't retry \
+            in lockstep.
+            """
+    )
+    package static let noTimeout = Self(
+        name: "no timeout",
+        reason: """
+            If the agent freezes or the connection is lost, the request never completes. The program hangs, or its \
+            open requests pile up.
+            """,
+        advice: """
+            Set a timeout of about ten seconds on each request. For a blocking query, add its wait plus a sixteenth \
+            for jitter.
+            """
+    )
+    package static let timesOutEarly = Self(
+        name: "times out too early",
+        reason: "Every idle query ends in an error, and still occupies a connection at the agent.",
+        advice: "Make the timeout longer than the query's wait plus a sixteenth, or shorten the wait."
+    )
+    package static let ignoresLowerIndex = Self(
+        name: "ignores an index that goes back",
+        reason: """
+            If Consul restarts without its data, the program sees changes only when a query's wait expires, until \
+            Consul's index has caught up.
+            """,
+        advice: "If X-Consul-Index is lower than the index that you sent, reset your index to 0."
+    )
+    package static let missesRenewals = Self(
+        name: "misses renewals",
+        reason: "The program loses its lock although Consul is healthy.",
+        advice: "Renew the session at least twice per TTL."
+    )
+    package static let doesNotReacquire = Self(
+        name: "does not reacquire its lock",
+        reason: "Once every replica has lost its session, none does the work.",
+        advice: """
+            Keep contending for the lock. Give the session a TTL, create a new one if Consul no longer knows it, and \
+            destroy one that you abandon.
+            """
+    )
+    package static let leaksSessions = Self(
+        name: "leaks sessions",
+        reason: "Sessions without a TTL pile up in the memory and the snapshots of every server.",
+        advice: "Reuse one session, or destroy each one after use. Give it a TTL."
+    )
+    package static let registersOnce = Self(
+        name: "registers once",
+        reason: "Other programs can't discover the service until it is restarted.",
+        advice: """
+            Register again with the same fields if a heartbeat returns 404. Without a TTL check, verify or repeat \
+            the registration every minute.
+            """
+    )
+    package static let leaksRegistrations = Self(
+        name: "leaks registrations",
+        reason: "The catalog fills up with instances that do not exist.",
+        advice: "Use the same service ID each time, or deregister the old one."
+    )
+    package static let doesNotRestoreChecks = Self(
+        name: "does not restore its checks",
+        reason: """
+            With a critical check, the service gets no traffic. Without its check, it gets traffic even after a \
+            crash.
+            """,
+        advice: "Re-register the service together with its checks, and keep sending heartbeats after errors."
+    )
+    package static let missesHeartbeats = Self(
+        name: "misses heartbeats",
+        reason: "Consul reports the healthy program as critical, so it gets no traffic until its next heartbeat.",
+        advice: "Send a heartbeat at least twice per TTL."
+    )
+    package static let recoversSlowly = Self(
+        name: "recovers slowly",
+        reason: "The program keeps using stale data after Consul has recovered.",
+        advice: """
+            Retry after every kind of error, without a limit on the attempts. Cap the back-off at a minute or less.
+            """
+    )
+    package static let sendsFailingRequests = Self(
+        name: "sends failing requests",
+        reason: "The program assumes that its requests succeed, but Consul rejects them.",
+        advice: """
+            Check the request's path, its body and its token. A 404 for a heartbeat means that the check is not \
+            registered.
+            """
+    )
+    package static let sendsTooManyRequests = Self(
+        name: "sends too many requests",
+        reason: "The load on Consul grows with every replica of the program.",
+        advice: """
+            Use blocking queries with the last X-Consul-Index, also after a 404. Wait before you try a lock again.
+            """
+    )
+}
+
+/// The rules that need a program's state, or its calls during one known outage.
+extension ClientRule {
+    static let ofExams: [Self] = [
+        .keepsLostLock, .forgetsState, .missesUpdates, .stopsAtOneFailure, .trustsDeadInstances, .ignoresHealthChecks,
+        .callsDeadInstances, .callsOneInstance, .forgetsReturnedInstances, .waitsForSilentInstance,
+        .triesNoOtherInstance, .stopsCalling, .failsInDeployments,
+    ]
+
+    package static let keepsLostLock = Self(
+        name: "keeps a lost lock",
+        reason: "After the lock-delay, another client can acquire the lock, and both do the same work.",
+        advice: """
+            Stop working if a renewal returns 404, and before the last successful one is as old as the lock-delay \
+            (15 seconds by default). A longer TTL gives you no more time, because a failed node loses its sessions \
+            at once.
+            """
+    )
+    package static let forgetsState = Self(
+        name: "forgets its state",
+        reason: "The last known state is almost always better than none.",
+        advice: """
+            Keep the last successful response until there is a new one. Only a 404 means that a key does not exist.
+            """
+    )
+    package static let missesUpdates = Self(
+        name: "misses updates",
+        reason: "The program uses outdated data until it is restarted.",
+        advice: """
+            Replace your data with every successful response, including the first one after an error. Accept \
+            repeated tags, and use the address of the node if an instance has none.
+            """
+    )
+    package static let stopsAtOneFailure = Self(
+        name: "stops at one failure",
+        reason: "A single service that can't be queried blocks the updates of all others.",
+        advice: "Handle the errors of each query separately."
+    )
+    package static let trustsDeadInstances = Self(
+        name: "trusts dead instances",
+        reason: "Requests go to instances that no longer exist.",
+        advice: "Drop the instances that a response no longer lists. Ignore an empty list for at most a minute."
+    )
+    package static let ignoresHealthChecks = Self(
+        name: "ignores health checks",
+        reason: "The program treats a crashed instance as usable for as long as it is registered.",
+        advice: "Query /v1/health/service with ?passing, or filter the response by the status of its checks."
+    )
+    package static let callsDeadInstances = Self(
+        name: "calls dead instances",
+        reason: "Some calls fail or slow down until the program is restarted.",
+        advice: """
+            Query only healthy instances (?passing, or DNS), and refresh them with blocking queries or at least \
+            every 30 seconds. Many HTTP clients and runtimes cache the first DNS result, so limit their cache time.
+            """
+    )
+    package static let callsOneInstance = Self(
+        name: "calls one instance only",
+        reason: "One instance takes all the load, and every call fails if it crashes.",
+        advice: "Pick an instance for each connection, at random or round-robin."
+    )
+    package static let forgetsReturnedInstances = Self(
+        name: "forgets instances that return",
+        reason: "With each restart, fewer instances take the load, until none is left.",
+        advice: """
+            Call every instance that Consul reports as healthy. If you eject failed instances, do so for only 10 or \
+            30 seconds.
+            """
+    )
+    package static let waitsForSilentInstance = Self(
+        name: "waits for a silent instance",
+        reason: """
+            A hung instance blocks the program, because eventually all its threads or connections are waiting for \
+            that instance.
+            """,
+        advice: "Set a timeout on each call, a few times as long as a slow response takes."
+    )
+    package static let triesNoOtherInstance = Self(
+        name: "tries no other instance",
+        reason: """
+            Every call to a dead instance fails until Consul detects the failure, which can take longer than the \
+            check interval.
+            """,
+        advice: "If a connection is refused, the request was not sent, so retry immediately on another instance."
+    )
+    package static let stopsCalling = Self(
+        name: "stops calling healthy instances",
+        reason: "A Consul failure becomes an outage of the program, although the instances that it needs are healthy.",
+        advice: """
+            Keep calling the last known instances when a lookup fails. If a list suddenly becomes empty, keep the \
+            old one for a minute. If an instance has no address, use that of its node.
+            """
+    )
+    package static let failsInDeployments = Self(
+        name: "fails in deployments",
+        reason: """
+            New instances have new addresses. Eventually the program knows none of them, and all calls fail until it \
+            is restarted.
+            """,
+        advice: "Take addresses and ports from Consul's latest response, and never cache them by instance ID."
+    )
+}

@@ -1,0 +1,336 @@
+// SPDX-License-Identifier: MIT
+
+/// Checks the sessions and locks of all clients. A lock is judged by its key: some contender must get it again.
+final class LockObserver {
+    private final class SessionUse {
+        let id: String
+        let datacenter: String
+        /// Nil once its process has stopped.
+        var client: ObservedClient?
+        var ttl: Duration?
+        /// The latest renewal, or else the first use.
+        var renewedAt: Instant
+        var isRenewed = false
+        var lastSuccess: Instant?
+        /// The requests in a row to which Consul has responded that the session is gone.
+        var rejections: Rhythm?
+
+        init(_ id: String, in datacenter: String, at now: Instant) {
+            self.id = id
+            self.datacenter = datacenter
+            renewedAt = now
+        }
+    }
+
+    private final class Lock {
+        /// The key, with `*` in place of a session's ID.
+        let name: String
+        let datacenter: String
+        /// The key and the session of each contender's latest attempt.
+        var attempts: [(client: ObservedClient, key: String, session: SessionUse)] = []
+        var rhythm: Rhythm
+        /// The latest request that concerns the lock, or one of those sessions.
+        var lastUse: Instant
+        var acquisition: (session: SessionUse, at: Instant, isReleased: Bool)?
+        /// The longest time in which Consul hands the lock over.
+        var handoverTime = Duration.zero
+
+        init(_ name: String, in datacenter: String, at now: Instant) {
+            self.name = name
+            self.datacenter = datacenter
+            rhythm = Rhythm(at: now)
+            lastUse = now
+        }
+
+        var id: String { "lock " + name }
+    }
+
+    private unowned let checker: RuleChecker
+    private var locks: [Lock] = []
+    /// The sessions that the clients have used, newest last.
+    private var sessions: [SessionUse] = []
+    private var creationCount = 0
+
+    private static let maxCount = 200
+    private static let maxIdleSessions = 10
+    /// A run doesn't wait for the first renewal of a longer TTL.
+    private static let maxAwaitedTTL = Duration.seconds(60)
+
+    init(_ checker: RuleChecker) {
+        self.checker = checker
+    }
+
+    private var now: Instant { checker.now }
+    var isEmpty: Bool { locks.isEmpty }
+
+    /// Returns true if a key is a lock, or a prefix of one.
+    func isLock(_ key: String?) -> Bool {
+        key.map { key in locks.contains { $0.name.hasPrefix(key) } } ?? false
+    }
+
+    private func stored(_ session: SessionUse) -> Session? {
+        checker.commits.store(of: session.datacenter)?.sessions[session.id]
+    }
+
+    // MARK: Events
+
+    private enum Operation {
+        case create
+        case renew(session: String)
+        case destroy(session: String)
+        case acquire(key: String, session: String)
+        case release(key: String)
+    }
+
+    private func operations(of request: ObservedRequest) -> [Operation] {
+        guard !request.isRead else { return [] }
+
+        if let key = request.path(after: "/v1/kv/") {
+            let isRelease = request.query.has("release") || request.record.method == .delete
+            return request.query["acquire"].map { [.acquire(key: key, session: $0)] }
+                ?? (isRelease ? [.release(key: key)] : [])
+        } else if let id = request.path(after: "/v1/session/renew/") {
+            return [.renew(session: id)]
+        } else if let id = request.path(after: "/v1/session/destroy/") {
+            return [.destroy(session: id)]
+        }
+        guard request.record.path == "/v1/txn", request.client.hasRoles else {
+            return request.record.path == "/v1/session/create" ? [.create] : []
+        }
+
+        return (JSONValue.reading(request.body)?.elements ?? []).compactMap { $0.field("KV") }.compactMap { operation in
+            let key = operation.field("Key")?.text ?? ""
+            return switch operation.field("Verb")?.text {
+            case "lock": .acquire(key: key, session: operation.field("Session")?.text ?? "")
+            case "unlock", "delete", "delete-cas": .release(key: key)
+            default: nil
+            }
+        }
+    }
+
+    func started(_ request: ObservedRequest) {
+        guard !request.isRead else { return }
+
+        if request.record.path.hasPrefix("/v1/session/") || request.query.has("cas") {
+            request.client.hasRoles = true
+        }
+        checkExpiries()
+    }
+
+    func ended(_ request: ObservedRequest) {
+        let record = request.record
+        for operation in operations(of: request) {
+            switch operation {
+            case .create:
+                checkForLeaks(after: request)
+            case .renew(let id):
+                let session = use(id, by: request)
+                if record.hasSucceeded {
+                    session.isRenewed = session.isRenewed || now - session.renewedAt > .milliseconds(500)
+                    session.renewedAt = now
+                }
+                for lock in locks where lock.attempts.contains(where: { $0.session === session }) {
+                    lock.lastUse = now
+                }
+            case .acquire(let key, let id):
+                recordAttempt(on: key, with: use(id, by: request), request)
+            case .destroy(let id):
+                locks.filter { $0.acquisition?.session.id == id }.forEach(release)
+            case .release(let key):
+                locks.filter { $0.attempts.contains { $0.key == key && $0.client === request.client } }
+                    .filter { $0.acquisition?.session.client === request.client }.forEach(release)
+            }
+        }
+    }
+
+    func stopped(_ client: ObservedClient) {
+        for session in sessions where session.client === client {
+            session.client = nil
+        }
+        for lock in locks {
+            lock.attempts.removeAll { $0.client === client }
+        }
+    }
+
+    private func use(_ id: String, by request: ObservedRequest) -> SessionUse {
+        let record = request.record
+        let session =
+            sessions.lastIndex { $0.id == id }.map { sessions.remove(at: $0) }
+            ?? SessionUse(id, in: checker.cluster.datacenter(of: record), at: now)
+        if sessions.count == Self.maxCount {
+            sessions.removeFirst()
+        }
+        sessions.append(session)
+
+        session.client = request.client
+        if record.hasSucceeded {
+            session.lastSuccess = now
+            session.ttl = session.ttl ?? stored(session)?.ttlDuration
+        } else if record.status >= 400, record.rule.isEmpty, stored(session) == nil {
+            session.rejections = session.rejections ?? Rhythm(at: now)
+            session.rejections?.record(at: now, lastFailure: nil)
+        }
+        return session
+    }
+
+    private func recordAttempt(on key: String, with session: SessionUse, _ request: ObservedRequest) {
+        let name =
+            key.utf8.count < 36 || session.id.isEmpty ? key : key.cut(at: session.id).map { $0 + "*" + $1 } ?? key
+        var found = locks.last { $0.name == name && $0.datacenter == session.datacenter }
+        if found == nil, locks.count < Self.maxCount {
+            locks.append(Lock(name, in: session.datacenter, at: now))
+            found = locks.last
+        }
+        guard let lock = found else { return }
+
+        if !lock.attempts.contains(where: { $0.session === session }) {
+            lock.attempts.removeAll { $0.client === request.client }
+            lock.attempts.append((request.client, key, session))
+            if let stored = stored(session) {
+                let time = (stored.ttlDuration ?? .zero) * 2 + min(stored.lockDelay, Session.maxLockDelay)
+                lock.handoverTime = max(lock.handoverTime, time)
+            }
+        }
+
+        lock.rhythm.record(at: now, lastFailure: request.client.lastFailure)
+        lock.lastUse = now
+        if request.record.hasSucceeded, !request.record.isDeclined {
+            lock.acquisition = (session, now, false)
+        }
+    }
+
+    private func release(_ lock: Lock) {
+        lock.acquisition?.isReleased = true
+        lock.lastUse = now
+    }
+
+    // MARK: Mistakes that need no fault
+
+    /// The locks that a process believes to hold, with a session that has a TTL.
+    private var leases: [(lock: Lock, session: SessionUse, client: ObservedClient, ttl: Duration)] {
+        guard !checker.hasHadFaults else { return [] }
+
+        return locks.compactMap { lock in
+            guard let (session, _, isReleased) = lock.acquisition, !isReleased, let client = session.client,
+                client.isProcess, let ttl = session.ttl
+            else { return nil }
+            return (lock, session, client, ttl)
+        }
+    }
+
+    /// Consul waits for twice the TTL. A session that the test has destroyed gets a 404 before that.
+    private func checkExpiries() {
+        for (lock, session, client, ttl) in leases where stored(session) == nil {
+            if now - session.renewedAt > ttl * 3 / 2, session.rejections == nil {
+                client.report(
+                    .missesRenewals,
+                    "loses \(lock.name) without any fault, because its TTL of \(ttl.roughText) expires"
+                )
+            }
+            lock.acquisition = nil
+        }
+    }
+
+    private func checkForLeaks(after request: ObservedRequest) {
+        creationCount += 1
+        guard creationCount > Self.maxIdleSessions, creationCount < Self.maxCount, !checker.hasHadFaults,
+            request.client.isProcess,
+            let store = checker.commits.store(of: checker.cluster.datacenter(of: request.record))
+        else { return }
+
+        // A process with many workers creates their sessions at about the same time.
+        let idle = sessions.filter {
+            $0.client === request.client && $0.ttl == nil && stored($0) != nil && store.kv.keys(heldBy: $0.id).isEmpty
+        }
+        if Set(idle.map { ($0.renewedAt - checker.start).milliseconds / 1_000 }).count >= Self.maxIdleSessions {
+            request.client.report(.leaksSessions, "has left \(idle.count) sessions without a TTL behind")
+        }
+    }
+
+    // MARK: Obligations
+
+    private func holders(of lock: Lock) -> [String] {
+        let store = checker.commits.store(of: lock.datacenter)
+        return lock.attempts.compactMap { store?.kv.pairs[KVKey($0.key)]?.session }.filter { !$0.isEmpty }
+    }
+
+    /// A lock that was first taken late in the run belongs to a single job.
+    var ongoingIDs: [String] {
+        locks.filter { lock in
+            let isOld = checker.isExam || lock.rhythm.first - checker.start <= now - lock.rhythm.first
+            return !lock.attempts.isEmpty && (lock.rhythm.continues(at: now) || isOld && !holders(of: lock).isEmpty)
+        }.map(\.id)
+    }
+
+    var unmet: [Obligation] {
+        checkExpiries()
+        let unrenewed = leases.filter { !$0.session.isRenewed && $0.ttl <= Self.maxAwaitedTTL }.map {
+            lock,
+            _,
+            client,
+            ttl in
+            let problem = "has not renewed the session of \(lock.name)"
+            return client.obligation(
+                .missesRenewals,
+                "",
+                problem,
+                .incomplete,
+                since: lock.rhythm.first,
+                ownTime: ttl * 2 + .seconds(2)
+            )
+        }
+        return unrenewed + checker.clients.compactMap(obligation) + locks.compactMap(obligation)
+    }
+
+    private func obligation(toReplaceSessionOf client: ObservedClient) -> Obligation? {
+        let own = sessions.filter { $0.client === client }
+        guard let session = own.last, let rejections = session.rejections, rejections.continues(at: now),
+            !own.contains(where: { $0 !== session && $0.lastSuccess ?? rejections.first > rejections.first })
+        else { return nil }
+
+        let problem = "keeps using the session \(session.id.withShortIDs.shortened(to: 40)), which is gone"
+        return client.obligation(.doesNotReacquire, "", problem, .certain, since: rejections.first)
+    }
+
+    private func obligation(toTake lock: Lock) -> Obligation? {
+        guard !lock.attempts.isEmpty, checker.hasHadFaults else { return nil }
+
+        let holders = holders(of: lock)
+        if holders.contains(where: { isInUse($0, for: lock) }) {
+            return nil
+        }
+
+        // A holder that has lost its session releases the lock too, so only a job without any trouble counts.
+        if holders.isEmpty, let (session, at, isReleased) = lock.acquisition, isReleased,
+            session.client?.hasFailed(since: at) != true, at > checker.healthySince()
+        {
+            return nil
+        }
+
+        let isOfProcess = lock.attempts.contains(where: \.client.isProcess)
+        let isBlocked = !holders.isEmpty && lock.rhythm.continues(at: now)
+        return Obligation(
+            rule: .doesNotReacquire,
+            id: lock.id,
+            problem: holders.isEmpty
+                ? "no contender acquires \(lock.name) again"
+                : "\(lock.name) stays locked by a session that is no longer used",
+            proof: isBlocked && isOfProcess ? .notGivenUp : .silence,
+            since: isOfProcess || isBlocked ? lock.acquisition?.at ?? lock.rhythm.first : lock.lastUse,
+            ownTime: lock.handoverTime + lock.rhythm.interval,
+            isOfLiveProcess: isOfProcess
+        )
+    }
+
+    /// Returns false if a lock is only left over. A session that no client has used is the test's own.
+    private func isInUse(_ id: String, for lock: Lock) -> Bool {
+        guard let session = sessions.last(where: { $0.id == id }) else { return true }
+        guard let client = session.client else { return false }
+
+        if session.ttl != nil {
+            return !client.hasFailed(since: session.renewedAt)
+        }
+        let isReleased = lock.acquisition?.session === session && lock.acquisition?.isReleased == true
+        return !client.isProcess || !isReleased && lock.attempts.contains { $0.session === session }
+    }
+}
