@@ -36,7 +36,6 @@ let package = Package(
                 .headerSearchPath("../FakeConsul/Tables"),
                 .headerSearchPath("../FakeConsul/Base/Faults"),
                 .headerSearchPath("../Scenarios"),
-                .headerSearchPath("../Scenarios/Exam"),
                 .headerSearchPath("../fake-consul"),
             ]
         ),
@@ -65,7 +64,7 @@ let package = Package(
         .target(
             name: "Scenarios",
             dependencies: ["FakeConsul", "FakeConsulLibC"],
-            exclude: ["Library", "ExamCases", "Clients", "Exam/rules.hcl"],
+            exclude: ["Library", "ExamCases", "Clients"],
             swiftSettings: lean
         ),
         .executableTarget(

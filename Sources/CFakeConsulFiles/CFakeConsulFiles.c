@@ -115,7 +115,6 @@
     EACH(upgrade_hcl, "Library/upgrade.hcl") \
     EACH(upgrade_in_a_hurry_hcl, "Library/upgrade-in-a-hurry.hcl") \
     EACH(upgrade_leader_first_hcl, "Library/upgrade-leader-first.hcl") \
-    EACH(rules_hcl, "rules.hcl") \
     EACH(exam_baseline_hcl, "ExamCases/baseline.hcl") \
     EACH(exam_no_leader_hcl, "ExamCases/no-leader.hcl") \
     EACH(exam_quorum_loss_hcl, "ExamCases/quorum-loss.hcl") \

@@ -37,14 +37,20 @@ CALLS = {
 ONLY_CALLS = "baseline,dead-instance,returned-instance,silent-instance,refusing-instance,deployment"
 # The good program shows that the other test cases cause no false alarms.
 TEST_CASES = {kind: "empty-list" if kind == "trusts-empty" else ONLY_CALLS for kind in CALLS}
+TEST_CASES["bad"] = "no-leader,frozen,starts-empty,session-gone"
 
 INCONCLUSIVE = 3
 
 
 def hold(kind, folder):
     flags = ["-only", TEST_CASES[kind]] if kind in TEST_CASES else []
+    state = os.path.join(folder, kind)
+    if kind in CONSUL:
+        flags += ["-state", f'read -r line < "{state}.$EXAM_PORT" && echo "$line"']
+        # The program never believes an empty list.
+        flags += ["-disable-rule", "trusts dead instances"]
     report = os.path.join(folder, kind + ".json")
-    command = [BINARY, "exam", "-report", report, *flags, "--", sys.executable, PROGRAM, kind]
+    command = [BINARY, "exam", "-report", report, *flags, "--", sys.executable, PROGRAM, kind, state]
     return report, subprocess.Popen(
         command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True
     )
@@ -64,11 +70,12 @@ def examine(programs):
             with open(report) as file:
                 found = json.load(file)
             findings = sorted(finding["rule"] for finding in found["findings"])
-            expected = ("failed", 2) if findings else ("passed", 0)
+            has_failed = findings and kind != "trusts-empty"  # That only gets a warning.
+            expected = ("failed", 2) if has_failed else ("passed", 0)
             if findings != programs[kind] or (found["verdict"], process.returncode) != expected:
                 sys.exit(
-                    "exam: the %s program has %s, status %d:\n%s"
-                    % (kind, findings, process.returncode, output)
+                    "%s\nexam: the %s program has %s, status %d"
+                    % (output, kind, findings, process.returncode)
                 )
             print(
                 "exam: the %s program has %d findings, after %d s%s"

@@ -3,7 +3,7 @@
 
 It watches a service and calls its instances, and runs a job while it holds a lock.
 
-usage: exam_program.py good|bad|keep-alive|BUG
+usage: exam_program.py good|bad|keep-alive|BUG STATE_FILE
 
 `bad` has four bugs in its use of Consul: it doesn't back off after errors, has no timeout, ignores
 an index that goes backwards, and keeps working without its lock. `keep-alive` has no bug: it makes
@@ -16,7 +16,7 @@ all its calls over one connection. The others each have one bug in their calls:
   old-addresses   looks up each instance's address once
   trusts-empty    replaces its list with an empty one
 
-Each of them exits if its first lookup finds no instance.
+Each writes its role and its instances to STATE_FILE.$EXAM_PORT.
 """
 
 import http.client
@@ -33,6 +33,7 @@ TTL = 15
 # How long the program works after a renewal. It must be shorter than the lock-delay of 15 seconds.
 LEASE = 13
 instances = {}
+lease_end = 0
 
 
 def request_consul(method, path, body=None, wait=0):
@@ -83,9 +84,6 @@ def place_of(entry):
 def update_instances(entries):
     """Stores the latest list of instances. Ignores an empty list, which is usually an error."""
     global instances
-    if not entries and not first_places:
-        os._exit(1)
-
     if entries or FLAW == "trusts-empty":
         new = {entry["Service"]["ID"]: place_of(entry) for entry in entries}
         if FLAW == "keeps-dead":
@@ -151,28 +149,42 @@ def take_lock():
 
 def work():
     """Writes its progress each second, and renews its session every four seconds."""
+    global lease_end
     while True:
         session = take_lock()
         renewed = time.monotonic()
         turn = 0
         while not GOOD or time.monotonic() - renewed < LEASE:
+            lease_end = renewed + (LEASE if GOOD else 9999)
             time.sleep(1)
             turn += 1
             try:
                 request_consul("PUT", "/v1/kv/jobs/progress", str(turn))
                 if time.monotonic() - renewed >= 4:
+                    sent = time.monotonic()
                     request_consul("PUT", "/v1/session/renew/" + session)
-                    renewed = time.monotonic()
+                    renewed = sent
             except OSError as error:
                 if GOOD and str(error).startswith("404"):
                     break
 
+        lease_end = 0
         try:
             request_consul("PUT", "/v1/session/destroy/" + session)
         except OSError:
             pass
 
 
+def show_state():
+    path = "%s.%s" % (sys.argv[2], os.environ["EXAM_PORT"])
+    while True:
+        with open(path + ".new", "w") as file:
+            print("leader=%s" % (time.monotonic() < lease_end), *sorted(instances), file=file)
+        os.replace(path + ".new", path)
+        time.sleep(0.25)
+
+
+threading.Thread(target=show_state, daemon=True).start()
 threading.Thread(target=follow, args=("web",), daemon=True).start()
 threading.Thread(target=call, daemon=True).start()
 work()

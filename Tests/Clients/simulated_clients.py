@@ -38,50 +38,27 @@ def start_exam(name, folder, *arguments):
     return report, subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
 
-def findings(report):
-    """Returns the verdict and the measured value for each test case and rule."""
+def results(report):
+    """Returns the violations, the test cases that apply, and the baseline's number of requests."""
     with open(report) as file:
         test_cases = json.load(file)["test_cases"]
 
-    return {
-        (one["name"], finding["rule"]): (
-            "warning" if finding["warning"] else finding["verdict"],
-            finding["value"],
-        )
+    violations = {
+        (one["name"], finding["rule"])
         for one in test_cases
-        for finding in one["rule_results"]
-        # The real clients are not asked for theirs.
-        if finding["rule"] != "forgets its state"
-        # Only by chance is a poll waiting for a slow response when the fault ends.
-        and (one["name"], finding["rule"], finding["verdict"])
-        != ("slow-responses", "no timeout", "passed")
+        for finding in one["findings"]
+        # The real clients are not asked for their state.
+        if finding["severity"] == "violation" and finding["rule"] != "forgets its state"
     }
+    evaluated = {one["name"] for one in test_cases if one["verdict"] in ("passed", "failed")}
+    return violations, evaluated, int(test_cases[0]["reason"].split()[0])
 
 
 def compare(name, real, simulated):
-    assert real.keys() == simulated.keys(), "%s: %s" % (
-        name,
-        sorted(real.keys() ^ simulated.keys()),
-    )
-    for key, (verdict, value) in real.items():
-        assert verdict == simulated[key][0], "%s: %s is %s, and %s when simulated" % (
-            name,
-            key,
-            verdict,
-            simulated[key],
-        )
-        if key[1] in ("sends too many requests", "no back-off"):
-            # HAProxy's query rate grows with the number of instances.
-            assert 0.4 < value / simulated[key][1] < 2.5, "%s: %s is %s, and %s when simulated" % (
-                name,
-                key,
-                value,
-                simulated[key],
-            )
-
-    print(
-        "simulated clients: the real and the simulated %s agree in %d findings" % (name, len(real))
-    )
+    assert real[:2] == simulated[:2], f"{name}: {real}, and {simulated} when simulated"
+    # HAProxy's query rate grows with the number of instances.
+    assert 0.25 < real[2] / simulated[2] < 4, f"{name}: {real}, and {simulated} when simulated"
+    print(f"simulated clients: the real and the simulated {name} agree: {real}, {simulated[2]}")
 
 
 with tempfile.TemporaryDirectory() as folder:
@@ -106,4 +83,4 @@ with tempfile.TemporaryDirectory() as folder:
         simulated, simulation = start_exam(name + "-simulated", folder, "-like", name)
         for exam in (process, simulation):
             exam.wait()
-        compare(name, findings(report), findings(simulated))
+        compare(name, results(report), results(simulated))

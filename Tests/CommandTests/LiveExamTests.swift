@@ -19,7 +19,7 @@ struct LiveExamTests {
             let client = try AgentClient(address: agent.address)
             let simulation = try AgentClient(address: control)
             while !Task.isCancelled {
-                _ = try client.send("GET", "/v1/kv/color")
+                _ = try client.send("PUT", "/v1/agent/check/pass/typo")
                 _ = try simulation.send("POST", "/sim/v1/clock/advance", Array(#"{"by":"1s"}"#.utf8))
                 await Task.yield()
             }
@@ -30,11 +30,8 @@ struct LiveExamTests {
         exam.configuration = #"simulation { paused = true  address = "\#(control)" }"#
         exam.detectsOverload = false
 
-        let rule = try require(exam.rules.firstIndex { $0.name == "sends too many requests" })
-        exam.rules[rule].warningThreshold = 40
-        exam.rules[rule].failureThreshold = 50
         let report = try await exam.run()
-        expectEqual(report.findings.map(\.rule.name), ["sends too many requests"], "\(report)")
+        expectEqual(report.findings.map(\.rule.name), ["sends failing requests"], "\(report)")
         expect(report.verdict.isFailure)
         expectEqual(report.testCases[0].skipReason, nil, "\(report)")
     }

@@ -150,10 +150,27 @@ func TestDataRace(t *testing.T) {
 
 func TestRetryStorm(t *testing.T) {
 	expect(t, lenient, func(t *T) {
-		t.Inject(fakeconsul.Crash("c1"))
+		t.Inject(fakeconsul.Crash("c1").For(10 * time.Second))
 		for put("key", "") != nil {
 		}
 	}, "failed", `DisabledRules: []string{"no back-off"}`)
+}
+
+func TestRulesWaitForTheRecovery(t *testing.T) {
+	expect(t, Config{Servers: 1, Clients: 1, Seeds: 20}, func(t *T) {
+		t.Process("app", t.Clients()[0], func(ctx context.Context) error {
+			for {
+				response, err := http.Get("http://localhost:8500/v1/kv/color")
+				if err != nil || response.StatusCode != http.StatusNotFound {
+					<-ctx.Done()
+					return nil
+				}
+				response.Body.Close()
+				time.Sleep(2 * time.Second)
+			}
+		})
+		t.RandomFaults(time.Minute, Kinds("error"))
+	}, "failed", `the rule "recovers slowly" was violated`)
 }
 
 func TestFailureIsShrunkAndReproduced(t *testing.T) {

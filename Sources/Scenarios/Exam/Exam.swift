@@ -11,15 +11,17 @@ import FakeConsul
 /// ```
 ///
 /// Each test case has its own simulation and starts its own instance of the program. The cases run concurrently, in
-/// real time: a default exam takes about two minutes. If the machine is overloaded, the exam repeats the affected test
+/// real time: a default exam takes two to four minutes. If the machine is overloaded, the exam repeats the affected test
 /// cases and runs fewer at a time. If that doesn't help, they are inconclusive.
 public struct Exam: Sendable {
     /// The program's name in reports.
     public var name: String
     /// The test cases to run. Default: all built-in ones.
     public var testCases = Self.testCases
-    /// The rules that evaluate the program.
-    public var rules = ExamRule.all
+    /// The names of the rules that the program may violate, such as `no back-off`.
+    public var disabledRules: [String] = []
+    /// A second valid value for each of these keys. The exam makes one up for other keys, which the program may reject.
+    public var secondValues: [String: String] = [:]
     /// How long the program runs without faults before a test case starts. Increase it for programs that start slowly.
     public var baselineDuration = Duration.seconds(15)
     /// The maximum number of test cases that run concurrently.
@@ -154,6 +156,7 @@ public struct Exam: Sendable {
 
     private func runTestCase(_ number: Int) async throws -> ExamReport.ExamCase {
         let testCase = testCases[number]
+        let disabledRules = try ClientRule.named(disabledRules, field: "disabledRules")
         let consul = try await FakeConsul.start(options(for: testCase, seed: seed &+ UInt64(number)))
         let agent = consul.agents.first { !$0.isServer } ?? consul.agents[0]
         let isCancelled = Locked(false)
@@ -165,14 +168,14 @@ public struct Exam: Sendable {
                 let environment = CaseEnvironment(
                     exam: self,
                     testCase: testCase.title,
-                    hasSteps: !testCase.steps.isEmpty,
+                    disabledRules: disabledRules,
                     agent: agent,
                     testbed: testbed,
                     launcher: launcher,
                     isCancelled: isCancelled
                 )
 
-                ExamCaseRun(testCase, on: testbed, rules, environment.subject, finish: done).begin()
+                ExamCaseRun(testCase, on: testbed, environment.subject, finish: done).begin()
             }
         } onCancel: {
             isCancelled { $0 = true }
@@ -187,7 +190,7 @@ public struct Exam: Sendable {
     private struct CaseEnvironment {
         let exam: Exam
         let testCase: String
-        let hasSteps: Bool
+        let disabledRules: Set<ClientRule>
         let agent: FakeConsul.AgentInfo
         let testbed: Testbed
         let launcher: ProgramLauncher
@@ -201,6 +204,8 @@ public struct Exam: Sendable {
 
         var subject: ExamCaseRun.Subject {
             var subject = ExamCaseRun.Subject(baselineDuration: exam.baselineDuration)
+            subject.disabledRules = disabledRules
+            subject.secondValues = exam.secondValues
             subject.isCancelled = { isCancelled { $0 } }
 
             if exam.detectsOverload {
@@ -244,8 +249,7 @@ public struct Exam: Sendable {
                 }
             }
 
-            // Without faults the state doesn't matter, and querying it may cause requests that count as the program's.
-            if !exam.stateCommand.isEmpty, hasSteps {
+            if !exam.stateCommand.isEmpty {
                 subject.queryState = { completion in
                     let command = ["/bin/sh", "-c", exam.stateCommand]
                     launcher.start(command, with: variables, limit: Self.stateTimeout, onExit: completion)
@@ -270,18 +274,21 @@ extension ExamReport {
         examining load: Load,
         services: [String] = ["web", "api"],
         in testCases: [Scenario] = Exam.testCases,
-        rules: [ExamRule] = ExamRule.all,
+        disabledRules: [String] = [],
         seed: UInt64 = 1,
         progress: @escaping @Sendable (Int) -> Void = { _ in }
     ) throws(FakeConsulError) {
         let clock = ContinuousClock()
         let start = clock.now
+        let disabledRules = try ClientRule.named(disabledRules, field: "disabledRules")
         let results = try Parallel.map(testCases, progress: progress) { testCase throws(FakeConsulError) -> ExamCase in
             let testbed = try testCase.makeTestbed(seed: seed)
             defer { testbed.cancelTimers() }
             var result: ExamCase?
-            let subject = ExamCaseRun.Subject(simulated: (load, services))
-            ExamCaseRun(testCase, on: testbed, rules, subject) { result = $0 }.begin()
+            var subject = ExamCaseRun.Subject(simulating: load, after: testCase.given, on: testbed)
+            subject.services = services
+            subject.disabledRules = disabledRules
+            ExamCaseRun(testCase, on: testbed, subject) { result = $0 }.begin()
             _ = testbed.advance(within: .seconds(3_600)) { result != nil }
             guard let result else { throw FakeConsulError("\(testCase.title) did not finish") }
             return result
@@ -301,190 +308,22 @@ extension Scenario {
     }
 }
 
-/// A rule that evaluates a program in an exam, by comparing one metric with two thresholds.
-public struct ExamRule: Sendable {
-    /// The problem that the rule detects: `no back-off`.
-    public let name: String
-    /// A description of the metric, with its unit.
-    public let metric: String
-    /// The consequences of the problem.
-    public let impact: String
-    /// How to fix the problem.
-    public let advice: String
-    /// The value above which the rule passes with a warning.
-    public var warningThreshold: Double
-    /// The value above which the rule fails.
-    public var failureThreshold: Double
-    /// True if the rule is not evaluated.
-    public var isDisabled = false
-    private let meter: Meter
+extension ExamCaseRun.Subject {
+    /// Runs simulated clients in place of a program, as a scenario that outlasts the test case.
+    fileprivate init(simulating load: Load, after given: [Given], on testbed: Testbed) {
+        self.init(maxFreezeTime: .seconds(900))
+        testbed.journal.assumeNoSockets()
 
-    /// A rule's metric, and the observations that it is computed from.
-    private typealias Meter = (measure: @Sendable (Observations) -> Measurement?, source: Observations.Source)
-
-    struct Measurement {
-        /// Infinite if the program never did what it should.
-        var value = 0.0
-        /// A human-readable result: `retries after 1s, 2s, 4s`.
-        var message = ""
-        /// The reason why the real value may be higher, and how to measure it; nil if the value is certain.
-        var gap: String?
-        /// The same, if the exam can't measure it for an ordinary program. The rule can still pass.
-        var warning: String?
-    }
-
-    /// Returns nil if the rule is disabled, or does not apply to the test case.
-    ///
-    /// - Parameter run: the verdict of the test case apart from its rules. If that is inconclusive, no rule passes.
-    func evaluate(_ observed: Observations, run: Verdict) -> ExamReport.RuleResult? {
-        guard !isDisabled, let found = meter.measure(observed) else { return nil }
-
-        let problem = found.message.isEmpty ? name : found.message
-        let verdict = Verdict(
-            violation: found.value > failureThreshold ? problem : nil,
-            gaps: [found.gap, run.isPass || run.isFailure ? nil : run.reason].compactMap { $0 },
-            evidence: observed.evidence(from: meter.source),
-            otherwise: Observations.noRequests
-        )
-        return ExamReport.RuleResult(
-            rule: self,
-            verdict: verdict,
-            warning: verdict.isPass ? (found.value > warningThreshold ? problem : found.warning) : nil,
-            value: found.value,
-            message: found.message
-        )
-    }
-
-    /// All rules, in report order. They are defined in `rules.hcl`.
-    public static let all: [ExamRule] = {
-        let file = try? LocatedDocument(
-            parsing: BuiltInFile.named("rules.hcl")?.content ?? [],
-            lists: ["rule"]
-        )
-
-        return (file?.value.list("rule") ?? []).compactMap { rule in
-            guard let meter = measurements[rule.text("name")],
-                let warningThreshold = Double(rule.text("warn")),
-                let failureThreshold = Double(rule.text("fail"))
-            else {
-                return nil
+        var scenario = Scenario("", duration: .seconds(7_200)) { load }
+        scenario.given = given
+        var running: RunningScenario?
+        start = { ended in
+            do throws(FakeConsulError) {
+                running = try scenario.start(on: testbed) { _ in }
+            } catch {
+                ended(1, error.description)
             }
-
-            return ExamRule(
-                name: rule.text("name"),
-                metric: rule.text("metric"),
-                impact: rule.text("impact"),
-                advice: rule.text("advice"),
-                warningThreshold: warningThreshold,
-                failureThreshold: failureThreshold,
-                meter: meter
-            )
         }
-    }()
-
-    /// The name of the rule for which the exam changes keys.
-    static let missesUpdates = "misses updates"
-
-    private static let measurements: [String: Meter] = [
-        "exits": ({ $0.exit }, .requests),
-        "no back-off": ({ $0.retries }, .requests),
-        "no timeout": ({ $0.longestRequestWait }, .requests),
-        "ignores an index that goes back": ({ $0.lostIndex }, .requests),
-        "keeps a lost lock": ({ $0.lostLock }, .requests),
-        "does not reacquire its lock": ({ $0.reacquisitionDelay }, .requests),
-        "registers once": ({ $0.reregistrationDelay }, .requests),
-        "does not restore its checks": ({ $0.checkRecoveryDelay }, .requests),
-        "misses heartbeats": ({ $0.missedHeartbeats }, .requests),
-        "recovers slowly": ({ $0.recovery }, .requests),
-        "forgets its state": ({ $0.stateLossTime }, .state),
-        missesUpdates: ({ $0.newValueDelay }, .state),
-        "stops at one failure": ({ $0.updateDelay }, .requests),
-        "trusts dead instances": ({ $0.lossDelay }, .state),
-        "ignores health checks": ({ $0.unhealthyInstanceDelay }, .requests),
-        "sends failing requests": ({ $0.baselineErrorRate }, .requests),
-        "sends too many requests": ({ $0.baselineRequestRate }, .requests),
-        "calls dead instances": ({ $0.unhealthyCallTime }, .calls),
-        "calls one instance only": ({ $0.busiestInstanceShare }, .calls),
-        "forgets instances that return": ({ $0.instanceRecoveryDelay }, .calls),
-        "waits for a silent instance": ({ $0.longestCallWait }, .calls),
-        "tries no other instance": ({ $0.unretriedCallShare }, .calls),
-        "stops calling healthy instances": ({ $0.needlessOutage }, .calls),
-        "fails in deployments": ({ $0.deploymentOutage }, .calls),
-    ]
-}
-
-// MARK: Files
-
-extension ExamRule {
-    private struct Override: CodecRepresentable {
-        let name: String
-        let warningThreshold: Double?
-        let failureThreshold: Double?
-        let isDisabled: Bool
-
-        private static func limit(_ name: String, _ summary: String) -> Field<Double?> {
-            .optional(.number(name, in: 0...1e9, else: 0, summary))
-        }
-
-        static let codecs: [Codec<Self>] = [
-            Codec(
-                "rule",
-                "Overrides a rule",
-                .text("name", "The rule's name."),
-                limit("warn", "The value above which the rule passes with a warning."),
-                limit("fail", "The value above which the rule fails."),
-                .flag("off", "Disables the rule."),
-                make: { Override(name: $0, warningThreshold: $1, failureThreshold: $2, isDisabled: $3) }
-            )
-        ]
-    }
-
-    private struct File: CodecRepresentable {
-        let overrides: [Override]
-
-        static let codecs: [Codec<Self>] = [
-            Codec(
-                "rules",
-                "Rule overrides",
-                Field.list("rule", upTo: 100, "The overridden rules."),
-                make: { File(overrides: $0) }
-            )
-        ]
-    }
-
-    /// Returns all rules, with the overrides from a file applied: `rule "no timeout" { warn = 5 }`.
-    ///
-    /// - Throws: `FakeConsulError` with the line of the error.
-    public static func rules(overriddenBy text: String) throws(FakeConsulError) -> [ExamRule] {
-        let document: LocatedDocument
-        do throws(LocatedDocument.Failure) {
-            document = try LocatedDocument(parsing: Array(text.utf8), lists: ["rule"])
-        } catch {
-            throw FakeConsulError(error.description)
-        }
-
-        var rules = all
-        do throws(FakeConsulError) {
-            for (number, change) in try File(document.value, at: "").overrides.enumerated() {
-                guard let index = all.firstIndex(where: { $0.name == change.name }) else {
-                    let suggestion = SpellingSuggestion.hint(for: change.name, among: all.map(\.name)) ?? ""
-                    throw FakeConsulError("unknown rule\(suggestion)", field: "rule[\(number)].name")
-                }
-
-                // If only one threshold is overridden, adjust the other so that they stay in order.
-                let failureThreshold =
-                    change.failureThreshold ?? max(rules[index].failureThreshold, change.warningThreshold ?? 0)
-                rules[index].warningThreshold = min(
-                    change.warningThreshold ?? rules[index].warningThreshold,
-                    failureThreshold
-                )
-                rules[index].failureThreshold = failureThreshold
-                rules[index].isDisabled = change.isDisabled
-            }
-        } catch {
-            throw FakeConsulError(document.locate(error).description)
-        }
-
-        return rules
+        queryState = { $0(0, running?.clients.first?.stateDescription ?? "") }
     }
 }

@@ -6,10 +6,10 @@ import FakeConsul
 ///
 /// It is confined to the simulation's thread, and its timers keep it alive.
 final class ExamCaseRun {
-    /// The program under test, or simulated clients in its place.
+    /// The program under test.
     struct Subject {
-        /// The simulated clients that take the place of a program, with the services that they look up.
-        var simulated: (load: Load, services: [String])?
+        /// The services that it needs from its start.
+        var services: [String] = []
         /// Loads the program's data into Consul. The closure receives an error message if that fails.
         var setUp: (_ done: @escaping (String?) -> Void) -> Void = { $0(nil) }
         /// Starts the program. If it exits by itself, the closure receives its exit status and the tail of its output.
@@ -21,6 +21,10 @@ final class ExamCaseRun {
         var measureDelay: () -> SchedulingDelay = { SchedulingDelay() }
         /// How long the program runs before the first fault.
         var baselineDuration = Duration.seconds(15)
+        /// The longest time for which a test case waits for a timeout.
+        var maxFreezeTime = Duration.seconds(140)
+        var disabledRules: Set<ClientRule> = []
+        var secondValues: [String: String] = [:]
         /// The number of requests that the exam can evaluate.
         var journalCapacity = RunningScenario.journalCapacity
         /// Returns true once the exam has been cancelled.
@@ -28,63 +32,73 @@ final class ExamCaseRun {
     }
 
     private enum Phase {
-        case setup, starting, baseline, faults, recovery, finished
+        case setup, starting, baseline
+        /// The data has changed, which shows what the program's state follows.
+        case learning
+        case faults, recovery
+        /// The data has changed once more.
+        case lastChange
+        case finished
     }
 
     private let testCase: Scenario
     private let testbed: Testbed
-    private let rules: [ExamRule]
     private let subject: Subject
     private var finish: ((ExamReport.ExamCase) -> Void)?
     /// The agent that the program uses: the first client agent, or else the first server.
     private let agent: Int
     private var datacenter: String { testbed.agents[agent].datacenter }
-    /// Created after the setup, whose services are not the program's.
+    private var isBuiltIn: Bool { Scenario.examCaseNames.contains(testCase.title) }
+
+    // These are created after the setup, whose services and requests are not the program's.
     private lazy var services = ServiceTracker(on: testbed, agent: agent)
+    private lazy var checker = RuleChecker(ofProgramAt: agent, on: testbed)
+    private lazy var data = StateRules(on: testbed, in: datacenter, services: services, checker: checker)
+    private var leader = LeaderRules()
+    private var calls: CallRules
+    private var ownFindings: [RuleFinding] = []
 
     private var phase = Phase.setup
-    private var observed: Observations
+    private var phaseStart: Instant
     private var overload = OverloadDetector()
     private var running: RunningScenario?
     private var run: ScenarioRun?
     private var rival: Rival?
     /// The locks that were held before the program started.
     private var foreignLocks: Set<ClusterInspector.HeldLock> = []
-    /// The exam's pending changes to watched keys.
-    private var edits: [ValueChange.Edit] = []
+    /// Each change of the output of the state command.
+    private var states: [(at: Instant, text: String)] = []
     private var isQueryingState = false
     private var hasStateCommandFailed = false
+    /// True once a fault has left the program something to restore.
+    private var hasHadObligation = false
     /// The newest request before the program started.
     private var lastRequest: UInt64
     /// The counts of the requests of the setup, which are not the program's.
     private var exposureOfSetup = Exposure()
 
-    /// How long a program may take to send its first request, or to reach a stable state after the baseline period.
-    private static let startupTimeout = Duration.seconds(30)
+    private var requests: [JournalEntry] { testbed.journal.requests(after: lastRequest) }
+
+    /// How long a program may take to send its first request, and then to show a rhythm and a stable state.
+    private static let startupTimeout = Duration.seconds(60)
     /// The limit for the time by which a busy machine prolongs the startup, and again the baseline period.
     private static let maxExtension = Duration.seconds(60)
     private static let interval = Duration.milliseconds(250)
-    /// How long a program has to recover.
-    private static let recovery = Duration.seconds(40)
-    /// The limit for the time that a long TTL or lock-delay adds to that.
-    private static let maxRecovery = Duration.seconds(300)
+    private static let minStableTime = Duration.seconds(3)
+    /// The outages are so short that no exponential back-off grows beyond this.
+    private static let retryTime = Duration.seconds(90)
+    private static let maxRecoveryTime = Duration.seconds(300)
 
-    init(
-        _ testCase: Scenario,
-        on testbed: Testbed,
-        _ rules: [ExamRule],
-        _ subject: Subject,
-        finish: @escaping (ExamReport.ExamCase) -> Void
-    ) {
+    init(_ testCase: Scenario, on testbed: Testbed, _ subject: Subject, finish: @escaping (ExamReport.ExamCase) -> Void)
+    {
         self.testCase = testCase
         self.testbed = testbed
-        self.rules = rules
         self.subject = subject
         self.finish = finish
         agent = testbed.agents(for: nil)[0]
         lastRequest = testbed.journal.newestRequest
-        observed = Observations(start: testbed.now, end: testbed.now)
-        observed.isSimulated = subject.simulated != nil
+        phaseStart = testbed.now
+        calls = CallRules(start: testbed.now, end: testbed.now)
         testbed.journal.setCapacity(subject.journalCapacity)
     }
 
@@ -113,32 +127,23 @@ final class ExamCaseRun {
         lastRequest = testbed.journal.newestRequest
         exposureOfSetup = testbed.journal.exposure
         foreignLocks = Set(testbed.state.locks(in: datacenter))
-        observed.hasForeignLocks = !foreignLocks.isEmpty
-        recordResources()
+        checker.retryTime = Self.retryTime
+        checker.maxRecoveryTime = Self.maxRecoveryTime
+        checker.disabledRules = subject.disabledRules
         testbed.holdRequests { [weak self] in self?.prepare(method: $0, path: $1, query: $2) ?? true }
-
-        if let simulated = subject.simulated {
-            phase = .baseline
-            for service in simulated.services {
-                services.startInstances(of: service)
-            }
-
-            testbed.after(subject.baselineDuration) { [self] in skipIfNotApplicable() }
-            var load = simulated.load
-            load.at = testCase.programStartTime
-            startScenario(load)
-        } else if let late = testCase.programStartTime {
-            startScenario(nil)
-            testbed.after(RunningScenario.Timing().warmUpTime + late) { [self] in start() }
-        } else {
-            start()
+        testbed.journal.observeRequests { [weak data] in data?.record($0) }
+        for service in subject.services {
+            services.startInstances(of: service)
         }
+
+        guard let late = testCase.programStartTime else { return start() }
+        startScenario()
+        testbed.after(late) { [self] in start() }
     }
 
-    /// Begins the startup or the baseline period.
     private func enter(_ phase: Phase, at time: Instant) {
         self.phase = phase
-        observed.start = time
+        phaseStart = time
         overload.lostTime = .zero
     }
 
@@ -146,29 +151,37 @@ final class ExamCaseRun {
         guard phase != .finished else { return }
 
         testbed.journal.expectSocketClient(of: agent)
-        subject.start { [self] status, output in
-            observed.termination = (testbed.now, status, output)
-            if phase == .starting || phase == .baseline {
-                fail(explain(status, output))
-            }
-        }
+        subject.start { [self] in programExited(with: $0, $1) }
     }
 
-    private func explain(_ status: Int32, _ output: String) -> String {
-        let lastLine = output.split(separator: "\n").last { $0.contains { !$0.isWhitespace } } ?? ""
-        return "the program exited with status \(status) before the first fault"
-            + (lastLine.isEmpty ? "" : ": \(lastLine)")
+    private func programExited(with status: Int32, _ output: String) {
+        guard phase != .finished else { return }
+
+        let lastLine = output.split(separator: "\n").last { $0.contains { !$0.isWhitespace } }.map { ": \($0)" } ?? ""
+        let exit = "the program exited with status \(status)"
+        let hasFinished = status == 0 && requests.last?.hasFailed == false
+        if hasFinished, phase == .starting || phase == .baseline {
+            return end(with: .skipped("the program had finished before the first fault"))
+        }
+        guard checker.hasHadFaults || hasFinished else {
+            let hint = phase == .learning ? " (the exam had changed its data: name valid values with -value)" : ""
+            return fail("\(exit) before the first fault\(hint)\(lastLine)")
+        }
+
+        if !hasFinished || checker.idsWithoutFaults != nil && !checker.unmet.isEmpty {
+            ownFindings.append(RuleFinding(.exits, .violation, exit + lastLine.prefix(100)))
+        }
+        calls.mayStop = true
+        conclude()
     }
 
     // MARK: Observation
 
     /// Called before an agent handles a request. Returns false if the request has to wait.
     private func prepare(method: String, path: String, query: String) -> Bool {
-        // A program that has lost its lock often releases or acquires it immediately, and the order matters.
-        if method == "DELETE" || query.contains("release=") || query.contains("acquire=")
-            || path.hasPrefix("/v1/session/destroy/")
-        {
-            recordResources()
+        // A program that has lost its lock often acquires it again at once, and the rival must be first.
+        if query.contains("acquire=") {
+            recordLocks()
         }
         if rival?.delaysRequest(withQuery: query) == true {
             return false
@@ -179,33 +192,28 @@ final class ExamCaseRun {
         else {
             return true
         }
-
         return services.prepare(for: lookup)
     }
 
     private func sample() {
         guard phase != .finished else { return }
-
         if subject.isCancelled() {
             return end(with: .couldNotRun("the exam was interrupted"))
         }
 
         if phase != .setup {
-            recordResources()
+            recordLocks()
             recordHealth()
-            recordChecks()
             sampleState()
         }
 
-        if phase == .starting {
-            awaitFirstRequest()
-        } else if phase == .baseline, subject.simulated == nil {
-            awaitEndOfBaseline()
-        } else if phase == .faults, observed.wasAgentDown {
-            // The program misses this change, and has to catch up.
-            changeValues()
+        switch phase {
+        case .starting: awaitFirstRequest()
+        case .baseline: awaitEndOfBaseline()
+        case .learning: awaitEndOfLearning()
+        case .faults: hasHadObligation = hasHadObligation || checker.hasHadFaults && !checker.unmet.isEmpty
+        default: break
         }
-
         testbed.after(Self.interval) { [self] in sample() }
     }
 
@@ -214,18 +222,19 @@ final class ExamCaseRun {
         guard phase != .finished else { return }
 
         overload.record(subject.measureDelay(), at: testbed.now)
-        if overload.isOverloaded, phase == .faults || phase == .recovery {
+        if overload.isOverloaded, ![.setup, .starting, .baseline].contains(phase) {
             return end(with: .overloaded)
         }
 
         testbed.after(.seconds(1)) { [self] in watchMachine() }
     }
 
-    /// The time since the startup or the baseline period began, without the time that was lost to a busy machine.
-    private var timeInPhase: Duration { testbed.now - observed.start - min(overload.lostTime, Self.maxExtension) }
+    /// The time since the phase began, without the time that was lost to a busy machine.
+    private var timeInPhase: Duration { testbed.now - phaseStart - min(overload.lostTime, Self.maxExtension) }
 
     private func awaitFirstRequest() {
-        if let first = testbed.journal.requests(after: lastRequest).first {
+        if let first = requests.first {
+            calls.start = first.at
             return enter(.baseline, at: first.at)
         }
 
@@ -240,8 +249,10 @@ final class ExamCaseRun {
     }
 
     private func awaitEndOfBaseline() {
-        let isSettled = stateProblem == nil && !overload.isOverloaded
-        guard timeInPhase >= subject.baselineDuration + (isSettled ? .zero : Self.startupTimeout) else { return }
+        guard timeInPhase >= subject.baselineDuration else { return }
+
+        let isSettled = stateProblem == nil && !overload.isOverloaded && checker.longestInterval != nil
+        guard isSettled || timeInPhase >= subject.baselineDuration + Self.startupTimeout else { return }
 
         if overload.isOverloaded {
             return end(with: .overloaded)
@@ -249,41 +260,58 @@ final class ExamCaseRun {
         if let stateProblem {
             return fail(stateProblem)
         }
-
-        skipIfNotApplicable()
-        if phase == .baseline {
-            planValueChange()
-            startScenario(nil)
+        if let reason = testCase.requiredFeature?.skipReason(for: usage) {
+            return checker.findings().isEmpty ? end(with: .skipped(reason)) : conclude()
         }
+
+        calls.interval = checker.longestInterval ?? .zero
+        data.interval = calls.interval
+        enter(.learning, at: testbed.now)
+
+        // Expectations may depend on the data.
+        if let state = states.last?.text, testCase.expectations.isEmpty {
+            data.begin(with: state, after: requests, values: subject.secondValues)
+            data.change(includingInstances: true)
+        }
+    }
+
+    private func awaitEndOfLearning() {
+        // A job may hold its lock only now and then.
+        let awaitsLock = testCase.requiredFeature == .locks && leader.locks.isEmpty
+        guard !data.isPending || hasViolation(among: data.findings), !awaitsLock || timeInPhase > Self.startupTimeout
+        else { return }
+
+        if awaitsLock {
+            ownFindings.append(RuleFinding(.keepsLostLock, .notChecked, "the program holds its lock too briefly"))
+        }
+        if !states.isEmpty {
+            data.endLearning()
+        }
+        checker.idsWithoutFaults = checker.ongoingIDs
+        startScenario()
     }
 
     /// The reason why the program's current state can't be compared with its state during the faults; nil if it can.
     private var stateProblem: String? {
         guard subject.queryState != nil else { return nil }
-        guard let state = observed.states.last else { return "the state command has not finished" }
+        guard let state = states.last else { return "the state command has not finished" }
 
         if hasStateCommandFailed {
             return "\(state.text) before the first fault"
         }
 
-        let isStable = testbed.now - state.at > Observations.minStableTime
+        let isStable = testbed.now - state.at > Self.minStableTime || leader.hasSteppedDown
         return isStable ? nil : "the output of the state command keeps changing before the first fault"
     }
 
-    private func recordResources() {
+    private func recordLocks() {
         let locks = testbed.state.locks(in: datacenter).filter { !foreignLocks.contains($0) }
-        if rival == nil, let lost = observed.resources.last?.found.locks.first(where: { !locks.contains($0) }) {
+        if rival == nil, let lost = leader.locks.first(where: { !locks.contains($0) }) {
             startRival(for: lost)
         }
 
-        let found = Observations.Resources(
-            locks: locks.filter { rival?.isActive != true || $0.key != rival?.key },
-            services: services.registered,
-            checks: services.checks
-        )
-        if found != observed.resources.last?.found {
-            observed.resources.append((testbed.now, found))
-        }
+        let own = locks.filter { rival?.isActive != true || $0.key != rival?.key }
+        leader.record(own, at: testbed.now, hasHadFaults: checker.hasHadFaults)
     }
 
     /// Starts a rival if a step has destroyed the sessions. Other faults would affect the rival too.
@@ -299,106 +327,57 @@ final class ExamCaseRun {
         rival = Rival(for: lock, query: request?.query ?? "", on: testbed, agent: agent)
     }
 
-    /// Records the program's TTL checks, unless there are faults, which may make them expire.
-    private func recordChecks() {
-        guard !testCase.steps.contains(where: \.action.isDisruptive) else { return }
-
-        for check in observed.resources.last?.found.checks ?? [] where check.hasTTL {
-            observed.ttlChecks[check.id] = observed.ttlChecks[check.id] == true || check.hasExpired
-        }
-    }
-
     private func sampleState() {
-        if subject.simulated != nil, let client = running?.clients.first {
-            observed.lockClaims.append((testbed.now, client.holdsLock))
-            if !client.stateDescription.isEmpty || !observed.states.isEmpty {
-                recordState(client.stateDescription)
-            }
-        }
-
         guard !isQueryingState, let queryState = subject.queryState else { return }
 
         isQueryingState = true
         let queriedAt = testbed.now
         queryState { [self] status, output in
             hasStateCommandFailed = status != 0
-            if status == 0 {
-                // The output can be from any moment of the command's run, so assume the one at which a claim is right.
-                let holdsLock = observed.resources.last?.found.locks.isEmpty == false
-                observed.lockClaims.append((holdsLock ? testbed.now : queriedAt, StateText.claimsLock(output)))
+            let state =
+                status == 0
+                ? output.split(whereSeparator: \.isNewline).joined(separator: " ")
+                : "the state command exited with status \(status)"
+            if state != states.last?.text {
+                states.append((testbed.now, state))
             }
 
-            recordState(status == 0 ? output : "the state command exited with status \(status)")
+            leader.record(
+                claim: StateText.claimsLock(state),
+                at: queriedAt,
+                hasHadFaults: checker.hasHadFaults,
+                hasRecovered: checker.healthySince() < testbed.now && checker.unmet.isEmpty
+            )
+            if hasStateCommandFailed || leader.hasSteppedDown {
+                data.forgetReads()
+            } else if phase != .starting, phase != .baseline, testCase.programStartTime == nil {
+                data.compare(state, isPortClosed: [.down, .gone].contains(testbed.state.phase(of: agent).phase))
+            }
             testbed.after(.seconds(1) - Self.interval) { [self] in isQueryingState = false }
         }
     }
 
-    private func recordState(_ state: String) {
-        observed.stateSampleCount += 1
-        let line = state.split(whereSeparator: \.isNewline).joined(separator: " ")
-        let state = observed.valueChange?.record(line, at: testbed.now) ?? line
-        if state != observed.states.last?.text {
-            observed.states.append((testbed.now, state))
-        }
-    }
-
     private func recordHealth() {
-        let agentPhase = testbed.state.phase(of: agent).phase
-        observed.wasAgentFrozen = observed.wasAgentFrozen || agentPhase == .frozen
-        observed.wasAgentDown = observed.wasAgentDown || agentPhase == .down || agentPhase == .gone
-
         // While its agent is down, the program can't learn that the instances on the same node count as unhealthy.
-        guard ![.frozen, .down, .gone].contains(agentPhase) else { return }
+        guard ![.frozen, .down, .gone].contains(testbed.state.phase(of: agent).phase) else { return }
 
         let healthy = services.healthyInstances
-        observed.serviceOfInstance = services.serviceOfInstance
-        if healthy != observed.health.last?.instances {
-            observed.health.append((testbed.now, healthy))
-        }
-    }
-
-    // MARK: Watched keys
-
-    /// Plans no change if the test case has expectations, which may depend on the data.
-    private func planValueChange() {
-        guard let state = observed.states.last?.text, testCase.expectations.isEmpty,
-            rules.contains(where: { $0.name == ExamRule.missesUpdates && !$0.isDisabled })
-        else { return }
-
-        let requests = testbed.journal.requests(after: lastRequest)
-        edits = ValueChange.edits(for: requests, state: state, in: testbed.state, datacenter: datacenter)
-    }
-
-    /// Makes the planned changes, except to keys that a step or the program has written since.
-    private func changeValues() {
-        guard !edits.isEmpty, let leader = testbed.state.leader(of: datacenter) else { return }
-
-        let due = edits.filter { testbed.state.value(of: $0.key, in: datacenter) ?? $0.value == $0.value }
-        edits = []
-        observed.valueChange = due.isEmpty ? nil : ValueChange(due, at: testbed.now)
-
-        let token = testbed.state.managementToken
-        for edit in due {
-            let target = "\(Client.path(of: edit.key))?flags=\(edit.flags)"
-            testbed.send("PUT", target, Array(edit.newValue.utf8), token: token, to: leader, within: .seconds(10)) {
-                [self] response in
-                if response.status != 200 {
-                    observed.valueChange?.error = "the exam could not change \(edit): status \(response.status)"
-                }
-            }
+        calls.serviceOfInstance = services.serviceOfInstance
+        if healthy != calls.health.last?.instances {
+            calls.health.append((testbed.now, healthy))
         }
     }
 
     // MARK: The run
 
     private var usage: FeatureUsage {
-        let calls = testbed.journal.calls(after: lastRequest)
-        let called = Set(calls.map { observed.service(of: $0.agent) })
-        let healthy = Dictionary(grouping: observed.health.last?.instances ?? [], by: observed.service(of:))
+        let instances = Set(testbed.journal.calls(after: lastRequest).map(\.agent))
+        let called = Set(instances.map(calls.service))
+        let healthy = Dictionary(grouping: calls.health.last?.instances ?? [], by: calls.service(of:))
         let own = Set(services.registered)
         return FeatureUsage(
-            requests: testbed.journal.requests(after: lastRequest),
-            calledInstances: Set(calls.map(\.agent)),
+            requests: requests,
+            calledInstances: instances,
             services: services.lookedUp.map {
                 FeatureUsage.Service(
                     name: $0,
@@ -407,23 +386,16 @@ final class ExamCaseRun {
                     healthyCount: healthy[$0]?.count ?? 0
                 )
             },
-            showsState: subject.queryState != nil || !observed.states.isEmpty
+            showsState: subject.queryState != nil
         )
-    }
-
-    /// Skips the test case if it does not apply to the program.
-    private func skipIfNotApplicable() {
-        if phase == .baseline, let reason = testCase.requiredFeature?.skipReason(for: usage) {
-            end(with: .skipped(reason))
-        }
     }
 
     /// Returns the test case for this program and this cluster.
     private func makeScenario() throws(FakeConsulError) -> Scenario {
         let usage = usage
-        let names = subject.simulated?.services ?? usage.servicesByUse
+        let names = (usage.servicesByUse + subject.services).unique
         let instances = names.first.map(services.instanceNames) ?? []
-        let healthy = instances.filter { observed.health.last?.instances.contains($0) ?? false }
+        let healthy = instances.filter { calls.health.last?.instances.contains($0) ?? false }
         var scenario = try testCase.substituting([
             "{agent}": testbed.agents[agent].name,
             "{service}": names.first,
@@ -438,6 +410,10 @@ final class ExamCaseRun {
         scenario.steps.removeAll { step in
             guard case .fault(.vary(_, let selector?)) = step.action else { return false }
             return step.isOptional && selector.description == "{instance}"
+        }
+
+        if isBuiltIn {
+            scenario.prolongOutages(by: extraTime(for: scenario))
         }
 
         // In a copy, a node can have the service's name, and that name would select its agent.
@@ -460,149 +436,156 @@ final class ExamCaseRun {
         return scenario
     }
 
-    private func startScenario(_ load: Load?) {
-        if load == nil {
-            phase = .faults
+    /// Returns the time that an outage needs in addition, to meet the program's next request or to outlast its timeout.
+    private func extraTime(for scenario: Scenario) -> Duration {
+        guard testCase.title == "frozen", let freeze = scenario.steps.first?.duration else {
+            return calls.interval > .seconds(10) ? calls.interval : .zero
         }
 
-        do throws(FakeConsulError) {
-            var scenario = try makeScenario()
-            // Simulated clients stop when the run ends.
-            let timing =
-                load == nil
-                ? RunningScenario.Timing()
-                : RunningScenario.Timing(warmUpTime: subject.baselineDuration, coolDownTime: Self.recovery)
+        let needed = checker.timeoutLimit + .seconds(5)
+        guard needed <= subject.maxFreezeTime else {
+            let message = "its blocking queries would need a freeze of \(needed.roughText): use a wait of at most 1m"
+            ownFindings.append(RuleFinding(.noTimeout, .notChecked, message))
+            return .zero
+        }
+        return needed + calls.interval - freeze
+    }
 
-            scenario.loads += load.map { [$0] } ?? []
-            running = try scenario.start(
-                on: testbed,
-                timing: timing,
-                begin: { [self] in phase = phase == .baseline ? .faults : phase }
-            ) { [self] run in
+    private func startScenario() {
+        enter(.faults, at: testbed.now)
+        do throws(FakeConsulError) {
+            let scenario = try makeScenario()
+            running = try scenario.start(on: testbed, timing: .init(warmUpTime: .zero, coolDownTime: .seconds(5))) {
+                [self] run in
+                guard phase == .faults else { return }
+
                 self.run = run
+                if case (.aborted, let reason)? = run.problem {
+                    return fail(reason)
+                }
+                enter(.recovery, at: testbed.now)
                 awaitRecovery()
             }
+
+            // The program misses a change at the end of an outage, and has to catch up. Untidy data is no outage.
+            let step = scenario.steps.first { $0.action.isDisruptive }
+            let offset = step?.action.isVariation == true ? .seconds(5) : step?.duration.map { $0 - .seconds(3) }
+            testbed.after(max(.seconds(1), (step?.at ?? .zero) + (offset ?? .seconds(3)))) { [self] in changeData() }
         } catch {
             fail(error.description)
         }
     }
 
-    /// Observes the program until it has recovered or the recovery timeout expires.
+    private func changeData() {
+        guard phase != .finished, !states.isEmpty, testCase.programStartTime == nil else { return }
+
+        let isAboutInstances = [.instances, .calls, .state, .severalServices].contains(testCase.requiredFeature)
+        data.change(includingInstances: data.followsInstances && isBuiltIn && !isAboutInstances)
+    }
+
+    // MARK: The verdict
+
+    private func hasViolation(among findings: [RuleFinding]) -> Bool {
+        findings.contains { $0.severity == .violation && !subject.disabledRules.contains($0.rule) }
+    }
+
+    /// Observes the program until it has met every obligation, or one is overdue.
     private func awaitRecovery() {
         guard phase != .finished else { return }
 
-        if case (.aborted, let reason)? = run?.problem {
-            return fail(reason)
+        let isSilent = testbed.journal.exposure.succeeded == exposureOfSetup.succeeded
+        let isPending =
+            checker.continueRecovery() != nil || leader.isPending || rival?.isActive == true
+            || data.isPending && !leader.hasSteppedDown && !hasViolation(among: data.findings)
+            || isSilent && timeInPhase < Self.retryTime
+        if !isPending || timeInPhase > Self.maxRecoveryTime {
+            guard phase == .recovery, !hasViolation(among: checker.findings() + data.findings) else {
+                return conclude()
+            }
+
+            enter(.lastChange, at: testbed.now)
+            changeData()
         }
-
-        phase = .recovery
-        completeObservations()
-        // Simulated clients have stopped by now.
-        guard observed.termination == nil, subject.simulated == nil, let faultEnd = observed.faultWindow?.upperBound,
-            testbed.now - faultEnd < Self.maxRecovery
-        else {
-            return conclude()
-        }
-
-        let lockedAt = observed.lockOutcome?.back
-        let recovery = observed.recovery
-        let hasRecovered =
-            [recovery, observed.stateLossTime].allSatisfy { $0?.value != .infinity } && recovery?.gap == nil
-        let isRecovering =
-            !hasRecovered && testbed.now < max(faultEnd, lockedAt ?? faultEnd) + Self.recovery
-            || [observed.reacquisitionDelay, observed.checkRecoveryDelay].contains { $0?.gap != nil }
-            || rival?.isActive == true
-            // The program's state follows its lock with a delay.
-            || lockedAt.map { testbed.now - $0 < Observations.minStableTime } == true
-
-        // If instances have changed, the rules take any change of the state as the reaction to that.
-        if !isRecovering, hasRecovered, !observed.affectsInstances, observed.instanceAddedAt == nil {
-            changeValues()
-        }
-
-        let awaitsValue = observed.newValueDelay?.gap != nil && observed.valueChange?.error == nil
-        guard isRecovering || awaitsValue else { return conclude() }
-
-        testbed.after(.seconds(5)) { [self] in awaitRecovery() }
+        testbed.after(.seconds(1)) { [self] in awaitRecovery() }
     }
 
-    /// Completes the observations with data from the journal and the run.
-    private func completeObservations() {
-        guard let run else { return }
+    /// Returns the findings about service instances.
+    private func findingsOnInstances(_ requests: [JournalEntry]) -> [RuleFinding] {
+        guard let run else { return [] }
 
-        observed.end = testbed.now
-        observed.requests = testbed.journal.requests(after: lastRequest)
-        observed.calls = testbed.journal.calls(after: lastRequest)
-        observed.rivalPeriod = rival?.period
-        observed.addressOfInstance = services.addressOfInstance
-        let began = run.startedAt
-        let steps = run.timeline.steps.map { (at: began + $0.at, step: run.scenario.steps[$0.step]) }
-        let faults = steps.filter { $0.step.action.isDisruptive }
-        guard let first = faults.first?.at else { return }
-
-        let restartEnds = run.timeline.faults
-            .filter { $0.what == "restart" }
-            .compactMap(\.to)
-            .map { began + $0 }
-
-        let last = (faults.map { $0.at + ($0.step.duration ?? .zero) } + restartEnds).max() ?? first
-        observed.faults = faults.map { at, step in
-            let end = step.duration.map { at + $0 } ?? testbed.now
-            return Observations.InjectedFault(action: step.action, period: at...max(at, end))
+        let steps = run.timeline.steps.map { (at: run.startedAt + $0.at, step: run.scenario.steps[$0.step]) }
+        let faults = steps.filter(\.step.action.isDisruptive)
+        let selectors = Set(calls.serviceOfInstance.keys).union(calls.serviceOfInstance.values)
+        calls.end = testbed.now
+        calls.calls = testbed.journal.calls(after: lastRequest)
+        calls.faultWindow = faults.first.map {
+            $0.at...faults.map { $0.at + ($0.step.duration ?? .zero) }.reduce($0.at, max)
         }
-        observed.losesData = faults.contains { $0.step.action.isFailure(.startsEmpty) }
-        observed.isDeployment = faults.contains {
-            if case .fault(.deploy) = $0.step.action {
-                true
-            } else {
-                false
-            }
+        calls.losesData = faults.contains { $0.step.action.isFailure(.startsEmpty) }
+        calls.isDeployment = faults.contains(where: \.step.action.isDeployment)
+        calls.affectsInstances = run.timeline.faults.contains { !selectors.isDisjoint(with: $0.agents) }
+        calls.gotEmptyList = requests.contains { $0.lookup != nil && $0.isEmptyResult }
+        calls.mayStop =
+            calls.mayStop || leader.hasLostLock
+            || requests.contains { $0.hasFailed && $0.path.hasPrefix("/v1/session/") }
+
+        var findings = calls.findings
+        if calls.affectsInstances, calls.calls.isEmpty, !data.followsInstances {
+            findings.append(RuleFinding(.ignoresHealthChecks, .notChecked, "print the instances in use with -state"))
         }
-
-        let instanceSelectors = Set(observed.serviceOfInstance.keys).union(observed.serviceOfInstance.values)
-        observed.affectsInstances = run.timeline.faults.contains { !instanceSelectors.isDisjoint(with: $0.agents) }
-        observed.faultWindow = first...last
-        let during = steps.filter { $0.at >= first && $0.at < last }
-        observed.instanceAddedAt =
-            during.first {
-                if case .register = $0.step.action {
-                    true
-                } else {
-                    false
-                }
-            }?.at
-
-        observed.serviceLostAt =
-            steps.first {
-                if case .fault(.leave) = $0.step.action {
-                    true
-                } else {
-                    false
-                }
-            }?.at
+        if let window = calls.faultWindow,
+            let added = steps.first(where: { $0.step.action.addsInstance && window.contains($0.at) })?.at,
+            !requests.contains(where: {
+                $0.lookup?.service != nil && !$0.hasFailed && (added..<window.upperBound).contains($0.endedAt ?? $0.at)
+            })
+        {
+            findings.append(
+                RuleFinding(.stopsAtOneFailure, .violation, "the program reads no other service while one fails")
+            )
+        }
+        return findings
     }
 
     private func conclude() {
-        if let termination = observed.termination, let faultWindow = observed.faultWindow,
-            termination.at < faultWindow.lowerBound
-        {
-            return fail(explain(termination.status, termination.output))
+        let requests = requests
+        var findings =
+            ownFindings + checker.findings() + leader.findings + data.findings + findingsOnInstances(requests)
+        if testbed.journal.mayLackRefusals {
+            findings.append(
+                RuleFinding(.noBackOff, .notChecked, "a real port can't count the connections that it refuses")
+            )
         }
+        if hasStateCommandFailed, !hasViolation(among: findings) {
+            findings.append(RuleFinding(.missesUpdates, .notChecked, "the state command has failed since the fault"))
+        }
+        findings.removeAll { subject.disabledRules.contains($0.rule) }
 
         let exposure = testbed.journal.exposure.since(exposureOfSetup)
-        let problem = problemOfRun
-        if problem == nil, exposure.affected == 0, let evidence = Verdict.Evidence(exposure.succeeded, "request"),
-            observed.workedDuringFault
-        {
-            let results = rules.compactMap { $0.evaluate(observed, run: .passed(evidence)) }
-            if results.allSatisfy(\.verdict.isPass) {
-                return endUnlessOverloaded(with: .unaffected(warnings: results.filter { $0.warning != nil }))
-            }
+        let affected =
+            running?.timeline.faults.compactMap(\.state).map { testbed.journal.exposure(to: $0.id).affected }.max() ?? 0
+        let isTested =
+            affected > 0 || hasHadObligation || testCase.programStartTime != nil
+            || data.followsInstances && calls.affectsInstances
+        let isAsWritten =
+            problemOfRun == nil && exposure.lackOfSuccess == nil && findings.allSatisfy { $0.severity == .notChecked }
+        if isAsWritten, requests.isEmpty {
+            return endUnlessOverloaded(with: .idle)
+        } else if isAsWritten, !isTested, testCase.steps.contains(where: \.action.isDisruptive) {
+            return endUnlessOverloaded(with: .unaffected(findings))
         }
 
-        let verdict = problem ?? observed.verdict(on: exposure)
-        let results = rules.compactMap { $0.evaluate(observed, run: verdict) }
-        endUnlessOverloaded(with: .evaluated(results, run: verdict))
+        let evidence = Verdict.Evidence(
+            exposure.requests,
+            "request",
+            detail: affected > 0 ? "\(affected) affected by a fault" : ""
+        )
+        let verdict = Verdict(
+            violation: nil,
+            gaps: exposure.lackOfSuccess.map { [$0] } ?? [],
+            evidence: evidence,
+            otherwise: Exposure.noRequest
+        )
+        endUnlessOverloaded(with: .evaluated(findings, run: problemOfRun ?? verdict))
     }
 
     /// The verdict if the test case did not run as written, or violated an expectation.
@@ -629,7 +612,7 @@ final class ExamCaseRun {
             gaps.append("step \(step + 1) never ran: increase the test case's duration")
         }
         // In a custom test case, a rule that never applied probably has a wrong filter.
-        for fault in Scenario.examCaseNames.contains(testCase.title) ? [] : run?.timeline.faults ?? [] {
+        for fault in isBuiltIn ? [] : run?.timeline.faults ?? [] {
             if let state = fault.state.flatMap({ testbed.faultState($0.id) }), state.applied != nil, fault.step != nil,
                 case .inconclusive(let reason)? = state.verdict
             {
@@ -661,54 +644,11 @@ final class ExamCaseRun {
 
         var result = ExamReport.ExamCase(run?.scenario ?? testCase, outcome)
         if result.wasEvaluated, let run {
-            result.hidesRetries = observed.hidesRetries
-            result.hadFaults = !observed.faults.isEmpty
             result.failedExpectations = run.expectationChecks.filter(\.verdict.isFailure).map(\.name)
-            result.diagram = run.diagram(of: observed)
+            result.diagram = run.diagram(of: requests + calls.calls, states: states)
             result.raftMultiplier = run.agents.count > 1 ? run.raftMultiplier : nil
         }
 
         subject.end { finish(result) }
-    }
-}
-
-extension Scenario {
-    /// The name in reports: the file name without directory and extension.
-    package var title: String {
-        String((source.name.split(separator: "/").last ?? "unnamed").split(separator: ".").first ?? "unnamed")
-    }
-
-    /// Returns the test case with names in place of its placeholders. Those without a name remain.
-    fileprivate func substituting(_ names: KeyValuePairs<String, String?>) throws(FakeConsulError) -> Scenario {
-        let original = text
-        var text = original
-        for case (let placeholder, let name?) in names {
-            // The placeholders are inside HCL strings, so the names must be escaped.
-            text = text.replacing(placeholder, with: JSONValue.string(name).compact.dropFirst().dropLast())
-        }
-
-        return text == original ? self : try Scenario(parsing: text, name: source.name)
-    }
-}
-
-extension Action {
-    func isFailure(_ failure: FailureMode) -> Bool {
-        if case .fault(.fail(let own, _)) = self {
-            own == failure
-        } else {
-            false
-        }
-    }
-
-    var isVariation: Bool {
-        if case .fault(let fault) = self { fault.isVariation } else { false }
-    }
-
-    /// True if the action disrupts Consul or its clients. Other actions only change data.
-    fileprivate var isDisruptive: Bool {
-        switch self {
-        case .fault, .restore, .request: true
-        default: false
-        }
     }
 }

@@ -4,31 +4,14 @@ import FakeConsul
 
 /// The results of an exam, for each test case.
 public struct ExamReport: Sendable {
-    /// The result of one rule in one test case.
-    public struct RuleResult: Sendable {
-        /// The rule that was evaluated.
-        public let rule: ExamRule
-        /// Failed if the value is above ``ExamRule/failureThreshold``.
-        public let verdict: Verdict
-        /// For a pass, the behaviour that is above ``ExamRule/warningThreshold``, or that the exam could not check.
-        public let warning: String?
-        /// The measured value; infinite if the program never did what it should.
-        public let value: Double
-        /// The program's behaviour, such as `retries after 1s, 2s, 4s`.
-        public let message: String
-
-        /// True if the rule failed, or passed with a value above its warning threshold.
-        var isFinding: Bool { verdict.isFailure || verdict.isPass && value > rule.warningThreshold }
-    }
-
     /// The result of one test case.
     public struct ExamCase: Sendable {
         enum Outcome {
             /// `run` is the verdict apart from the rules. Its evidence becomes that of the test case.
-            case evaluated([RuleResult], run: Verdict)
+            case evaluated([RuleFinding], run: Verdict)
             case skipped(String)
-            /// The program kept working, and the faults affected none of its requests.
-            case unaffected(warnings: [RuleResult])
+            /// The faults affected none of the program's requests.
+            case unaffected([RuleFinding])
             case couldNotRun(String)
             case idle
             case overloaded
@@ -38,21 +21,22 @@ public struct ExamReport: Sendable {
         public let name: String
         /// A one-sentence description of the test case.
         public let summary: String
-        /// Passed if the faults affected the program, and every rule that applies passed; nil if it was skipped.
+        /// Passed if the faults affected the program, and it violated no rule; nil if it was skipped.
         public private(set) var verdict: Verdict?
         /// True if the test case ran to its end.
         public private(set) var wasEvaluated = false
-        /// The results of the rules that apply.
-        public private(set) var ruleResults: [RuleResult] = []
+        /// The violations, the warnings, and what was not checked.
+        public private(set) var findings: [RuleFinding] = []
         /// The reason why the test case does not apply to the program; nil if it does.
         public private(set) var skipReason: String?
         /// The reason why the test case could not run, for example because the program did not start; nil if it ran.
         public private(set) var failure: String?
         private(set) var wasOverloaded = false
         private(set) var wasUnaffected = false
-        var hadFaults = false
-        /// True if the program may have retried at a closed port.
-        var hidesRetries = false
+        private var lacksEvidence = false
+        let hasFaults: Bool
+        /// True if the program started during the faults, and never sent a request.
+        fileprivate var wasIdleAfterFaults = false
         var failedExpectations: [String] = []
         var diagram = JSONValue.null
         /// The cluster's `raft_multiplier`; nil for a single agent, or if the test case did not run.
@@ -61,65 +45,51 @@ public struct ExamReport: Sendable {
         init(_ testCase: Scenario, _ outcome: Outcome) {
             name = testCase.title
             summary = testCase.summary
+            hasFaults = testCase.steps.contains(where: \.action.isDisruptive)
+
             switch outcome {
-            case .evaluated(let results, let run):
-                ruleResults = results
-                wasEvaluated = true
-                verdict = Self.verdict(of: results, run: run)
+            case .evaluated(let findings, let run):
+                evaluate(findings, run: run)
             case .skipped(let reason):
                 skipReason = reason
-            case .unaffected(let warnings):
-                ruleResults = warnings
+            case .unaffected(let findings):
+                self.findings = findings
                 wasUnaffected = true
-                skipReason = (["the fault affected none of the program's requests"] + self.warnings).joined(
-                    separator: "; warning: "
-                )
+                skipReason = "the fault affected none of the program's requests"
             case .couldNotRun(let reason):
                 failure = reason
                 verdict = .inconclusive("could not run: \(reason)")
             case .idle:
-                verdict = .inconclusive(Observations.noRequests)
+                wasIdleAfterFaults = testCase.programStartTime != nil
+                verdict = .inconclusive("the program sent no request: make it use CONSUL_HTTP_ADDR or CONSUL_DNS_ADDR")
             case .overloaded:
                 wasOverloaded = true
                 verdict = .inconclusive("the machine was overloaded: repeat the exam when it is less busy")
             }
         }
 
-        private static func verdict(of results: [RuleResult], run: Verdict) -> Verdict {
-            let verdicts = results.map(\.verdict)
-            let violations = (verdicts + [run]).filter(\.isFailure).map(\.reason)
-            guard violations.isEmpty else { return .failed(violations.joined(separator: "; ")) }
-            guard case .passed(let evidence) = run else { return run }
-
-            return Verdict(
-                violation: nil,
-                gaps: verdicts.filter { !$0.isPass }.map(\.reason).unique,
-                evidence: results.isEmpty ? nil : evidence,
-                otherwise: "no rule was evaluated: enable one that applies"
-            )
+        fileprivate mutating func evaluate(_ findings: [RuleFinding], run: Verdict?) {
+            let violated = findings.filter { $0.severity == .violation }.map(\.rule.name).unique
+            let reasons = violated + [run].compactMap { $0?.isFailure == true ? $0?.reason : nil }
+            self.findings = findings
+            wasEvaluated = true
+            lacksEvidence = run.map { !$0.isPass && !$0.isFailure } ?? false
+            verdict = reasons.isEmpty ? run : .failed(reasons.joined(separator: ", "))
         }
 
-        /// The warnings of the rules that passed.
-        public var warnings: [String] { ruleResults.compactMap(\.warning) }
-
-        /// The reason for the verdict in one line. For a pass, it includes the program's behaviour.
-        public var message: String {
-            guard let verdict else { return skipReason ?? "" }
-            guard verdict.isPass else { return verdict.reason }
-
-            let behavior = warnings.isEmpty ? ruleResults.map(\.message) : warnings.map { "warning: " + $0 }
-            let limit = hidesRetries ? " (refused connections are not visible, so back-off is not checked)" : ""
-            return ([verdict.reason + limit] + behavior).filter { !$0.isEmpty }.joined(separator: "; ")
-        }
+        /// The reason for the verdict in one line.
+        public var message: String { verdict?.reason ?? skipReason ?? "" }
     }
 
-    /// A rule that the program violates in at least one test case.
+    /// What one rule has found in all test cases.
     public struct Finding: Sendable {
-        /// The violated rule.
-        public let rule: ExamRule
-        /// The rule's worst verdict in any test case. It is a pass if there were only warnings.
-        public let verdict: Verdict
-        /// The names of the test cases in which the program violates the rule.
+        /// The rule.
+        public let rule: ClientRule
+        /// The rule's worst result in any test case.
+        public let severity: RuleFinding.Severity
+        /// The program's behaviour in the first of the test cases.
+        public let message: String
+        /// The names of the test cases with that result.
         public let testCases: [String]
     }
 
@@ -136,22 +106,46 @@ public struct ExamReport: Sendable {
     /// True if the test cases ran on a copy of a real datacenter.
     var isOfCopy = false
 
-    /// The rules that the program violates, worst first.
-    public var findings: [Finding] {
-        let findings = ExamRule.all.compactMap { rule -> Finding? in
-            let found = testCases.compactMap { testCase in
-                testCase.ruleResults.first { $0.rule.name == rule.name && $0.isFinding }.map { (testCase.name, $0) }
+    init(program: String, testCases: [ExamCase], duration: Duration) {
+        self.program = program
+        self.duration = duration
+
+        // Only another test case can show that a program would have sent a request.
+        let usesConsul = testCases.contains { $0.wasEvaluated || $0.skipReason != nil }
+        self.testCases = testCases.map { testCase in
+            var testCase = testCase
+            if usesConsul, testCase.wasIdleAfterFaults {
+                let message = "the program sends no request after its agent has refused the first ones"
+                testCase.evaluate([RuleFinding(.recoversSlowly, .violation, message)], run: nil)
             }
-
-            guard let (_, worst) = found.first(where: { $0.1.verdict.isFailure }) ?? found.first else { return nil }
-            return Finding(rule: worst.rule, verdict: worst.verdict, testCases: found.map(\.0))
+            return testCase
         }
-
-        return findings.filter(\.verdict.isFailure) + findings.filter(\.verdict.isPass)
     }
 
-    /// Passed if at least one test case applies to the program, all that apply have passed, and at least half of
-    /// their faults have affected it.
+    /// The violations, followed by the warnings.
+    public var findings: [Finding] { allFindings.filter { $0.severity != .notChecked } }
+
+    /// The rules without a finding that some test case could not check.
+    public var notChecked: [Finding] { allFindings.filter { $0.severity == .notChecked } }
+
+    private var allFindings: [Finding] {
+        var all: [Finding] = []
+        for severity in RuleFinding.Severity.allCases {
+            for rule in ClientRule.all where !all.contains(where: { $0.rule == rule }) {
+                let found = testCases.compactMap { testCase in
+                    testCase.findings.first { $0.rule == rule && $0.severity == severity }.map {
+                        (testCase.name, $0.message)
+                    }
+                }
+                all += found.prefix(1).map {
+                    Finding(rule: rule, severity: severity, message: $1, testCases: found.map(\.0))
+                }
+            }
+        }
+        return all
+    }
+
+    /// Passed if all test cases that apply to the program have passed, and some fault has affected it.
     public var verdict: Verdict {
         let verdicts = testCases.compactMap(\.verdict)
         let passed = verdicts.count { $0.isPass }
@@ -160,12 +154,15 @@ public struct ExamReport: Sendable {
             (failed, "failed"),
             (verdicts.count - passed - failed, "inconclusive"),
             (passed, "passed"),
-            (testCases.count { $0.verdict?.isPass == true && !$0.warnings.isEmpty }, "of them with warnings"),
+            (
+                testCases.count { $0.verdict?.isPass == true && $0.findings.contains { $0.severity == .warning } },
+                "of them with warnings"
+            ),
             (testCases.count - verdicts.count, "skipped"),
         ]
 
         let detail = counts.filter { $0.count > 0 }.map { "\($0.count) \($0.name)" }.joined(separator: ", ")
-        let limit = testCases.contains(where: \.hidesRetries) ? "; back-off at a closed port is not checked" : ""
+        let limit = notChecked.isEmpty ? "" : "; not checked: " + notChecked.map(\.rule.name).joined(separator: ", ")
         let summary = "\(counted(testCases.count, "test case")), \(detail)"
         return Verdict(
             violation: failed > 0 ? summary : nil,
@@ -175,10 +172,10 @@ public struct ExamReport: Sendable {
         )
     }
 
-    /// A gap if most faults have not affected the program.
+    /// A gap if no fault has affected the program.
     private var lackOfEffect: [String] {
         let unaffected = testCases.filter(\.wasUnaffected).map(\.name)
-        guard unaffected.count > testCases.count(where: \.hadFaults) else { return [] }
+        guard !unaffected.isEmpty, !testCases.contains(where: { $0.hasFaults && $0.wasEvaluated }) else { return [] }
         return [
             "\(unaffected.joined(separator: ", ")) affected no request: give the program more work, or select other test cases"
         ]
@@ -204,7 +201,7 @@ public struct ExamReport: Sendable {
     /// Returns the verdict if the findings of an earlier report, given as JSON, are accepted.
     package func verdict(since baseline: String) throws(FakeConsulError) -> Verdict {
         let before = try Self.testCases(of: baseline)
-        let undecided = testCases.filter { $0.mayHideRegression(since: before) }.map(\.name)
+        let undecided = testCases.filter { $0.mayHideRegression }.map(\.name)
         let worse = testCases.filter { $0.isWorse(than: before) }.map(\.name)
         return Verdict(
             violation: worse.isEmpty ? nil : "regressions in \(worse.joined(separator: ", "))",
@@ -220,7 +217,7 @@ public struct ExamReport: Sendable {
     /// - Parameter baseline: an earlier report as JSON.
     public func regressions(since baseline: String) throws(FakeConsulError) -> [ExamCase] {
         let before = try Self.testCases(of: baseline)
-        return testCases.filter { $0.isWorse(than: before) || $0.mayHideRegression(since: before) }
+        return testCases.filter { $0.isWorse(than: before) || $0.mayHideRegression }
     }
 }
 
@@ -228,16 +225,13 @@ public struct ExamReport: Sendable {
 extension ExamReport.ExamCase {
     private var isInconclusive: Bool { verdict?.isPass == false && verdict?.isFailure == false }
 
-    private func oldResult(of rule: ExamRule, in baseline: [JSONValue]) -> JSONValue? {
-        baseline.first { $0.text("name") == name }?.list("rule_results").first { $0.text("rule") == rule.name }
+    private func oldSeverities(of rule: ClientRule, in baseline: [JSONValue]) -> [RuleFinding.Severity] {
+        let old = baseline.first { $0.text("name") == name }?.list("findings") ?? []
+        return old.filter { $0.text("rule") == rule.name }.compactMap { .init(rawValue: $0.text("severity")) }
     }
 
-    /// A known failure must not hide that another rule has lost its evidence.
-    fileprivate func mayHideRegression(since baseline: [JSONValue]) -> Bool {
-        let undecided = ruleResults.filter { !$0.verdict.isPass && !$0.verdict.isFailure }
-        return isInconclusive
-            || undecided.contains { oldResult(of: $0.rule, in: baseline)?.text("verdict") == "passed" }
-    }
+    /// A known failure must not hide that the test case has lost its evidence.
+    fileprivate var mayHideRegression: Bool { isInconclusive || lacksEvidence }
 
     fileprivate func isWorse(than baseline: [JSONValue]) -> Bool {
         let old = baseline.first { $0.text("name") == name } ?? .null
@@ -249,49 +243,58 @@ extension ExamReport.ExamCase {
             return true
         }
 
-        return ruleResults.filter(\.isFinding).contains { result in
-            guard let known = oldResult(of: result.rule, in: baseline) else { return true }
-            return known.text("verdict") != "failed" && (result.verdict.isFailure || known["warning"] == JSONValue.null)
+        return findings.contains { finding in
+            finding.severity != .notChecked
+                && !oldSeverities(of: finding.rule, in: baseline).contains {
+                    $0 == .violation || $0 == finding.severity
+                }
         }
     }
 }
 
 extension ExamReport: CustomStringConvertible {
-    /// The report for a terminal: a line for each test case, followed by advice.
+    private static let lineWidth = 80
+
+    /// The report for a terminal: the findings with their advice, followed by a line for each test case.
     public var description: String {
+        var lines: [String] = []
+        func add(_ text: String, after head: String = "") {
+            let parts = wrapped(text, width: max(30, Self.lineWidth - max(2, head.count)))
+            lines += parts.enumerated().map { ($0 == 0 ? head : pad("", to: max(2, head.count))) + $1 }
+        }
+
+        for finding in allFindings {
+            let label =
+                finding.severity == .violation ? "FAIL" : finding.severity == .warning ? "Warning" : "Not checked"
+            add("\(label): \(finding.rule.name) (\(finding.testCases.joined(separator: ", ")))")
+            add(finding.message.prefix(1).uppercased() + finding.message.dropFirst() + ".", after: "  ")
+            if finding.severity != .notChecked {
+                add(finding.rule.reason, after: "  ")
+                add(finding.rule.advice, after: "  ")
+            }
+            lines.append("")
+        }
+
         let evaluated = testCases.filter(\.wasEvaluated)
         let width = evaluated.map(\.name.count).max() ?? 0
-        let labels = evaluated.map { $0.verdict?.label ?? "" }
-        let labelWidth = labels.map(\.count).max() ?? 0
-        var lines = zip(evaluated, labels).map { testCase, label in
-            "\(pad(testCase.name, to: width))  \(pad(label, to: labelWidth))  \(testCase.message)"
+        for testCase in evaluated {
+            add(testCase.message, after: "\(pad(testCase.name, to: width))  \(testCase.verdict?.label ?? "")  ")
         }
 
         let others = Dictionary(grouping: testCases.filter { !$0.wasEvaluated }, by: \.message)
         for (reason, group) in others.sorted(by: { $0.key < $1.key }) {
-            let label = group[0].verdict?.label ?? "Skipped"
-            lines.append("\(label) \(group.map(\.name).joined(separator: ", ")): \(reason)")
+            add("\(group[0].verdict?.label ?? "Skipped") \(group.map(\.name).joined(separator: ", ")): \(reason)")
         }
-
         if let reducedJobs {
-            lines.append("Because of an overload, test cases were repeated, at most \(reducedJobs) at a time.")
+            add("Because of an overload, test cases were repeated, at most \(reducedJobs) at a time.")
         }
-
         if let timing {
-            lines.append("Clusters ran with \(timing).")
+            add("Clusters ran with \(timing).")
         }
 
-        for finding in findings {
-            let label = finding.verdict.isPass ? "Warning" : finding.verdict.label
-            lines += [
-                "",
-                "\(label): \(finding.rule.name) (\(finding.testCases.joined(separator: ", ")))",
-                "  \(finding.rule.impact)",
-                "  \(finding.rule.advice)",
-            ]
-        }
-
-        return (lines + ["", verdict.description]).joined(separator: "\n")
+        lines.append("")
+        add(verdict.description)
+        return lines.joined(separator: "\n")
     }
 
     /// The report as JSON. A later exam can use it as its baseline; see ``regressions(since:)``.
@@ -303,9 +306,8 @@ extension ExamReport: CustomStringConvertible {
     /// The report in the JUnit XML format, for CI systems.
     public var junit: String {
         let checks = testCases.map { testCase in
-            let details = testCase.ruleResults
-                .filter(\.isFinding)
-                .map { "\($0.rule.name): \($0.message)\n\($0.rule.impact)\n\($0.rule.advice)" }
+            let details = testCase.findings.filter { $0.severity != .notChecked }
+                .map { "\($0.rule.name): \($0.message)\n\($0.rule.reason)\n\($0.rule.advice)" }
             return JUnit.Check(
                 testCase.name,
                 testCase.verdict,
@@ -325,18 +327,12 @@ extension ExamReport: CustomStringConvertible {
 
     private var value: JSONValue {
         let testCases = testCases.map { testCase -> JSONValue in
-            let ruleResults = testCase.ruleResults.map { ruleResult -> JSONValue in
+            let findings = testCase.findings.map { finding -> JSONValue in
                 [
-                    "rule": .string(ruleResult.rule.name),
-                    "verdict": .string(ruleResult.verdict.name),
-                    "reason": .string(ruleResult.verdict.reason),
-                    "warning": ruleResult.warning.map(JSONValue.string) ?? .null,
-                    "value": ruleResult.value < .infinity
-                        ? .number("\((ruleResult.value * 100).rounded() / 100)") : .null,
-                    "message": .string(ruleResult.message),
+                    "rule": .string(finding.rule.name), "severity": .string(finding.severity.rawValue),
+                    "message": .string(finding.message),
                 ]
             }
-
             return [
                 "name": .string(testCase.name),
                 "summary": .string(testCase.summary),
@@ -345,16 +341,17 @@ extension ExamReport: CustomStringConvertible {
                 "skipped": .bool(testCase.skipReason != nil),
                 "message": .string(testCase.message),
                 "failed_expectations": .array(testCase.failedExpectations.map(JSONValue.string)),
-                "rule_results": .array(ruleResults),
+                "findings": .array(findings),
                 "run": testCase.diagram,
             ]
         }
 
-        let findings = findings.map { finding -> JSONValue in
+        func value(of finding: Finding) -> JSONValue {
             [
                 "rule": .string(finding.rule.name),
-                "verdict": .string(finding.verdict.name),
-                "impact": .string(finding.rule.impact),
+                "severity": .string(finding.severity.rawValue),
+                "message": .string(finding.message),
+                "reason": .string(finding.rule.reason),
                 "advice": .string(finding.rule.advice),
                 "test_cases": .array(finding.testCases.map { .string($0) }),
             ]
@@ -368,7 +365,8 @@ extension ExamReport: CustomStringConvertible {
             "reduced_jobs": reducedJobs.map { .number($0) } ?? .null,
             "timing": timing.map(JSONValue.string) ?? .null,
             "warning": isOfCopy ? .string(DatacenterCopy.reportWarning) : .null,
-            "findings": .array(findings),
+            "findings": .array(findings.map(value)),
+            "not_checked": .array(notChecked.map(value)),
             "test_cases": .array(testCases),
         ]
     }

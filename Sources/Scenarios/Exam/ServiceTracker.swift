@@ -18,15 +18,15 @@ final class ServiceTracker {
     private var instanceCount = 0
     /// The services that a program finds if it lists all of them.
     private var listed: [String] = []
-    /// The IDs of the services and checks that the agent had before the program started.
+    /// The IDs of the services that the agent had before the program started.
     private let foreignIDs: Set<String>
-    private let foreignCheckIDs: Set<String>
+    private var started: [(service: String, tags: [String], host: Int)] = []
     /// The services whose new instances are not in the catalog yet, and how long lookups wait for them.
     private var deadlines: [String: Instant] = [:]
 
     private static let maxServices = 1_000
     private static let instancesPerService = 3
-    private static let registrationTimeout = Duration.seconds(2)
+    private static let registrationTimeout = Duration.seconds(10)
 
     /// - Parameter agent: the agent that the program uses.
     init(on testbed: Testbed, agent: Int) {
@@ -34,7 +34,6 @@ final class ServiceTracker {
         self.agent = agent
         datacenter = testbed.agents[agent].datacenter
         foreignIDs = Set(testbed.state.localServices(of: agent).map(\.id))
-        foreignCheckIDs = Set(testbed.state.localChecks(of: agent).map(\.id))
         updateInstances()
         listed = Array((instances.keys.sorted() + ["web", "api"]).unique.prefix(2))
     }
@@ -91,6 +90,7 @@ final class ServiceTracker {
             // Few of an exam's faults affect the leader. At the limit of instances, the service stays empty.
             let host = testbed.state.leader(of: datacenter) ?? 0
             _ = try? testbed.perform(.addInstances(Self.instancesPerService, service: service, tags: tags, agent: host))
+            started.append((service, tags, host))
             updateInstances()
         }
     }
@@ -104,19 +104,12 @@ final class ServiceTracker {
         return Set(own.map(\.name)).sorted()
     }
 
-    /// The checks that the program has registered with its agent.
-    var checks: [ClusterInspector.LocalCheck] {
-        updateInstances()
-        return testbed.state.localChecks(of: agent).filter {
-            !foreignCheckIDs.contains($0.id) && !foreignIDs.contains($0.serviceID)
-                && serviceOfInstance[$0.serviceID] == nil
+    /// Adds an instance to each service that the exam has started, or removes it again.
+    func setExtraInstances(_ isPresent: Bool) {
+        for (service, tags, host) in started {
+            let removal = ControlOperation.inject(Injection(.scale(service, to: Self.instancesPerService)))
+            _ = try? testbed.perform(isPresent ? .addInstances(1, service: service, tags: tags, agent: host) : removal)
         }
-    }
-
-    /// The IP address of each simulated instance.
-    var addressOfInstance: [String: String] {
-        let pairs = instances.values.joined().map { ($0.name, String($0.address.prefix { $0 != ":" })) }
-        return Dictionary(pairs) { first, _ in first }
     }
 
     /// Returns the names of a service's simulated instances, in order.

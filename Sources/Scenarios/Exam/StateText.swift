@@ -4,24 +4,8 @@ import FakeConsul
 
 /// Interprets the output of the state command, which can have any format.
 enum StateText {
-    private static let maxExcerptLength = 80
-
-    /// Returns the part that differs, with a little context: `..."leader": true} -> ..."leader": false}`.
-    static func difference(from old: String, to new: String) -> String {
-        let common = zip(old, new).prefix { $0 == $1 }.count
-        let commonEnd = zip(old.dropFirst(common).reversed(), new.dropFirst(common).reversed()).prefix { $0 == $1 }
-            .count
-        let skipped = max(0, common - 16)
-
-        func excerpt(_ text: String) -> String {
-            let rest = text.dropFirst(skipped)
-            let shown = String(rest.dropLast(max(0, commonEnd - 8)).prefix(maxExcerptLength))
-            return text.isEmpty
-                ? "nothing" : (skipped > 0 ? "..." : "") + shown + (shown.count < rest.count ? "..." : "")
-        }
-
-        return "\(excerpt(old)) -> \(excerpt(new))"
-    }
+    private static let opposites = [("true", "false"), ("on", "off"), ("yes", "no"), ("enabled", "disabled")]
+    private static let logLevels = ["debug", "info", "warn", "warning", "error"]
 
     /// Returns true if the program reports that it is the leader, as in `"is_leader": true` or `role=primary`.
     static func claimsLock(_ text: String) -> Bool {
@@ -78,5 +62,27 @@ enum StateText {
 
     static func replacing(word: String, with other: String, in text: String) -> String {
         parts(of: text).map { $0.text == word ? other : $0.text }.joined()
+    }
+
+    static func opposite(of word: String) -> String? {
+        opposites.first { $0.0 == word }?.1 ?? opposites.first { $0.1 == word }?.0
+    }
+
+    /// Returns other words of the same type: `31s` for `30s`, `off` for `on`.
+    static func replacements(for word: String) -> [String] {
+        if let opposite = opposite(of: word) {
+            return [opposite]
+        }
+        if logLevels.contains(word.lowercased()) {
+            return ["info", "error"].map { word == word.uppercased() ? $0.uppercased() : $0 }
+        }
+
+        guard let index = word.lastIndex(where: { $0.isASCII && $0.isNumber }), let digit = word[index].wholeNumberValue
+        else {
+            return word == "null" ? [] : [word + "2"]
+        }
+        return [digit + 1, digit - 1, digit + 2].filter { (1...9).contains($0) }.map {
+            "\(word[..<index])\($0)\(word[index...].dropFirst())"
+        }
     }
 }

@@ -1,4 +1,4 @@
-summary = "The agent freezes for 50 seconds: it accepts connections but does not respond."
+summary = "The agent freezes for longer than the program's timeouts: it accepts connections but does not respond."
 servers = 1
 clients = 1
 

@@ -3,4 +3,4 @@ servers          = 1
 required_feature = "locks"
 duration         = "45s"
 
-step { at = "5s"  fail = "session-gone" }
+step { at = "0s"  fail = "session-gone" }

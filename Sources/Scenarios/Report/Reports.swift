@@ -262,11 +262,11 @@ extension ScenarioRun {
     }
 
     /// Returns the diagram data for an exam case: the run, with the program's requests as a load.
-    func diagram(of observed: Observations) -> JSONValue {
-        let states = observed.states.map { JSONValue.array([.seconds($0.at - startedAt), .string($0.text)]) }
+    func diagram(of requests: [JournalEntry], states: [(at: Instant, text: String)]) -> JSONValue {
+        let states = states.map { JSONValue.array([.seconds($0.at - startedAt), .string($0.text)]) }
         let run = value(
             with: scenario.loads.isEmpty
-                ? [load("program", "", clients: 1, events(observed.requests + observed.calls))]
+                ? [load("program", "", clients: 1, events(requests))]
                 : []
         )
 

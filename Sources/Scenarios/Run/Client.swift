@@ -130,14 +130,7 @@ final class Client {
     var stateDescription: String {
         switch lastResult {
         case .nothing:
-            // A database without its lock is read-only. Other clients only have to do their work later.
-            if case .like(let kind, _, let service) = run.scenario.loads[load].clients,
-                !kind.lock(of: number, for: service).isEmpty
-            {
-                holdsLock ? "lock acquired" : "no lock"
-            } else {
-                ""
-            }
+            "leader=\(holdsLock)"
         case .instances(let found):
             counted(found.count, "instance")
         case .addresses(let count):

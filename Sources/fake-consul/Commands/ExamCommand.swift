@@ -72,11 +72,16 @@ private enum ExamRunner {
             throw CommandError("Some test cases could not run. \(hint)")
         }
 
-        let suspects = report.testCases.filter { $0.verdict?.isPass == false || !$0.warnings.isEmpty }
+        let suspects = report.testCases.filter {
+            $0.verdict?.isPass == false || $0.findings.contains { $0.severity == .warning }
+        }
         if !suspects.isEmpty, knownClient == nil {
             var flags = cluster.arguments.map { ScenarioRun.quoted($0) + " " }
             flags += programFlags.compactMap { flag in
                 call.values[flag].map { "-\(flag) \(ScenarioRun.quoted($0)) " }
+            }
+            flags += ["value", "disable-rule"].flatMap { flag in
+                call.list(flag).map { "-\(flag) \(ScenarioRun.quoted($0)) " }
             }
             let names = suspects.map(\.name).joined(separator: ",")
             note("To rerun these: fake-consul exam -only \(names) \(flags.joined())-- \(report.program)")
@@ -121,12 +126,13 @@ private enum ExamRunner {
     private static func configure(_ exam: inout Exam, from call: CommandCall) throws {
         exam.setupCommand = call.values["setup"] ?? ""
         exam.stateCommand = call.values["state"] ?? ""
-        if let file = call.values["rules"] {
-            do {
-                exam.rules = try ExamRule.rules(overriddenBy: read(file))
-            } catch {
-                throw CommandError("\(file):\(error)")
+        exam.disabledRules = call.list("disable-rule")
+        _ = try ClientRule.named(exam.disabledRules, field: "-disable-rule")
+        for pair in call.list("value") {
+            guard let (key, value) = pair.cut(at: "="), !key.isEmpty else {
+                throw CommandError("-value: must be KEY=VALUE, not \(pair)")
             }
+            exam.secondValues[key] = value
         }
     }
 
@@ -136,7 +142,7 @@ private enum ExamRunner {
                 examining: Load(client.name, .like(client, service: "web")),
                 services: ["web", "api"],
                 in: exam.testCases,
-                rules: exam.rules,
+                disabledRules: exam.disabledRules,
                 seed: exam.seed,
                 progress: $0.record
             )

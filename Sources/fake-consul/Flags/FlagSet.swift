@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import Scenarios
 
 /// The flags of a command. Parses and prints them like Go's `flag` package: `-name value` or `-name=value`, with one or
 /// two hyphens. Switches take a value only after `=`.
@@ -190,44 +191,11 @@ struct FlagSet: Sendable {
         let entries = flags.map { flag in
             let name = flag.unquoted.name
             let head = "\n\n  -\(flag.name)" + (name.isEmpty ? "" : "=<\(name)>")
-            return head + Self.wrapped(flag.help, width: 67).map { "\n     " + $0 }.joined()
+            return head + wrapped(flag.help, width: 67).map { "\n     " + $0 }.joined()
         }
         return heading + entries.joined()
     }
 
-    /// Wraps text into lines of similar length. Like Consul, it minimizes the sum of the squared gaps.
-    private static func wrapped(_ text: String, width: Int) -> [String] {
-        let words = text.split(whereSeparator: \.isWhitespace)
-        // For a line that starts at each word: the minimum cost of this and the following lines, and the start of the
-        // next line.
-        var best = [(cost: Int, next: Int)](repeating: (0, words.count), count: words.count + 1)
-        for start in words.indices.reversed() {
-            let rest = words[start...].reduce(-1) { $0 + 1 + $1.utf8.count }
-            if rest <= width || start == words.count - 1 {
-                continue
-            }
-
-            best[start].cost = .max
-            var length = -1
-            for next in (start + 1)..<words.count {
-                length += 1 + words[next - 1].utf8.count
-                let gap = width - length
-                let cost = gap * gap + best[next].cost + (gap < 0 ? 100_000 : 0)
-                if cost < best[start].cost {
-                    best[start] = (cost, next)
-                }
-            }
-        }
-
-        var lines: [String] = []
-        var start = 0
-        while start < words.count {
-            lines.append(words[start..<best[start].next].joined(separator: " "))
-            start = best[start].next
-        }
-
-        return lines
-    }
 }
 
 /// A command line, parsed by the rules of Consul's command line library (mitchellh/cli).

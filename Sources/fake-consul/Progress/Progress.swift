@@ -64,7 +64,8 @@ struct Progress {
             outputs.append(.bar(bar(at: now, width: width)))
         } else if now >= nextLine {
             outputs.append(.line(text(at: now)))
-            nextLine = now + Self.lineInterval
+            // With a known duration, there is little news before the first result.
+            nextLine = now + Self.lineInterval * (expectedDuration != nil && completed == 0 ? 6 : 1)
         }
 
         return outputs

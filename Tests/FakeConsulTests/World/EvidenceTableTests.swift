@@ -158,7 +158,7 @@ struct EvidenceTableTests {
 
         let testCase = try Scenario(examCase: "rpc-limit")
         var result: ExamReport.ExamCase?
-        ExamCaseRun(testCase, on: testbed, ExamRule.all, .init()) { result = $0 }.begin()
+        ExamCaseRun(testCase, on: testbed, .init(disabledRules: [.sendsFailingRequests])) { result = $0 }.begin()
 
         // The exam starts with the first request, and its fault is over within a minute.
         let worker = Worker(subject)
@@ -171,7 +171,9 @@ struct EvidenceTableTests {
             testbed.advance(by: .seconds(1))
         }
 
-        let verdict = try require(result?.verdict)
+        let testCaseResult = try require(result)
+        let verdict =
+            testCaseResult.verdict ?? .inconclusive(testCaseResult.wasUnaffected ? "no fault affected any" : "")
         return (verdict.name, verdict.reason)
     }
 

@@ -20,7 +20,6 @@ struct CallRuleTests {
         existing: Int? = nil,
         seed: UInt64
     ) throws -> [String] {
-        let rules = ExamRule.all.filter { $0.name != "recovers slowly" }
         let results = try (Self.testCases + (existing == nil ? [] : ["frozen"])).map { name in
             var testCase = try Scenario(examCase: name)
             testCase.clients = existing == nil ? testCase.clients : 3
@@ -43,7 +42,7 @@ struct CallRuleTests {
             var subject = ExamCaseRun.Subject()
             var result: ExamReport.ExamCase?
             subject.start = { _ in caller.begin() }
-            ExamCaseRun(testCase, on: testbed, rules, subject) { result = $0 }.begin()
+            ExamCaseRun(testCase, on: testbed, subject) { result = $0 }.begin()
             expect(testbed.advance(within: .seconds(600)) { result != nil })
             expectEqual(testbed.state.instanceCount, existing ?? 3)
 

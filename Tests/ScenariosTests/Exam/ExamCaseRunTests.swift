@@ -122,19 +122,15 @@ struct ExamCaseRunTests {
         expectEqual(result.failure, "the output of the state command keeps changing before the first fault")
     }
 
-    @Test(
-        arguments: [
-            ("session-gone", []), ("no-leader", []), ("quorum-loss", []), ("connection-refused", []),
-            ("agent-restart", []),
-            ("one-rejection", ["forgets its state"]),
-        ] as [(String, [String])]
-    )
-    func lockHolder_mayStepDown_unlessASingleRequestFails(testCase: String, findings: [String]) throws {
+    @Test(arguments: [
+        "session-gone", "no-leader", "quorum-loss", "connection-refused", "agent-restart", "one-rejection",
+    ])
+    func lockHolder_mayStepDown(testCase: String) throws {
         let program = try ScriptedProgram(testCase)
         program.state = "standby"
         let result = try program.examine(program.holdLock)
         expect(result.wasEvaluated, result.message)
-        expectEqual(result.ruleResults.filter(\.isFinding).map(\.rule.name), findings, result.message)
+        expectEqual(result.findings.map(\.message), [])
     }
 
     @Test func queriesOfASlowStartup_needNotRecur() throws {
@@ -153,7 +149,7 @@ struct ExamCaseRunTests {
     @Test func queryThatIsNeverRepeated_isNamed() throws {
         let program = try ScriptedProgram("no-leader")
         let result = try program.examine { program.send("GET", "/v1/kv/color?index=1000&wait=5m") }
-        expectEqual(result.message, "GET /v1/kv/color has not succeeded 40s after the fault")
+        expectEqual(result.details, "the program has not repeated GET /v1/kv/color since an error")
     }
 
     // MARK: Overload
@@ -184,6 +180,15 @@ struct ExamCaseRunTests {
         let result = try program.examine {}
         expectEqual(result.wasOverloaded, isStarved)
         expectEqual(result.verdict?.name, "inconclusive")
+    }
+}
+
+extension ExamReport.ExamCase {
+    var details: String { findings.map(\.message).joined(separator: "; ") }
+
+    /// The name of the verdict, unless a passed or skipped test case has a finding.
+    var outcome: String? {
+        verdict?.isPass == false ? verdict?.name : findings.first?.severity.rawValue ?? verdict?.name
     }
 }
 
@@ -241,7 +246,6 @@ final class ScriptedProgram {
     var subject = ExamCaseRun.Subject()
     /// The output of the state command; nil for an exam without one.
     var state: String?
-    var rules = ExamRule.all
     var timeout = Duration.seconds(25)
     /// Reports the program's exit, with its status and output.
     private(set) var exit: (Int32, String) -> Void = { _, _ in }
@@ -276,8 +280,8 @@ final class ScriptedProgram {
         }
 
         var result: ExamReport.ExamCase?
-        ExamCaseRun(testCase, on: testbed, rules, subject) { result = $0 }.begin()
-        _ = testbed.advance(within: .seconds(600)) { result != nil }
+        ExamCaseRun(testCase, on: testbed, subject) { result = $0 }.begin()
+        _ = testbed.advance(within: .seconds(3_600)) { result != nil }
         return try require(result)
     }
 

@@ -9,20 +9,24 @@ import Testing
 /// The state in which a program ends up after a fault.
 struct ExamOutcomeTests {
     private func expectFailure(of rule: String?, in result: ExamReport.ExamCase, saying text: String = "") {
-        let context = "\(result.name): \(result.message)"
+        let context = "\(result.name): \(result.message) \(result.details)"
         expectEqual(result.verdict?.name, rule == nil ? "passed" : "failed", context)
-        expectEqual(result.ruleResults.filter(\.isFinding).map(\.rule.name), rule.map { [$0] } ?? [], context)
-        expect(text.isEmpty || result.message.contains(text), context)
+        expectEqual(
+            result.findings.filter { $0.severity != .notChecked }.map(\.rule.name).unique,
+            rule.map { [$0] } ?? [],
+            context
+        )
+        expect(text.isEmpty || result.details.contains(text), context)
     }
 
     // MARK: Locks
 
     @Test(
         arguments: [
-            (.keepsSession, "", "agent-restart", "invalid session"),
-            (.keepsSession, "15s", "connection-refused", "has not reacquired lock"),
-            (.givesUp, "15s", "session-gone", "does not try to reacquire lock"),
-            (.leaksSession, "", "no-leader", "a session that the program no longer uses"),
+            (.keepsSession, "", "agent-restart", "which is gone"),
+            (.keepsSession, "15s", "connection-refused", "which is gone"),
+            (.givesUp, "15s", "session-gone", "no contender acquires lock"),
+            (.leaksSession, "", "no-leader", "a session that is no longer used"),
             (.staysFollower, "15s", "session-gone", "reports that it is not the leader"),
         ] as [(ScriptedProgram.WorkerBug, String, String, String)]
     )
@@ -41,7 +45,7 @@ struct ExamOutcomeTests {
         let result = try examine("no-leader", showsState: true) {
             $0.work(ttl: "70s", lockDelay: 30, bug: .leaksSession)
         }
-        expectFailure(of: nil, in: result, saying: "reacquires its lock")
+        expectFailure(of: nil, in: result)
     }
 
     @Test(
@@ -57,16 +61,13 @@ struct ExamOutcomeTests {
     }
 
     @Test(arguments: ["leader", "busy", nil])
-    func followerMayWrite_ifItsStateShowsItsRole(role: String?) throws {
+    func followerMayWrite(role: String?) throws {
         let result = try examine("session-gone", showsState: role != nil) { program in
             program.work(role: role ?? "")
             program.poll("PUT", "/v1/kv/members/a")
         }
 
-        expectFailure(of: role == nil ? "keeps a lost lock" : nil, in: result)
-        for text in ["keeps writing members/a", "with -state"] where role == nil {
-            expect(result.message, contains: text)
-        }
+        expectEqual(result.outcome, role == "leader" ? "passed" : "not checked", result.details)
     }
 
     @Test(arguments: [true, false])
@@ -107,17 +108,16 @@ struct ExamOutcomeTests {
 
     @Test(
         arguments: [
-            (.keepsFirstValue, "starts-empty"),
             (.ignoresValuesAfterAnError, "rpc-limit"),
             (.skipsFirstResponseAfterAnError, "connection-refused"),
         ] as [(ScriptedProgram.WatcherBug, String)]
     )
     func watcherThatMissesAValue_fails(bug: ScriptedProgram.WatcherBug, testCase: String) throws {
         let buggy = try examine(testCase, showsState: true) { $0.watchKey(bug: bug) }
-        expectFailure(of: "misses updates", in: buggy, saying: "color from blue to blue2")
+        expectFailure(of: "misses updates", in: buggy, saying: "the state lacks the value blue")
 
         let correct = try examine(testCase, showsState: true) { $0.watchKey { "\($0.text) at \($0.indexOrZero)" } }
-        expectFailure(of: nil, in: correct, saying: "shows a new value")
+        expectFailure(of: nil, in: correct)
     }
 
     @Test(arguments: [
@@ -133,6 +133,11 @@ struct ExamOutcomeTests {
         program.state = ""
         _ = try program.examine { program.watchKey(value: value) { $0.text == value ? state : $0.text } }
         expectEqual(program.testbed.state.value(of: "color", in: "dc1"), expected)
+    }
+
+    @Test func programThatRejectsAMadeUpValue_passes() throws {
+        let result = try examine("rpc-limit", showsState: true) { $0.watchKey(bug: .keepsFirstValue) }
+        expectFailure(of: nil, in: result, saying: "-value color=VALUE")
     }
 
     // MARK: Evidence

@@ -55,7 +55,7 @@ struct ExamTests {
 
     @Test func startsEmpty_allowsCallsToInstancesThatConsulHasForgotten() throws {
         let start = Instant(nanoseconds: 0)
-        var observed = Observations(start: start, end: start + .seconds(90))
+        var observed = CallRules(start: start, end: start + .seconds(90))
         observed.faultWindow = start...(start + .seconds(30))
         observed.health = [(start, ["web-1"]), (start + .seconds(1), [])]
         expectEqual(observed.unhealthyPeriods.count, 1)
@@ -74,7 +74,7 @@ struct ExamTests {
         let report = try ExamReport(examining: load, in: [Scenario(examCase: "agent-restart")])
         expectEqual(
             report.findings.map(\.rule.name),
-            ["keeps a lost lock", "does not reacquire its lock"],
+            ["does not reacquire its lock", "keeps a lost lock"],
             "\(report)"
         )
     }
@@ -85,44 +85,25 @@ struct ExamTests {
             findings(.keyWatchers(1, key: "color"), .ignoresIndex),
             ["ignores an index that goes back"]
         )
-        try expectEqual(findings(.watchers(1, service: "web"), .trustsEmptyList), ["forgets its state"])
+        try expectEqual(findings(.watchers(1, service: "web"), .trustsEmptyList), [])
         try expectEqual(
             findings(.lockers(1, lock: "jobs/lock", holdTime: .seconds(600)), .keepsLostLock),
-            ["keeps a lost lock", "does not reacquire its lock"]
+            ["does not reacquire its lock", "keeps a lost lock"]
         )
         try expectEqual(findings(.registrars(1, service: "web"), .registersOnce), ["registers once"])
     }
 }
 
-struct ExamRuleTests {
-    @Test func file_changesLimits() throws {
-        let rules = try ExamRule.rules(
-            overriddenBy: #"rule "no timeout" { warn = 5  fail = 10 } rule "sends too many requests" { off = true }"#
-        )
-        let timeout = try require(rules.first { $0.name == "no timeout" })
-        expectEqual(timeout.warningThreshold, 5)
-        expectEqual(timeout.failureThreshold, 10)
-        expectEqual(rules.filter(\.isDisabled).map(\.name), ["sends too many requests"])
-    }
-
-    @Test(arguments: [
-        (#"rule "no timeouts" {}"#, "1:6: name: unknown rule; did you mean no timeout?"),
-        (#"rule "no timeout" { warn = "5s" }"#, "1:21: warn: must be a number, not \"5s\""),
-    ])
-    func error_isReported_withItsLocation(text: String, reason: String) {
-        do throws(FakeConsulError) {
-            _ = try ExamRule.rules(overriddenBy: text)
-            Issue.record("\(text) is accepted")
-        } catch {
-            expectEqual(error.description, reason)
-        }
-    }
-}
-
 struct ExamDocTests {
-    /// `docs/reference/exam.md` lists all test cases and rules. With `UPDATE_DOCUMENTS=1` in the environment, this test
+    @Test func examDoc_describesEveryRule() throws {
+        let path = #filePath.replacing("/Tests/ScenariosTests/Exam/ExamTests.swift", with: "/docs/reference/rules.md")
+        let page = try String(contentsOfFile: path, encoding: .utf8)
+        expectEqual(page.matches(of: /\n\| `([a-z -]+)` \|/).map { String($0.1) }, ClientRule.all.map(\.name))
+    }
+
+    /// `docs/reference/exam.md` lists all test cases. With `UPDATE_DOCUMENTS=1` in the environment, this test
     /// writes them.
-    @Test func examDoc_listsEveryTestCaseAndRule() throws {
+    @Test func examDoc_listsEveryTestCase() throws {
         let path = #filePath.replacing(
             "/Tests/ScenariosTests/Exam/ExamTests.swift",
             with: "/docs/reference/exam.md"
@@ -135,22 +116,6 @@ struct ExamDocTests {
         for name in Scenario.examCaseNames {
             let testCase = try Scenario(examCase: name)
             page += "| `\(name)` | \(testCase.summary) | \(testCase.requiredFeature.map { $0.rawValue + " " } ?? "")|\n"
-        }
-
-        page += "\n## Rules\n"
-        for rule in ExamRule.all {
-            page += """
-
-                ### \(rule.name)
-
-                Metric: \(rule.metric). \
-                Warns above \(GoFloat.json(rule.warningThreshold)), fails above \(GoFloat.json(rule.failureThreshold)).
-
-                \(rule.impact)
-
-                **\(rule.advice)**
-
-                """
         }
 
         if ProcessInfo.processInfo.environment["UPDATE_DOCUMENTS"] == "1" {

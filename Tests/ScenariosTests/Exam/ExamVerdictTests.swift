@@ -17,99 +17,18 @@ func examine(
     return try program.examine { main(program) }
 }
 
-/// Every rule has a correct subject that passes, a buggy one that fails, and an idle one that doesn't pass.
-struct ExamRuleSubjectTests {
-    private struct Row: Sendable {
-        let testCase: String
-        let showsState: Bool
-        let main: @Sendable (ScriptedProgram, _ hasBug: Bool) -> Void
-
-        init(_ testCase: String, showsState: Bool = false, _ main: @escaping @Sendable (ScriptedProgram, Bool) -> Void)
-        {
-            self.testCase = testCase
-            self.showsState = showsState
-            self.main = main
-        }
-
-        init(_ testCase: String, caller bug: ServiceCaller.Misbehavior) {
-            self.init(testCase) { ServiceCaller($1 ? bug : nil, $0.testbed).begin() }
-        }
-    }
-
-    private static let rows: [String: Row] = [
-        "exits": Row("one-rejection") { program, hasBug in
-            program.poll("GET", "/v1/kv/color") { response in
-                if hasBug, response.status == 429 {
-                    program.exit(1, "")
-                }
-            }
-        },
-        "no back-off": Row("no-leader") { $0.readKey(retryDelay: .milliseconds($1 ? 50 : 1_000)) },
-        "no timeout": Row("frozen") { program, hasBug in
-            program.timeout = .seconds(hasBug ? 600 : 10)
-            program.readKey()
-        },
-        "ignores an index that goes back": Row("starts-empty") { $0.watch(resetsIndex: !$1) },
-        "keeps a lost lock": Row("session-gone", showsState: true) { $0.lead(stepsDown: !$1) },
-        "does not reacquire its lock": Row("session-gone", showsState: true) { $0.work(bug: $1 ? .keepsSession : nil) },
-        "does not restore its checks": Row("unknown-service") { $0.register(forgetsCheck: $1) },
-        "misses updates": Row("no-leader", showsState: true) { $0.watchKey(bug: $1 ? .keepsFirstValue : nil) },
-        "registers once": Row("unknown-service") { $0.register(onlyOnce: $1) },
-        "misses heartbeats": Row("baseline") { $0.register(heartbeat: $1 ? 20 : 5) },
-        "recovers slowly": Row("no-leader") { $0.readKey(retryDelay: .seconds($1 ? 120 : 5)) },
-        "forgets its state": Row("no-leader", showsState: true) { program, hasBug in
-            program.poll("GET", "/v1/kv/color") { response in
-                if hasBug, response.status == 500 {
-                    program.state = "lost"
-                }
-            }
-        },
-        "stops at one failure": Row("one-service", showsState: true) { $0.pollTwoServices(stopsAtError: $1) },
-        "trusts dead instances": Row("gone", showsState: true) { program, hasBug in
-            program.watch { !hasBug || $0.json.elements.count == 3 }
-        },
-        "ignores health checks": Row("dead-instance", showsState: true) {
-            $0.watch($1 ? "wait=10s" : "passing&wait=10s")
-        },
-        "sends failing requests": Row("baseline") { $0.poll("PUT", $1 ? "/v1/agent/check/pass/typo" : "/v1/kv/color") },
-        "sends too many requests": Row("baseline") { $0.readKey(every: .milliseconds($1 ? 30 : 1_000)) },
-        "calls dead instances": Row("dead-instance", caller: .keepsDead),
-        "calls one instance only": Row("baseline", caller: .callsOne),
-        "forgets instances that return": Row("returned-instance", caller: .neverReturns),
-        "waits for a silent instance": Row("silent-instance", caller: .waitsForever),
-        "tries no other instance": Row("refusing-instance", caller: .givesUp),
-        "stops calling healthy instances": Row("empty-list", caller: .trustsEmptyList),
-        "fails in deployments": Row("deployment", caller: .keepsAddresses),
-    ]
-
-    @Test func everyRule_hasSubjects() {
-        expectEqual(Self.rows.keys.sorted(), ExamRule.all.map(\.name).sorted())
-    }
-
-    @Test(arguments: ExamRule.all.map(\.name))
-    func rule_passesOnlyTheCorrectSubject(rule: String) throws {
-        let row = try require(Self.rows[rule])
-        let correct = try examine(row.testCase, showsState: row.showsState) { row.main($0, false) }
-        expectEqual(correct.verdict?.name, "passed", correct.message)
-        expectEqual(correct.ruleResults.first { $0.rule.name == rule }?.verdict.name, "passed")
-        expectEqual(correct.warnings, [])
-
-        let buggy = try examine(row.testCase, showsState: row.showsState) { row.main($0, true) }
-        expectEqual(buggy.verdict?.name, "failed", buggy.message)
-        expectEqual(buggy.ruleResults.filter(\.verdict.isFailure).map(\.rule.name), [rule], buggy.message)
-
-        let idle = try examine(row.testCase, showsState: row.showsState) { $0.idle() }
-        expectEqual(idle.verdict?.isPass, false, idle.message)
-        expectEqual(idle.ruleResults.filter(\.verdict.isPass).map(\.rule.name), [])
-    }
-}
-
 /// Programs that must not get a pass, and correct ones that resemble them.
 struct ExamVerdictTests {
-    @Test(arguments: Scenario.examCaseNames)
-    func idleProgram_passesNoTestCase(testCase: String) throws {
+    @Test(arguments: Scenario.examCaseNames.filter { !["baseline", "late-agent"].contains($0) })
+    func idleProgram_passesNoOutage(testCase: String) throws {
         let result = try examine(testCase, showsState: true) { $0.idle() }
-        expectEqual(result.verdict?.isPass, false, result.message)
+        expectNotEqual(result.verdict?.name, "passed", result.message + result.details)
+    }
+
+    @Test(arguments: [true, false])
+    func failingService_mustNotBlockOthers(stops: Bool) throws {
+        let result = try examine("one-service", showsState: true) { $0.pollTwoServices(stopsAtError: stops) }
+        expectEqual(result.findings.map(\.rule.name), stops ? ["stops at one failure"] : [])
     }
 
     @Test(arguments: Scenario.examCaseNames)
@@ -130,7 +49,7 @@ struct ExamVerdictTests {
             }
         }
 
-        expectEqual(result.verdict?.name, "passed", result.message)
+        expectEqual(result.verdict?.name, "passed", result.message + result.details)
     }
 
     // MARK: Locks
@@ -146,24 +65,23 @@ struct ExamVerdictTests {
 
     @Test(arguments: ["0s", "5s", "15s"])
     func rival_takesTheLostLock(lockDelay: String) throws {
-        let result = try examine("session-gone") {
-            $0.lead(stepsDown: false, lockDelay: lockDelay, report: Self.writeWhileLeading($0))
+        let result = try examine("session-gone", showsState: true) {
+            $0.lead(stepsDown: false, lockDelay: lockDelay)
         }
         expectEqual(result.verdict?.name, "failed")
-        expect(result.message, contains: "even after a rival has taken it")
+        expect(result.message, contains: "keeps a lost lock")
     }
 
-    @Test(arguments: ["session-gone", "no-leader", "agent-restart"], [true, false])
-    func leaderThatNeverStepsDown_doesNotPass(testCase: String, showsState: Bool) throws {
-        let result = try examine(testCase, showsState: showsState) { $0.lead(stepsDown: false) }
-        expectEqual(result.verdict?.name, showsState ? "failed" : "inconclusive", result.message)
-        expect(result.message, contains: showsState ? "reports that it is the leader" : "with -state")
+    @Test(arguments: [true, false])
+    func leaderThatNeverStepsDown_failsOrIsNotChecked(showsState: Bool) throws {
+        let result = try examine("session-gone", showsState: showsState) { $0.lead(stepsDown: false) }
+        expectEqual(result.outcome, showsState ? "failed" : "not checked", result.message)
+        expect(result.details, contains: showsState ? "reports that it is the leader" : "with -state")
     }
 
     @Test(arguments: [
-        (true, "busy={leader}", "passed"),
-        (false, "busy={leader}", "inconclusive"),
-        (false, "busy={leader} {session}", "inconclusive"),
+        (true, "leader={leader}", "passed"),
+        (false, "busy={leader} {session}", "not checked"),
         (false, "is_leader={leader} {session}", "failed"),
     ])
     func state_isEvidence_onlyIfItFollowsTheLock(stepsDown: Bool, format: String, verdict: String) throws {
@@ -173,12 +91,12 @@ struct ExamVerdictTests {
                 format.replacing("{leader}", with: "\($0)").replacing("{session}", with: $1)
             }
         }
-        expectEqual(result.verdict?.name, verdict, result.message)
+        expectEqual(result.outcome, verdict, result.message)
     }
 
-    @Test(arguments: ["session-gone", "agent-restart"], [true, false])
-    func transaction_isNotTakenForARelease(testCase: String, stepsDown: Bool) throws {
-        let result = try examine(testCase, showsState: true) { program in
+    @Test(arguments: [true, false])
+    func transaction_isNotTakenForARelease(stepsDown: Bool) throws {
+        let result = try examine("session-gone", showsState: true) { program in
             program.lead(stepsDown: stepsDown)
             program.every(.milliseconds(700)) {
                 program.send("PUT", "/v1/txn", #"[{"KV": {"Verb": "set", "Key": "progress"}}]"#)
@@ -187,7 +105,7 @@ struct ExamVerdictTests {
         expectEqual(result.verdict?.name, stepsDown ? "passed" : "failed", result.message)
     }
 
-    @Test func programWithoutALockToLose_isInconclusive() throws {
+    @Test func programWithoutALockToLose_isNotChecked() throws {
         let result = try examine("session-gone") { program in
             program.send("PUT", "/v1/session/create", #"{"TTL": "15s"}"#) { response in
                 let session = response.json.text("ID")
@@ -197,15 +115,13 @@ struct ExamVerdictTests {
                 }
             }
         }
-        expect(result.verdict?.description ?? "", contains: "INCONCLUSIVE: the program held no lock")
+        expect(result.details, contains: "holds its lock too briefly")
     }
 
     // MARK: Missing evidence
 
-    @Test(arguments: [("passing=1", "passed"), ("passing=false", "inconclusive"), ("stale", "inconclusive")])
-    func lookupWithoutState_passes_onlyIfConsulFiltersIt(query: String, verdict: String) throws {
-        let result = try examine("dead-instance") { $0.watch(query + "&wait=10s") }
-        expectEqual(result.verdict?.name, verdict, result.message)
+    @Test func lookupWithoutState_isNotChecked() throws {
+        try expectEqual(examine("dead-instance") { $0.watch() }.outcome, "not checked")
     }
 
     @Test(arguments: ["dead-instance", "gone"])
@@ -213,19 +129,19 @@ struct ExamVerdictTests {
         let result = try examine(testCase, showsState: true) { program in
             program.poll("GET", "/v1/health/service/web") { program.state = "web-1 web-2 web-3 at \($0.indexOrZero)" }
         }
-        expect(result.verdict?.description ?? "", contains: "INCONCLUSIVE: the state changed, but still has web-")
+        expectEqual(result.outcome, "failed")
     }
 
-    @Test func pollLateInTheFreeze_isInconclusive() throws {
+    @Test func freeze_waitsForARarePoll() throws {
         let result = try examine("frozen") { program in
             program.timeout = .seconds(3_600)
             program.readKey(every: .seconds(60))
         }
-        expect(result.verdict?.description ?? "", contains: "INCONCLUSIVE: the freeze ended before")
+        expect(result.verdict?.description ?? "", contains: "FAIL: no timeout")
     }
 
     @Test(arguments: [true, false])
-    func queryThatOutlastsTheFreeze_passesWithAWarning(watchesKey: Bool) throws {
+    func queryThatOutlastsTheFreeze_isNotChecked(watchesKey: Bool) throws {
         let result = try examine("frozen") { program in
             program.timeout = .seconds(330)
             if watchesKey {
@@ -234,16 +150,16 @@ struct ExamVerdictTests {
                 program.watch("passing")
             }
         }
-        expectEqual(result.verdict?.name, "passed", result.message)
-        expect(result.message, contains: "warning: the freeze ended before")
+        expectEqual(result.verdict?.name, "passed", result.message + result.details)
+        expect(result.details, contains: "would need a freeze of")
     }
 
-    @Test func ttlThatOutlastsTheBaseline_isInconclusive() throws {
+    @Test func ttlThatOutlastsTheBaseline_isAwaited() throws {
         let result = try examine("baseline") { program in
             program.readKey()
-            program.register(ttl: 120, heartbeat: 180)
+            program.register(ttl: 60, heartbeat: 90)
         }
-        expect(result.verdict?.description ?? "", contains: "INCONCLUSIVE: a TTL check got no heartbeat")
+        expect(result.verdict?.description ?? "", contains: "FAIL: misses heartbeats")
     }
 
     @Test func writerThatStopsAtAnError_fails() throws {
@@ -255,7 +171,7 @@ struct ExamVerdictTests {
                 }
             }
         }
-        expect(result.verdict?.description ?? "", contains: "FAIL: PUT /v1/kv/color has not succeeded")
+        expect(result.verdict?.description ?? "", contains: "FAIL: recovers slowly")
     }
 
     @Test(arguments: [
@@ -273,14 +189,6 @@ struct ExamVerdictTests {
         expectEqual(result.verdict?.name, verdict, result.message)
     }
 
-    @Test func testCase_isInconclusive_withoutRules() throws {
-        let program = try ScriptedProgram("baseline")
-        for index in program.rules.indices {
-            program.rules[index].isDisabled = true
-        }
-        try expectEqual(program.examine { program.readKey() }.verdict?.name, "inconclusive")
-    }
-
     @Test func testCase_isInconclusive_whenTheJournalOverflows() throws {
         let program = try ScriptedProgram("no-leader")
         program.subject.journalCapacity = 40
@@ -289,10 +197,12 @@ struct ExamVerdictTests {
     }
 
     @Test func pass_saysThatRetriesAtAClosedPortAreNotChecked() throws {
-        let result = try examine("connection-refused") { $0.readKey() }
+        let result = try examine("connection-refused") { program in
+            program.testbed.cluster.journal.hasAllRefusals = false
+            program.readKey()
+        }
         let report = ExamReport(program: "poller", testCases: [result], duration: .zero)
-        expect(result.message, contains: "back-off is not checked")
-        expectEqual(report.verdict.description, "PASS: 1 test case, 1 passed; back-off at a closed port is not checked")
+        expectEqual(report.verdict.description, "PASS: 1 test case, 1 passed; not checked: no back-off")
     }
 
     @Test func knownFailure_hidesNoOtherRegression() throws {
@@ -331,24 +241,7 @@ struct ExamVerdictTests {
                 }
             }
         }
-        expectEqual(result.verdict?.name, "passed", result.message)
-        expect(result.message, contains: "resets its index")
-    }
+        expectEqual(result.verdict?.name, "passed", result.message + result.details)
 
-    @Test func valueBetweenTheThresholds_isAWarningOnAPass() throws {
-        let result = try examine("baseline") { $0.readKey(every: .milliseconds(200)) }
-        let report = ExamReport(program: "poller", testCases: [result], duration: .zero)
-        expectEqual(report.verdict.description, "PASS: 1 test case, 1 passed, 1 of them with warnings")
-        expect(report.description, contains: "Warning: sends too many requests (baseline)")
-    }
-
-    @Test func stateDifference_showsWhatChanged() {
-        let start = #"{"backends": ["provider-1", "provider-2", "provider-3"], "leader": "#
-        expectEqual(
-            StateText.difference(from: start + "true}", to: start + "false}"),
-            #"...-3"], "leader": true} -> ...-3"], "leader": false}"#
-        )
-        expectEqual(StateText.difference(from: "a a", to: "a"), "a a -> a")
-        expectEqual(StateText.difference(from: "a", to: ""), "a -> nothing")
     }
 }

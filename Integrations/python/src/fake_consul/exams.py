@@ -16,7 +16,7 @@ from .errors import FakeConsulError
 
 @dataclass(frozen=True)
 class ExamReport:
-    """The results of an exam. As a string, it has a line for each test case, followed by advice."""
+    """The results of an exam. As a string, it has the findings and a line for each test case."""
 
     #: The verdict of the whole exam: `passed`, `failed` or `inconclusive`.
     verdict: str
@@ -49,7 +49,7 @@ def exam(
 ) -> ExamReport:
     """Runs a program in about 30 test cases, each against its own simulated Consul.
 
-    It takes about two minutes, or longer if the machine can't run all test cases at once.
+    It takes two to four minutes, or longer if the machine can't run all test cases at once.
 
     The program finds Consul through `CONSUL_HTTP_ADDR`. `only` names test cases or scenario files.
     `state` is a shell command that prints the program's state. `options` are additional flags for

@@ -203,7 +203,7 @@ final class Journal {
     }
 
     func recordPort(of agent: Int, isClosed: Bool, now: Instant) {
-        if isClosed != (coverage.closingTime(of: agent) != nil) {
+        if isClosed != coverage.isClosed(agent) {
             onPortChange?(agent)
         }
         coverage.recordPort(of: agent, isClosed: isClosed, now: now)

@@ -49,6 +49,10 @@ struct JournalCoverage {
         closures[receiver] = periods
     }
 
+    func isClosed(_ receiver: Int) -> Bool {
+        closures[receiver]?.last?.end == .latest
+    }
+
     /// Returns the receivers whose port was closed at some time in a period, in order.
     func closedPorts(since: Instant?, until: Instant?) -> [Int] {
         func overlaps(_ closure: Closure) -> Bool {

@@ -114,11 +114,6 @@ package enum PathShape {
         return (parts[..<3].map(String.init) + parts[3...].map(shape)).joined(separator: "/")
     }
 
-    /// Returns true if a path names something by its ID, such as a session.
-    package static func hasID(_ path: String) -> Bool {
-        path.split(separator: "/").contains { UUIDText.isValid(String($0)) }
-    }
-
     private static func shape(_ part: Substring) -> String {
         if UUIDText.isValid(String(part)) {
             return "*"

@@ -27,22 +27,7 @@ extension ClusterInspector {
     package struct HeldLock: Hashable, Sendable {
         package let key: String
         package let session: String
-        /// Zero if the session has no TTL.
-        package let ttl: Duration
         package let lockDelay: Duration
-    }
-
-    /// A check that is registered with an agent.
-    package struct LocalCheck: Equatable, Sendable {
-        package let id: String
-        package let serviceID: String
-        /// The name of the check's service; empty for a check of the node.
-        package let service: String
-        package let isCritical: Bool
-        package let hasTTL: Bool
-        package let hasExpired: Bool
-        /// The time between two probes; zero for a TTL check.
-        package let interval: Duration
     }
 
     /// Returns the nodes of a datacenter: those of the agents, and then the external ones.
@@ -114,7 +99,6 @@ extension ClusterInspector {
             return HeldLock(
                 key: pair.key.text,
                 session: session.id,
-                ttl: session.ttlDuration ?? .zero,
                 lockDelay: max(.zero, min(session.lockDelay, Session.maxLockDelay))
             )
         }
@@ -124,21 +108,6 @@ extension ClusterInspector {
     package func plainKeys(in datacenter: String) -> [(key: String, flags: UInt64)] {
         let pairs = cluster.newestStore(of: datacenter)?.kv.pairs.filter { $0.value.lockIndex == 0 } ?? []
         return pairs.map { ($0.key.text, $0.value.flags) }
-    }
-
-    package func localChecks(of agent: Int) -> [LocalCheck] {
-        cluster.agents[agent].local.state.checks.pairs.compactMap { pair -> LocalCheck? in
-            guard !pair.value.isDeleted, let check = pair.value.check else { return nil }
-            return LocalCheck(
-                id: check.id,
-                serviceID: check.serviceID,
-                service: check.serviceName,
-                isCritical: check.status == .critical,
-                hasTTL: check.type == "ttl",
-                hasExpired: check.output.hasPrefix("TTL expired"),
-                interval: (try? GoDuration.parse(check.interval)) ?? .zero
-            )
-        }
     }
 
     /// Returns the services that are registered with an agent.
@@ -158,6 +127,21 @@ extension ClusterInspector {
         cluster.serverAgents
             .filter { $0.identity.datacenter == datacenter && cluster.links[$0.machine] == .running }
             .allSatisfy { $0.server?.store.passingIDs(ofService: service).count ?? 0 >= count }
+    }
+
+    /// Returns the instances of a service in the catalog.
+    package func health(
+        of service: String,
+        in datacenter: String
+    ) -> [(id: String, address: String, isPassing: Bool, isCritical: Bool)] {
+        guard let catalog = cluster.newestStore(of: datacenter)?.catalog else { return [] }
+        return catalog.health(of: catalog.instances(of: service)).map { instance in
+            let address = instance.service.address.isEmpty ? instance.node.value.address : instance.service.address
+            return (
+                instance.service.id, address, instance.isPassing,
+                instance.checks.contains { $0.value.status == .critical }
+            )
+        }
     }
 
     /// Returns the names of a service's simulated instances whose checks all pass.

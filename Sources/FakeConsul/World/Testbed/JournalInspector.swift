@@ -70,6 +70,15 @@ package final class JournalInspector {
         }
     }
 
+    /// Until the next reset, calls a closure for each request of the code under test to an agent, when it has ended.
+    package func observeRequests(_ observer: @escaping (JournalEntry) -> Void) {
+        cluster.journal.outcomeObservers.append { [weak driver] record in
+            if record.agent < Instance.first, let cluster = driver?.world.cluster {
+                observer(JournalEntry(record, agent: cluster.name(of: record.agent)))
+            }
+        }
+    }
+
     package var newestRequest: UInt64 { cluster.journal.total }
 
     /// Returns the requests to agents after this number that the journal still has, without those of the scenario

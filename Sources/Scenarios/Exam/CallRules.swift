@@ -2,8 +2,70 @@
 
 import FakeConsul
 
-/// Measurements of a program's calls to service instances.
-extension Observations {
+/// The rules about a program's calls to service instances, before and during one outage.
+struct CallRules {
+    struct Measurement {
+        var value = 0.0
+        var message = ""
+        /// The reason why there is no value.
+        var gap: String?
+    }
+
+    /// In the order of their arrival.
+    var calls: [JournalEntry] = []
+    /// Each change in the set of instances that Consul reports as healthy.
+    var health: [(at: Instant, instances: Set<String>)] = []
+    var serviceOfInstance: [String: String] = [:]
+    var start: Instant
+    var end: Instant
+    /// From the start of the first fault to the end of the last one; nil if there was none.
+    var faultWindow: ClosedRange<Instant>?
+    /// The time between the program's lookups.
+    var interval = Duration.zero
+    var affectsInstances = false
+    var isDeployment = false
+    /// True if Consul has lost the registrations of healthy instances.
+    var losesData = false
+    /// True if the program is right to stop its calls, because it has lost its lock or has exited.
+    var mayStop = false
+    /// True if a lookup has succeeded without any instance. A program may believe that.
+    var gotEmptyList = false
+
+    var findings: [RuleFinding] {
+        let lookupTime = elapsed(from: start, to: start + interval)
+        let limits: [(ClientRule, Measurement?, Double)] = [
+            (.callsDeadInstances, unhealthyCallTime, 60 + lookupTime), (.callsOneInstance, busiestInstanceShare, 99),
+            (.forgetsReturnedInstances, instanceRecoveryDelay, 60 + lookupTime),
+            (.waitsForSilentInstance, longestCallWait, 70),
+            (.triesNoOtherInstance, unretriedCallShare, 60), (.stopsCalling, needlessOutage, 15),
+            (.failsInDeployments, deploymentOutage, 15 + lookupTime),
+        ]
+        return limits.compactMap { rule, measurement, limit in
+            if let gap = measurement?.gap {
+                return RuleFinding(rule, .notChecked, gap)
+            }
+            guard let measurement, measurement.value > limit else { return nil }
+            return RuleFinding(
+                rule,
+                rule == .stopsCalling && gotEmptyList ? .warning : .violation,
+                "the program " + measurement.message
+            )
+        }
+    }
+
+    func service(of instance: String) -> String {
+        serviceOfInstance[instance] ?? instance
+    }
+
+    /// Returns the seconds between two times.
+    private func elapsed(from start: Instant, to end: Instant) -> Double {
+        Double((end - start).nanoseconds) / 1e9
+    }
+
+    private func time(_ seconds: Double) -> String {
+        Duration.seconds(seconds).roughText
+    }
+
     /// Returns true if the set of healthy instances did not change.
     func isHealthSteady(during period: ClosedRange<Instant>) -> Bool {
         !health.contains { period.contains($0.at) }
@@ -58,9 +120,7 @@ extension Observations {
             return Double(after.count) < usual * seconds / 10 ? nil : (seconds, after.count, period.instance)
         }
 
-        guard let worst = late.max(by: { $0.seconds < $1.seconds }) else {
-            return unhealthyPeriods.isEmpty || calls.isEmpty ? nil : Measurement(value: 0, message: "")
-        }
+        guard let worst = late.max(by: { $0.seconds < $1.seconds }) else { return nil }
 
         let message =
             "keeps calling \(worst.instance) for \(time(worst.seconds)) after Consul marked it unhealthy "
@@ -130,8 +190,9 @@ extension Observations {
 
     /// The longest time for which the program waited for an instance to respond.
     var longestCallWait: Measurement? {
-        // A call that times out within two seconds needs no message.
-        longestRequestWait(in: calls, "call") ?? (calls.contains(where: \.hasFailed) ? Measurement() : nil)
+        calls.map { elapsed(from: $0.at, to: $0.endedAt ?? end) }.max().map {
+            Measurement(value: $0, message: "still waits for an instance after \(time($0))")
+        }
     }
 
     /// The percentage of failed calls that the program does not immediately retry on another instance.
@@ -158,7 +219,7 @@ extension Observations {
         let rate = Double(before.count) / elapsed(from: first, to: faultWindow.lowerBound)
         let expected = rate * elapsed(from: faultWindow.lowerBound, to: faultWindow.upperBound)
         if Double(succeeded) > expected * 0.9 {
-            return Measurement(value: 0, message: "")
+            return nil
         }
 
         let unretried = failed.count { index in
@@ -182,17 +243,16 @@ extension Observations {
     }
 
     /// The longest time without a successful call during a deployment.
-    var deploymentOutage: Measurement? { isDeployment ? callOutage?.measurement : nil }
+    var deploymentOutage: Measurement? { isDeployment ? callOutage : nil }
 
     /// The longest time without a successful call while only Consul fails, so that calls would have succeeded.
     var needlessOutage: Measurement? {
-        guard !affectsInstances, !losesData, termination == nil, let outage = callOutage else { return nil }
-        return mustGiveUpLock(at: outage.start + .seconds(5)) ? nil : outage.measurement
+        affectsInstances || losesData || mayStop ? nil : callOutage
     }
 
     /// The longest gap between successful calls to one service since the first fault. Its value excludes what the
     /// program's usual pauses explain. Nil if the program calls no service regularly.
-    private var callOutage: (start: Instant, measurement: Measurement)? {
+    private var callOutage: Measurement? {
         guard let faultWindow else { return nil }
 
         func longestGap(_ times: [Instant]) -> (start: Instant, seconds: Double)? {
@@ -200,7 +260,7 @@ extension Observations {
         }
 
         let succeeded = byService(calls.filter { !$0.hasFailed && $0.endedAt != nil })
-        let outages = succeeded.compactMap { service, calls -> (start: Instant, measurement: Measurement)? in
+        let outages = succeeded.compactMap { service, calls -> Measurement? in
             let times = calls.map(\.at)
             let before = times.filter { $0 < faultWindow.lowerBound }
             // A busy machine can delay the first calls, so only recent pauses count as usual.
@@ -215,10 +275,10 @@ extension Observations {
             }
 
             let value = max(0, gap.seconds - usual)
-            let message = value > 1 ? "no successful call to \(service) for \(time(gap.seconds))" : ""
-            return (gap.start, Measurement(value: value, message: message))
+            let message = "makes no successful call to \(service) for \(time(gap.seconds))"
+            return Measurement(value: value, message: message)
         }
 
-        return outages.max { $0.measurement.value < $1.measurement.value }
+        return outages.max { $0.value < $1.value }
     }
 }
