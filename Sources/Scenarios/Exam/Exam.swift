@@ -302,9 +302,9 @@ extension ExamReport {
 extension Scenario {
     /// The approximate duration of a run. It ignores the time that steps wait for their conditions.
     fileprivate var expectedDuration: Duration {
-        let timing = RunningScenario.Timing()
+        let recoveryTime = Duration.seconds(12)
         let lastStepEnd = steps.map { ($0.at ?? .zero) + ($0.duration ?? .zero) }.max() ?? .zero
-        return timing.warmUpTime + (duration ?? lastStepEnd + .seconds(10)) + timing.coolDownTime
+        return (duration ?? lastStepEnd + .seconds(10)) + recoveryTime
     }
 }
 

@@ -469,7 +469,9 @@ final class ExamCaseRun {
 
             // The program misses a change at the end of an outage, and has to catch up. Untidy data is no outage.
             let step = scenario.steps.first { $0.action.isDisruptive }
-            let offset = step?.action.isVariation == true ? .seconds(5) : step?.duration.map { $0 - .seconds(3) }
+            data.losesData = step?.action.isFailure(.startsEmpty) == true
+            data.isUntidy = step?.action.isVariation == true
+            let offset = data.isUntidy ? .seconds(5) : step?.duration.map { $0 - .seconds(3) }
             testbed.after(max(.seconds(1), (step?.at ?? .zero) + (offset ?? .seconds(3)))) { [self] in changeData() }
         } catch {
             fail(error.description)

@@ -64,6 +64,10 @@ final class StateRules {
     private(set) var findings: [RuleFinding] = []
     /// The time between the program's polls.
     var interval = Duration.zero
+    /// True while the data is unusual. A program that keeps an instance has then probably rejected the response.
+    var isUntidy = false
+    /// True if Consul loses the registrations of healthy instances, which a program may then keep.
+    var losesData = false
 
     /// The time that a program may take to apply a response.
     private static let applyTime = Duration.seconds(40)
@@ -259,6 +263,7 @@ final class StateRules {
     }
 
     private func updateItems() {
+        let absence: Bool? = losesData ? nil : false
         var presence: [ObjectIdentifier: Bool?] = [:]
         for edit in edits {
             let stored = testbed.state.value(of: edit.key, in: datacenter)
@@ -293,8 +298,8 @@ final class StateRules {
             }
         }
 
-        for item in items where item.isPresent != presence[ObjectIdentifier(item)] ?? false {
-            item.isPresent = presence[ObjectIdentifier(item)] ?? false
+        for item in items where item.isPresent != presence[ObjectIdentifier(item)] ?? absence {
+            item.isPresent = presence[ObjectIdentifier(item)] ?? absence
             item.changedAt = now
             item.readAt = nil
             item.stateBeforeChange = state
@@ -331,10 +336,14 @@ final class StateRules {
                 report(.forgetsState, .violation, "the program drops \(item.name) after \(cause ?? "a failed request")")
             }
 
-            // The change is only noticed with the next state, about a second later.
-            let since = max(item.changedAt - .milliseconds(1_500), healthySince)
-            let isRead = own.contains {
-                $0.success?.endedAt ?? since > since && ($0.success?.isEmptyResult == false || $0.last.key != nil)
+            // A program that has cancelled its watch no longer needs the data.
+            guard own.isEmpty || own.contains(where: { $0.last.wakeReason != .hangUp }) else { continue }
+
+            // A change is only noticed with the next state, a second after it has woken a blocking query.
+            let since = max(item.changedAt, healthySince)
+            let isRead = own.compactMap(\.success).contains { read in
+                let lead = Duration.milliseconds(read.wakeReason == .key && since == item.changedAt ? 1_500 : 0)
+                return read.endedAt ?? read.at > since - lead && (!read.isEmptyResult || read.key != nil)
             }
             item.readAt = isRead ? item.readAt ?? now : nil
             if item.isWrong, now > item.readAt.map({ $0 + Self.applyTime }) ?? since + interval + checker.retryTime {
@@ -368,7 +377,11 @@ final class StateRules {
                 "the state has changed, but still has an unhealthy instance: print only those in use"
             )
         } else {
-            report(rule, .violation, "the state still shows \(item.name), \(time) after that became outdated")
+            report(
+                isUntidy ? .missesUpdates : rule,
+                .violation,
+                "the state still shows \(item.name), \(time) after that became outdated"
+            )
         }
     }
 

@@ -23,7 +23,7 @@ struct RetryStormTests {
             sim.process("worker", on: sim.servers[0]) { _ in try await Self.send(sim, times: 1_100) }
             try await sim.clock.sleep(for: .seconds(10))
         }
-        expect(error.reason, contains: "\"worker\" retried 100 times without a delay: GET /v1/kv/a at node1")
+        expect(error.reason, contains: "worker retried 100 times without a delay: GET /v1/kv/a at node1")
     }
 
     @Test func loopWithoutADelay_canBeAllowed() async throws {

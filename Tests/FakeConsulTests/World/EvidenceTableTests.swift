@@ -35,6 +35,8 @@ struct EvidenceTableTests {
             switch subject {
             case .correct: ("passed", "")
             case .idle: ("inconclusive", "sent no request")
+            // The faults of an exam wait for the program.
+            case .onlyAfter where tool == .exam: ("passed", "")
             case .onlyBefore, .onlyAfter: ("inconclusive", "no fault affected any")
             case .alwaysDenied: ("inconclusive", "none succeeded: PUT /v1/kv/a got 403")
             case .misspelledPath: ("inconclusive", "none succeeded: PUT /v1/v1/kv/a got 404")

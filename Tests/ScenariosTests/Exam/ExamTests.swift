@@ -129,19 +129,19 @@ struct ExamDocTests {
 struct ExamReportTests {
     private func report(_ name: String) throws -> ExamReport {
         let load = try Load(name, .like(ClientKind(named: name), service: "web"))
-        let testCases = try ["baseline", "no-leader", "session-gone"].map { try Scenario(examCase: $0) }
+        let testCases = try ["baseline", "frozen", "session-gone"].map { try Scenario(examCase: $0) }
         return try ExamReport(examining: load, in: testCases)
     }
 
     @Test func baseline_showsOnlyWhatGotWorse() throws {
-        let (good, bad) = try (report("consul-template"), report("go-watch"))
+        let (good, bad) = try (report("prometheus"), report("traefik"))
         expectEqual(bad.testCases.map { $0.verdict?.name }, ["passed", "failed", nil], "\(bad)")
         try expectEqual(bad.regressions(since: bad.json).map(\.name), [])
-        try expectEqual(bad.regressions(since: good.json).map(\.name), ["no-leader"])
+        try expectEqual(bad.regressions(since: good.json).map(\.name), ["frozen"])
         try expectEqual(bad.verdict(since: bad.json).description, "PASS: 2 test cases, no regressions")
 
-        let otherFailure = bad.json.replacing(bad.findings[0].rule.name, with: "another rule")
-        try expectEqual(bad.verdict(since: otherFailure), .failed("regressions in no-leader"))
+        let otherFailure = bad.json.replacing("no timeout", with: "another rule")
+        try expectEqual(bad.verdict(since: otherFailure), .failed("regressions in frozen"))
         #expect(throws: FakeConsulError.self) { try bad.regressions(since: "[]") }
     }
 
@@ -166,7 +166,7 @@ struct ExamReportTests {
     }
 
     @Test func junit_hasFailures_andSkippedTestCases() throws {
-        let junit = try report("go-watch").junit
+        let junit = try report("traefik").junit
         expect(junit, contains: #"tests="3" failures="1""#, junit)
         expect(junit, contains: #"<skipped message="the program uses no locks"/>"#, junit)
     }

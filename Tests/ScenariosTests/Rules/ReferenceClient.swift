@@ -118,7 +118,7 @@ final class ReferenceClient {
         case .retriesAtOnce: after(failures < 300 ? 0 : 1, work)
         case .retriesEvery25ms: after(failures < 800 ? 0.025 : 1, work)
         case .backsOffForAnHour: after(3_600, work)
-        case .stopsAtAnError, .stopsHeartbeats, .stopsItsJobs: break
+        case .stopsAtAnError, .stopsItsJobs: break
         case .stopsAtABrokenConnection where response.status == 0: break
         case _ where style == .exitsAtErrors || flaw == .exitsForGood: exit()
         default: after(style == .backsOffLong ? min(60, 15 * Double(failures)) : 2, work)
@@ -224,6 +224,7 @@ final class ReferenceClient {
                 return register()
             }
             guard response.status == 200 || response.status == 404 else {
+                guard flaw != .stopsHeartbeats else { return }
                 return retry(after: response) { [self] in flaw == .usesNewIDs ? register() : beat() }
             }
 

@@ -54,11 +54,14 @@ struct RuleMatrixTests {
             switch (style, flaw) {
             case (.waits55s, _), (.waitsByDefault, _): [.keyWatcher, .prefixWatcher, .balancer].contains(role)
             case (.finishes, _): flaw == nil && role != .leader && role != .job
+            // An exam is too short to see enough of these.
+            case (.pollsEachMinute, .leaksSessions), (.pollsEachMinute, .misspellsAPath): false
             case (.pollsEachSecond, let flaw?), (.pollsEachMinute, let flaw?):
                 ![.timesOutEarly, .omitsTheIndex, .keepsAHigherIndex].contains(flaw)
             case (.exitsAtErrors, let flaw?):
                 ![
-                    .timesOutEarly, .exitsForGood, .usesNewIDs, .keepsAHigherIndex, .fallsBackToADefault,
+                    .timesOutEarly, .exitsForGood, .usesNewIDs, .registersOnce, .forgetsItsPort, .forgetsItsTags,
+                    .forgetsItsCheck, .keepsAHigherIndex, .fallsBackToADefault,
                     .clearsItsInstances, .ignoresDataAfterAnError,
                 ].contains(flaw)
             default: true

@@ -11,6 +11,7 @@ final class LockObserver {
         /// The latest renewal, or else the first use.
         var renewedAt: Instant
         var isRenewed = false
+        var deletesKeys = false
         var lastSuccess: Instant?
         /// The requests in a row to which Consul has responded that the session is gone.
         var rejections: Rhythm?
@@ -50,6 +51,7 @@ final class LockObserver {
     /// The sessions that the clients have used, newest last.
     private var sessions: [SessionUse] = []
     private var creationCount = 0
+    private var possibleLeak: Obligation?
 
     private static let maxCount = 200
     private static let maxIdleSessions = 10
@@ -164,8 +166,11 @@ final class LockObserver {
 
         session.client = request.client
         if record.hasSucceeded {
+            if session.lastSuccess == nil, let stored = stored(session) {
+                session.ttl = stored.ttlDuration
+                session.deletesKeys = stored.behavior == .delete
+            }
             session.lastSuccess = now
-            session.ttl = session.ttl ?? stored(session)?.ttlDuration
         } else if record.status >= 400, record.rule.isEmpty, stored(session) == nil {
             session.rejections = session.rejections ?? Rhythm(at: now)
             session.rejections?.record(at: now, lastFailure: nil)
@@ -214,7 +219,9 @@ final class LockObserver {
             guard let (session, _, isReleased) = lock.acquisition, !isReleased, let client = session.client,
                 client.isProcess, let ttl = session.ttl
             else { return nil }
-            return (lock, session, client, ttl)
+
+            // Consul has no TTL for keys, so caches lock each key with such a session.
+            return session.deletesKeys && locks.count > 1 ? nil : (lock, session, client, ttl)
         }
     }
 
@@ -233,7 +240,7 @@ final class LockObserver {
 
     private func checkForLeaks(after request: ObservedRequest) {
         creationCount += 1
-        guard creationCount > Self.maxIdleSessions, creationCount < Self.maxCount, !checker.hasHadFaults,
+        guard creationCount < Self.maxCount, !checker.hasHadFaults,
             request.client.isProcess,
             let store = checker.commits.store(of: checker.cluster.datacenter(of: request.record))
         else { return }
@@ -244,6 +251,16 @@ final class LockObserver {
         }
         if Set(idle.map { ($0.renewedAt - checker.start).milliseconds / 1_000 }).count >= Self.maxIdleSessions {
             request.client.report(.leaksSessions, "has left \(idle.count) sessions without a TTL behind")
+        } else if idle.count > 2 {
+            let problem = "has \(idle.count) idle sessions"
+            possibleLeak = request.client.obligation(
+                .leaksSessions,
+                "",
+                problem,
+                .incomplete,
+                since: now,
+                ownTime: .seconds(30)
+            )
         }
     }
 
@@ -254,11 +271,13 @@ final class LockObserver {
         return lock.attempts.compactMap { store?.kv.pairs[KVKey($0.key)]?.session }.filter { !$0.isEmpty }
     }
 
-    /// A lock that was first taken late in the run belongs to a single job.
+    /// A lock that was first taken late in the run belongs to a single job. One without renewals is meant to expire.
     var ongoingIDs: [String] {
         locks.filter { lock in
             let isOld = checker.isExam || lock.rhythm.first - checker.start <= now - lock.rhythm.first
-            return !lock.attempts.isEmpty && (lock.rhythm.continues(at: now) || isOld && !holders(of: lock).isEmpty)
+            let isKept = lock.acquisition.map { $0.session.isRenewed || $0.session.ttl == nil } ?? true
+            return !lock.attempts.isEmpty
+                && (lock.rhythm.continues(at: now) || isOld && isKept && !holders(of: lock).isEmpty)
         }.map(\.id)
     }
 
@@ -279,7 +298,8 @@ final class LockObserver {
                 ownTime: ttl * 2 + .seconds(2)
             )
         }
-        return unrenewed + checker.clients.compactMap(obligation) + locks.compactMap(obligation)
+        return unrenewed + (possibleLeak.map { [$0] } ?? []) + checker.clients.compactMap(obligation)
+            + locks.compactMap(obligation)
     }
 
     private func obligation(toReplaceSessionOf client: ObservedClient) -> Obligation? {

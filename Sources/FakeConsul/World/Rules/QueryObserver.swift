@@ -64,7 +64,7 @@ final class QueryObserver {
 
         // After a stale response, it is right to keep the higher index. Consul will reach it.
         let checker = client.checker
-        if let index = query.outdatedIndex.take(), index == record.requestIndex, checker.hasHadFaults,
+        if let index = query.outdatedIndex.take(), index == record.requestIndex, client.isProcess, checker.hasHadFaults,
             let store = checker.commits.store(of: checker.cluster.datacenter(of: record)), index > store.appliedIndex
         {
             client.report(
@@ -164,7 +164,7 @@ final class QueryObserver {
                     problem,
                     .incomplete,
                     since: last,
-                    ownTime: time + .seconds(10)
+                    ownTime: time + .seconds(65)
                 )
             }
             return waiting.contains(query.summary) ? nil : obligation(toResume: query)

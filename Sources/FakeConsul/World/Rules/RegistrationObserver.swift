@@ -30,6 +30,7 @@ final class RegistrationObserver {
     private unowned let client: ObservedClient
     private var services: [Service] = []
     private var heartbeats: [Heartbeat] = []
+    private var hasRegistered = false
 
     private static let heartbeatPaths = ["pass", "update", "warn", "fail"].map { "/v1/agent/check/\($0)/" }
     /// A run doesn't wait for the heartbeats of a longer TTL.
@@ -74,7 +75,7 @@ final class RegistrationObserver {
             if record.hasSucceeded {
                 heartbeats[index].lastSuccess = client.now
                 heartbeats[index].unknown = nil
-            } else if record.status == 404 {
+            } else if record.status == 404, client.lastFailure != nil {
                 let unknown = heartbeats[index].unknown ?? (0, client.now)
                 heartbeats[index].unknown = (unknown.count + 1, unknown.since)
             }
@@ -102,6 +103,7 @@ final class RegistrationObserver {
     }
 
     private func startRegistration(of id: String, named name: String, at agent: Int) {
+        hasRegistered = true
         let known =
             services.firstIndex { $0.id == id }
             ?? services.firstIndex {
@@ -210,7 +212,7 @@ final class RegistrationObserver {
 
     /// The services whose first registration may have found the port closed.
     private var unregistered: [Obligation] {
-        guard let failure = client.lastFailure, services.isEmpty, client.isProcess, !client.hasRoles else { return [] }
+        guard let failure = client.lastFailure, !hasRegistered, client.isProcess, !client.hasRoles else { return [] }
 
         return client.checker.expectedIDs.compactMap { $0.cut(at: client.id(of: "service "))?.1 }.map { name in
             client.obligation(
@@ -306,8 +308,9 @@ final class RegistrationObserver {
             )
         }
 
-        // Only the run without faults shows whether the check should pass.
-        guard check.status == .critical, !client.hasRoles, client.checker.expectedIDs.contains(client.id(of: subject))
+        // Only the run without faults shows whether the check should pass. It may probe an instance that has moved.
+        guard check.status == .critical, !client.hasRoles, runner.kind == .ttl || !client.checker.hasHadInstanceFaults,
+            client.checker.expectedIDs.contains(client.id(of: subject))
         else { return nil }
         let problem =
             "leaves \(check.id) critical" + (check.output.isEmpty ? "" : ": " + check.output.shortened(to: 100))

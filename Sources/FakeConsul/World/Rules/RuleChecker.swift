@@ -22,6 +22,7 @@ package final class RuleChecker {
     private(set) var clients: [ObservedClient] = []
     /// True once any fault may have affected a client.
     package private(set) var hasHadFaults = false
+    private(set) var hasHadInstanceFaults = false
 
     private let driver: any WorldDriver
     private let journal: Journal
@@ -110,7 +111,9 @@ package final class RuleChecker {
 
     private func observe(_ observation: Observation) {
         switch observation {
-        case .fault(let fault, _) where !fault.fault.isSchedule && !fault.isArmed && !fault.isOnInstances:
+        case .fault(let fault, _) where fault.isOnInstances:
+            hasHadInstanceFaults = true
+        case .fault(let fault, _) where !fault.fault.isSchedule && !fault.isArmed:
             hasHadFaults = true
             lastOutage = fault.fault.isVariation ? lastOutage : now
         case .process(let number, _) where number < Instance.first:
@@ -121,7 +124,10 @@ package final class RuleChecker {
             let client = client(ofProcess: process.name)
             client.timeouts.runningSince = state == .running ? now : .latest
             if state == .dead {
-                stop(client, by: process.exit, restarts: cluster.faults.restarts[number] != nil)
+                let restarts =
+                    cluster.faults.restarts[number] != nil
+                    || process.restart.restarts(afterStatus: process.exit?.status ?? 0)
+                stop(client, by: process.exit, restarts: restarts)
             }
         default:
             break
@@ -242,7 +248,8 @@ package final class RuleChecker {
             guard now >= deadline(of: obligation), let severity = severity(of: obligation) else {
                 let reason = isHealthy ? "its own intervals outlast the run" : "Consul has not recovered"
                 let message = "\(obligation.problem), but \(reason)"
-                return recoveryStart == nil ? nil : RuleFinding(obligation.rule, .notChecked, message)
+                return recoveryStart == nil || !obligation.isOfLiveProcess
+                    ? nil : RuleFinding(obligation.rule, .notChecked, message)
             }
 
             var finding = RuleFinding(obligation.rule, severity, obligation.problem)

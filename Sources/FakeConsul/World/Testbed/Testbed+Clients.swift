@@ -52,7 +52,12 @@ extension Testbed {
         request.isSimulated = true
 
         driver.perform()
-        let exchange = RoutedRequest(request, on: network) { completion(ConsulResponse(try? $0.get())) }
+        let exchange = RoutedRequest(request, on: network) { outcome in
+            // A client notices that the connection broke before the end of the body.
+            let response = try? outcome.get()
+            let length = response?.headers[.contentLength].flatMap { Int($0) } ?? 0
+            completion(ConsulResponse(response?.body.count ?? 0 < length ? nil : response))
+        }
         exchange.start(to: target, within: limit)
     }
 

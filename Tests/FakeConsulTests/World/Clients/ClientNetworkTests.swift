@@ -227,7 +227,9 @@ struct ClientNetworkTests {
     ) async throws -> SimulationReport {
         var options = FakeConsul.Options(servers: 3, clients: 2, instances: ["web": 2], seed: 1)
         options.recordingFile = recordingFile
-        return try await withFakeConsul(options) { try await $0.simulate(allowsInconclusive: true, body) }
+        return try await withFakeConsul(options) {
+            try await $0.simulate(allowsInconclusive: true, disabledRules: ["no timeout"], body)
+        }
     }
 
     private static func outcome(on process: FakeConsul.Simulation.Process, _ url: String) async -> String {

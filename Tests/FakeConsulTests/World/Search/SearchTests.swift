@@ -167,13 +167,19 @@ struct SearchTests {
         expect(summary, hasSuffix: "Runs: 1 without faults, 2 of 2 single faults, and 17 random schedules")
 
         let runs = reports { $0 }
-        expectEqual(runs.map(\.duration), Array(repeating: .seconds(30), count: 20))
+        expectEqual(runs.count, 20)
+        // The recovery waits for the next poll.
+        expectEqual(Set(runs.map(\.duration)), [.seconds(30), .seconds(31)])
         expectEqual(runs[0].faults, [])
         expectEqual(runs.flatMap(\.faults).filter { !$0.summary.contains("is frozen for") }, [])
     }
 
     @Test func pass_saysWhatTheBudgetAndTheDurationWereTooShortFor() async throws {
-        let summary = try await search(runs: 2, Self.election([.crash], seconds: 10))
+        let summary = try await search(runs: 2) { sim in
+            // The recovery would give the second leader the time to show.
+            sim.run.log.rules.disabledRules = Set(ClientRule.all)
+            try await Self.election([.crash], seconds: 10)(sim)
+        }
         expect(summary.contains(/1 of \d+ single faults.*; too few runs for \d+ of these faults;/), summary)
         expect(summary, hasSuffix: "the program's TTLs and waits need 1m10s of faults")
     }
