@@ -11,7 +11,7 @@ import FakeConsul
 /// ```
 ///
 /// Each test case has its own simulation and starts its own instance of the program. The cases run concurrently, in
-/// real time: a default exam takes two to four minutes. If the machine is overloaded, the exam repeats the affected test
+/// real time: an exam takes two to four minutes. If the machine is overloaded, the exam repeats the affected test
 /// cases and runs fewer at a time. If that doesn't help, they are inconclusive.
 public struct Exam: Sendable {
     /// The program's name in reports.
