@@ -40,6 +40,7 @@ type agentDescription struct {
 type proceeding struct {
 	Progress string
 	Trace    string
+	Rule     string
 	Run      *runDescription
 	Result   *result
 }

@@ -158,7 +158,7 @@ func (c *coordinator) perform(conn *connection, run *runDescription) (next proce
 		if outcome.Failure != nil && outcome.Failure.Identity == stallIdentity {
 			c.stallLimit = cmp.Or(c.config.stallLimit, rerunStallLimit)
 		}
-		if run.Final && outcome.Failure != nil || isSet("FAKE_CONSUL_SEED", "FAKE_CONSUL_SCHEDULE") {
+		if run.Final && (outcome.Failure != nil || next.Rule != "") || isSet("FAKE_CONSUL_SEED", "FAKE_CONSUL_SCHEDULE") {
 			c.result.seed, c.result.output = run.Seed, binary.LastLines(output, maxOutputLines)
 		}
 	})

@@ -26,6 +26,8 @@ from .errors import FakeConsulError, SimulationFailed
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
+# The identity of a failure that the simulator has found, so that the run has no exception for it.
+_RULE = "a rule"
 _CRASH_FILE = "crash"
 _MAX_CRASH_LINES = 12
 _EXIT_TIMEOUT = 5
@@ -193,7 +195,10 @@ class _Template:
         self._outcome.traces.setdefault(int(run.description["seed"]), response["trace"])
 
         del self._running[run.process.channel]
-        if unneeded := self._keep(run, fields["failure"]) if fields["failure"] else run:
+        failure = fields["failure"]
+        if response["rule"] and run.description["final"]:
+            failure = {"identity": _RULE}
+        if unneeded := self._keep(run, failure) if failure else run:
             unneeded.process.kill()
             if self._outcome.folder:
                 shutil.rmtree(self._outcome.folder, ignore_errors=True)
@@ -218,9 +223,10 @@ class _Template:
         if result["repeats"]:
             message += "\n" + _ADVICE
         self._outcome.error = PortableError(SimulationFailed(message))
-        if result["failure"]:
-            run = self._failed[result["failure"]["run"]]
+        if result["failure"] and (run := self._failed.get(result["failure"]["run"])):
             self._outcome.folder = run.folder
+            if run.identity == _RULE:
+                return
             self._parent.send("")
             with suppress(OSError):  # It has crashed.
                 run.process.channel.send(message)

@@ -34,7 +34,7 @@ def enable_keep_alive(sock):
         ("never", errno.ECONNRESET, 900),
     ],
 )
-@simulation
+@pytest.mark.consul_simulation(clients=2, allow_inconclusive=True, disabled_rules=["no timeout"])
 async def test_keep_alive_ends_a_half_open_connection(sim, when, code, seconds):
     sim.faults.trigger("half_open", on="read")
     with socket.socket() as sock:

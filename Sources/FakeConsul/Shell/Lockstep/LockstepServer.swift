@@ -140,15 +140,16 @@ package final class LockstepServer {
         let assignment = test.search.nextRerun() ?? test.search.nextRun()
         let progress = test.search.state { $0.progress }
         let trace = outcome?.report.traceHash
+        let rule: String? = if case .rule(let rule)? = outcome?.failure?.kind { rule.name } else { nil }
         current = nil
         if let result = test.result() {
-            return ["trace": trace, "result": result]
+            return ["trace": trace, "rule": rule, "result": result]
         }
-        guard let assignment else { return ["trace": trace, "progress": progress] }
+        guard let assignment else { return ["trace": trace, "rule": rule, "progress": progress] }
 
         configuration.isObserved = test.simulatesTelemetry
         let run = LockstepRun(configuration, assignment, of: test)
         current = ((test, assignment), run)
-        return ["trace": trace, "progress": progress, "run": run.description]
+        return ["trace": trace, "rule": rule, "progress": progress, "run": run.description]
     }
 }
