@@ -47,8 +47,6 @@ def hold(kind, folder):
     state = os.path.join(folder, kind)
     if kind in CONSUL:
         flags += ["-state", f'read -r line < "{state}.$EXAM_PORT" && echo "$line"']
-        # The program never believes an empty list.
-        flags += ["-disable-rule", "trusts dead instances"]
     report = os.path.join(folder, kind + ".json")
     command = [BINARY, "exam", "-report", report, *flags, "--", sys.executable, PROGRAM, kind, state]
     return report, subprocess.Popen(

@@ -33,6 +33,7 @@ TTL = 15
 # How long the program works after a renewal. It must be shorter than the lock-delay of 15 seconds.
 LEASE = 13
 instances = {}
+empty_since = None
 lease_end = 0
 
 
@@ -82,9 +83,10 @@ def place_of(entry):
 
 
 def update_instances(entries):
-    """Stores the latest list of instances. Ignores an empty list, which is usually an error."""
-    global instances
-    if entries or FLAW == "trusts-empty":
+    """Stores the latest list of instances. Ignores an empty list for a while."""
+    global instances, empty_since
+    empty_since = None if entries else empty_since or time.monotonic()
+    if entries or FLAW == "trusts-empty" or time.monotonic() - empty_since > 45:
         new = {entry["Service"]["ID"]: place_of(entry) for entry in entries}
         if FLAW == "keeps-dead":
             new = {**instances, **new}

@@ -10,7 +10,7 @@ protocol Subject: SendableMetatype {
     /// The bugs that let two clients hold the same lock or slot. They must be found sooner than others.
     static var bugsWithTwoHolders: [Bug] { get }
 
-    /// Tests the version with this bug, or the correct one. Only `always` and `eventually` count as finding a bug.
+    /// Tests the version with this bug, or the correct one. Only invariants and rules count as finding a bug.
     static func test(_ sim: FakeConsul.Simulation, bug: Bug?) async throws
 }
 

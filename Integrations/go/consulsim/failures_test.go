@@ -153,7 +153,7 @@ func TestRetryStorm(t *testing.T) {
 		t.Inject(fakeconsul.Crash("c1").For(10 * time.Second))
 		for put("key", "") != nil {
 		}
-	}, "failed", `DisabledRules: []string{"no back-off"}`)
+	}, "failed", `DisabledRules: .*"no back-off"`)
 }
 
 func TestRulesWaitForTheRecovery(t *testing.T) {

@@ -28,13 +28,14 @@ struct CallRules {
     var losesData = false
     /// True if the program is right to stop its calls, because it has lost its lock or has exited.
     var mayStop = false
-    /// True if a lookup has succeeded without any instance. A program may believe that.
+    /// True if a lookup has succeeded without any instance. A program may believe that, or ignore it for a while.
     var gotEmptyList = false
 
     var findings: [RuleFinding] {
         let lookupTime = elapsed(from: start, to: start + interval)
         let limits: [(ClientRule, Measurement?, Double)] = [
-            (.callsDeadInstances, unhealthyCallTime, 60 + lookupTime), (.callsOneInstance, busiestInstanceShare, 99),
+            (.callsDeadInstances, unhealthyCallTime, (gotEmptyList ? 90 : 60) + lookupTime),
+            (.callsOneInstance, busiestInstanceShare, 99),
             (.forgetsReturnedInstances, instanceRecoveryDelay, 60 + lookupTime),
             (.waitsForSilentInstance, longestCallWait, 70),
             (.triesNoOtherInstance, unretriedCallShare, 60), (.stopsCalling, needlessOutage, 15),

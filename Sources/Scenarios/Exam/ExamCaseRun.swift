@@ -552,7 +552,7 @@ final class ExamCaseRun {
         let requests = requests
         var findings =
             ownFindings + checker.findings() + leader.findings + data.findings + findingsOnInstances(requests)
-        if testbed.journal.mayLackRefusals {
+        if checker.wasPortClosed, testbed.journal.mayLackRefusals {
             findings.append(
                 RuleFinding(.noBackOff, .notChecked, "a real port can't count the connections that it refuses")
             )

@@ -81,7 +81,7 @@ public struct ExamReport: Sendable {
         public var message: String { verdict?.reason ?? skipReason ?? "" }
     }
 
-    /// What one rule has found in all test cases.
+    /// The result of one rule in all test cases.
     public struct Finding: Sendable {
         /// The rule.
         public let rule: ClientRule

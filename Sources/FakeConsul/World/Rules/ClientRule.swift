@@ -23,7 +23,7 @@ public struct ClientRule: Hashable, Sendable {
     }
 }
 
-/// What a rule has found in one run.
+/// A result of a rule in one run.
 public struct RuleFinding: Hashable, Sendable {
     /// The effect of a finding on the verdict.
     public enum Severity: String, Sendable, CaseIterable {

@@ -4,7 +4,7 @@
 package struct Obligation {
     /// How a rule knows that the client is stuck, and has not finished its job.
     enum Proof {
-        /// The client keeps trying in vain.
+        /// The client keeps sending requests that can't succeed.
         case certain
         /// Consul has a request for giving this up, and the client has not sent it.
         case notGivenUp
@@ -17,7 +17,7 @@ package struct Obligation {
     }
 
     package var rule: ClientRule
-    /// What the client has taken on, in words that are the same in every run.
+    /// A name for the obligation that is the same in every run.
     let id: String
     package var problem: String
     var proof: Proof

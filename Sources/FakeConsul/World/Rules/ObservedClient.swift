@@ -142,6 +142,7 @@ final class ObservedClient {
         }
 
         guard !usesNetwork, checker.expectsAllToStart else { return [] }
-        return [obligation(.neverStarts, "start", "has sent no request", .certain, since: checker.start)]
+        let problem = "has sent no request: fix its start, or disable this rule"
+        return [obligation(.neverStarts, "start", problem, .certain, since: checker.start)]
     }
 }

@@ -23,6 +23,8 @@ package final class RuleChecker {
     /// True once any fault may have affected a client.
     package private(set) var hasHadFaults = false
     private(set) var hasHadInstanceFaults = false
+    /// True if the agent of an exam's program has refused connections at some time.
+    package private(set) var wasPortClosed = false
 
     private let driver: any WorldDriver
     private let journal: Journal
@@ -60,6 +62,7 @@ package final class RuleChecker {
         program = client(named: "the program", isProcess: true)
         journal.onPortChange = { [weak self] port in
             if port == agent {
+                self?.wasPortClosed = true
                 self?.program?.lostConnection()
             }
         }
