@@ -272,17 +272,24 @@ final class StateRules {
             }
         }
 
-        for service in services.lookedUp {
-            let instances = testbed.state.health(of: service, in: datacenter)
-            guard listedServices.contains(service) else {
-                let count = instances.count(where: \.isPassing)
-                if count > 1 {
-                    let item = item(.service(service), "\(count) instances of \(service)", words: ["\(count)"])
-                    presence[ObjectIdentifier(item)] = true
+        // A number doesn't say which service it counts, so it only means something while all have the same.
+        let counted = services.lookedUp.filter {
+            !listedServices.contains($0) && !services.instanceNames(of: $0).isEmpty
+        }
+        let counts = Set(counted.map { testbed.state.passingCount($0, in: datacenter) })
+        for service in counted {
+            if counts.count > 1 {
+                for item in items where item.source == .service(service) {
+                    presence[ObjectIdentifier(item)] = .some(nil)
                 }
-                continue
+            } else if let count = counts.first, count > 1 {
+                let item = item(.service(service), "\(count) instances of \(service)", words: ["\(count)"])
+                presence[ObjectIdentifier(item)] = true
             }
+        }
 
+        for service in listedServices.sorted() {
+            let instances = testbed.state.health(of: service, in: datacenter)
             for item in items where item.source == .service(service) {
                 item.mustDrop = .trustsDeadInstances
             }
