@@ -89,6 +89,21 @@ struct SimulationRuleTests {
         expect(report, contains: #"the rule "does not restore its checks" was violated"#)
     }
 
+    @Test func loadThatEndsWithTheFaults_isNoViolation() async {
+        let report = await report { sim in
+            var hasLoad = true
+            sim.process("app", on: sim.clients[0]) { process in
+                while true {
+                    _ = hasLoad ? try? await process.send("GET", "/v1/kv/a") : nil
+                    try await process.clock.sleep(for: .seconds(2))
+                }
+            }
+            try await sim.randomFaults([.overload], for: .seconds(30))
+            hasLoad = false
+        }
+        expect(report, contains: "6 runs")
+    }
+
     @Test func failure_listsWhatWasNotSimulated() async {
         let report = await report { sim in
             Self.start("GET", "/v1/kv/a", in: sim, check: #"{"HTTP":"http://127.0.0.1:8080/","Interval":"5s"}"#)

@@ -327,6 +327,8 @@ final class LockObserver {
             return nil
         }
 
+        guard !holders.isEmpty || !mayBeUnneeded(lock) else { return nil }
+
         let isOfProcess = lock.attempts.contains(where: \.client.isProcess)
         let isBlocked = !holders.isEmpty && lock.rhythm.continues(at: now)
         return Obligation(
@@ -340,6 +342,15 @@ final class LockObserver {
             ownTime: lock.handoverTime + lock.rhythm.interval,
             isOfLiveProcess: isOfProcess
         )
+    }
+
+    /// Returns true if a contender takes the lock whenever it has work, and still looks for work.
+    private func mayBeUnneeded(_ lock: Lock) -> Bool {
+        lock.attempts.contains { client, _, _ in
+            let hasSession = sessions.contains { $0.client === client && $0.isRenewed && stored($0) != nil }
+            return client.queries.ongoing.contains { $0.hasPrefix("GET /v1/kv/") && !isLock($0.cut(at: "/v1/kv/")?.1) }
+                && (hasSession || checker.mayLackWork(after: lock.rhythm.last, interval: lock.rhythm.interval))
+        }
     }
 
     /// Returns false if a lock is only left over. A session that no client has used is the test's own.

@@ -141,7 +141,8 @@ final class ObservedClient {
             return [obligation(.neverStarts, "start", summary, .certain, since: rhythm.first)]
         }
 
-        guard !usesNetwork, checker.expectsAllToStart else { return [] }
+        // Without random faults, a process may have another purpose than to use Consul.
+        guard !usesNetwork, checker.randomFaultsEnd != nil else { return [] }
         let problem = "has sent no request: fix its start, or disable this rule"
         return [obligation(.neverStarts, "start", problem, .certain, since: checker.start)]
     }

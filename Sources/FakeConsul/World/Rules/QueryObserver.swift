@@ -178,13 +178,16 @@ final class QueryObserver {
         let isRecurring = query.isWatch || query.rhythm?.interval != .zero
         guard query.isRead && isRecurring || client.isFailing else { return nil }
 
+        let interval = query.isWatch ? .zero : query.rhythm?.interval ?? .zero
+        guard query.isWatch || !client.checker.mayLackWork(after: interruptedAt, interval: interval) else { return nil }
+
         return client.obligation(
             .recoversSlowly,
             query.summary,
             "has not repeated \(query.summary) since an error",
             query.isRead || client.checker.isExam ? .silence : .suspicion,
             since: interruptedAt,
-            ownTime: query.isWatch ? .zero : query.rhythm?.interval ?? .zero
+            ownTime: interval
         )
     }
 

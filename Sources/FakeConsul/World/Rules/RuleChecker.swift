@@ -13,8 +13,8 @@ package final class RuleChecker {
     package var idsWithoutFaults: Set<String>?
     /// The same, for only the obligation that a reproduction is about.
     var reproducedID: String?
-    /// False if a process may have another purpose than to run under faults.
-    var expectsAllToStart = false
+    /// The end of the test's latest random faults; nil if it has none.
+    var randomFaultsEnd: Instant?
 
     let start: Instant
     let commits: CommitTracker
@@ -155,6 +155,12 @@ package final class RuleChecker {
     /// Returns a client's requests that have not ended, in order. The journal may have dropped some of them since.
     func openRequests(of client: ObservedClient) -> [ObservedRequest] {
         inFlight.values.filter { $0.client === client }.sorted { $0.record.number < $1.record.number }
+    }
+
+    /// Returns true if a client's last attempt was so late that it may have had no more work. Many tests stop their
+    /// load when the faults end.
+    func mayLackWork(after attempt: Instant, interval: Duration) -> Bool {
+        randomFaultsEnd.map { attempt > $0 - min(interval * 2, .seconds(20)) } ?? false
     }
 
     /// The IDs of everything that the clients are doing continuously.

@@ -77,7 +77,7 @@ package final class RunLog {
             }
         }
 
-        rules.expectsAllToStart = true
+        rules.randomFaultsEnd = cluster.now + (injection.lifetime ?? .zero)
 
         // A body that doesn't await its faults ends at once, and must not pass because one of them came first.
         let goal = evidence.declareSchedule()

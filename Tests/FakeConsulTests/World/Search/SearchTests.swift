@@ -168,8 +168,8 @@ struct SearchTests {
 
         let runs = reports { $0 }
         expectEqual(runs.count, 20)
-        // The recovery waits for the next poll.
-        expectEqual(Set(runs.map(\.duration)), [.seconds(30), .seconds(31)])
+        // The recovery may wait a second for a response.
+        expectEqual(Set(runs.map(\.duration)).subtracting([.seconds(31)]), [.seconds(30)])
         expectEqual(runs[0].faults, [])
         expectEqual(runs.flatMap(\.faults).filter { !$0.summary.contains("is frozen for") }, [])
     }
