@@ -75,7 +75,7 @@ package final class RunningScenario {
     private var skippedTime = Duration.zero
     /// The number of the command's reads that have avoided an outage, as they were meant to.
     private(set) var readsWithoutLeader = 0
-    /// What the command has done that keeps expectations from being checked, such as `reset the cluster`.
+    /// The command's action that keeps expectations from being checked, such as `reset the cluster`.
     private(set) var interference: String?
     /// True if the command is being terminated because it has outlasted the scenario.
     package var isStoppingCommand = false

@@ -157,8 +157,8 @@ package final class RuleChecker {
         inFlight.values.filter { $0.client === client }.sorted { $0.record.number < $1.record.number }
     }
 
-    /// Returns true if a client's last attempt was so late that it may have had no more work. Many tests stop their
-    /// load when the faults end.
+    /// Returns true if an attempt was close to the end of the random faults, or later. Many tests stop their load
+    /// then, so the client may be idle.
     func mayLackWork(after attempt: Instant, interval: Duration) -> Bool {
         randomFaultsEnd.map { attempt > $0 - min(interval * 2, .seconds(20)) } ?? false
     }

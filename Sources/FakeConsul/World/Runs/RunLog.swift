@@ -12,7 +12,7 @@ package final class RunLog {
     private let settings: RunSettings
     private let start: Instant
     private var requestHash = FNV1a()
-    /// What the clients were doing when the body returned; nil until then.
+    /// The clients' ongoing obligations when the body returned; nil until then.
     private var ongoingIDs: Set<String>?
     private var cluster: Cluster { driver.world.cluster }
     private var elapsed: Duration { cluster.now - start }

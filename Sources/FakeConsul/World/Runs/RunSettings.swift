@@ -10,7 +10,7 @@ package struct RunSettings: Sendable {
     var isSupplied = false
     /// True to collect a `ProgramProfile`.
     var recordsProfile = false
-    /// What the clients were still doing at the end of the run without faults; nil if there was none.
+    /// The clients' ongoing obligations at the end of the run without faults; nil if there was none.
     var ongoingIDs: Set<String>?
     /// True for a rerun after a failure.
     package var isRerun = false

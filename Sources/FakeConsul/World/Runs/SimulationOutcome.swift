@@ -12,7 +12,7 @@ package struct SimulationOutcome: Sendable {
     let details: FailureReport.Details?
     var faults: RunFaults
     var violations: [RuleFinding] = []
-    /// What the clients were still doing at the end of a run without faults.
+    /// The clients' ongoing obligations at the end of a run without faults.
     var ongoingIDs: Set<String> = []
     var hasInvariants = false
     /// The gaps that may explain a failure, unlike those that a failure causes.
