@@ -16,6 +16,8 @@ extension FakeConsul {
 
         return await withCheckedContinuation { continuation in
             let testbed = Testbed(host)
+            host.onApplicationChange =
+                host.onApplicationChange ?? { [weak testbed] in testbed?.onApplicationChange?($0) }
             host.after(.zero) {
                 body(testbed, host.loop, { host.environmentForPrograms }) { continuation.resume(returning: $0) }
             }

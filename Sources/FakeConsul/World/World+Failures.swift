@@ -261,7 +261,8 @@ extension World {
         if !services.isEmpty {
             let names = services.joined(separator: ", ").shortened(to: 100)
             timeline?.add(
-                "\(agent.name) forgets \(names): your code must register again; for test data, use sim.register",
+                "\(agent.name) forgets \(names): your code must register again"
+                    + (socketClients.isEmpty ? "; for test data, use sim.register" : ""),
                 .anomaly
             )
         }

@@ -48,6 +48,9 @@ package final class World {
     /// it returns false, the request waits. It is not recorded or replicated.
     var isReadyForRequest: ((_ method: String, _ path: String, _ query: String) -> Bool)?
 
+    /// The application process that sends an agent's requests over real sockets, which don't show their sender.
+    var socketClients: [Int: String] = [:]
+
     /// How often a waiting request calls `isReadyForRequest`.
     private static let readinessInterval = Duration.milliseconds(2)
 
@@ -275,6 +278,13 @@ package final class World {
     func received(_ request: Request, id: RequestID, at agent: Int) {
         if replicateOrRecord(.request(request, id, agent: agent)) {
             return
+        }
+
+        var request = request
+        if !request.isRouted, let name = socketClients[agent], !request.isOwn,
+            request.remoteAddress != Request.inProcessAddress
+        {
+            request.sender = cluster.applications.named(name)?.sender
         }
 
         if isFromDeadProcess(request) {

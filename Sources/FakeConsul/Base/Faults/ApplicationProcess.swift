@@ -36,7 +36,7 @@ package struct ApplicationProcess: Equatable, Sendable {
     /// True if the driver can deliver SIGTERM. Otherwise, a graceful restart kills the process.
     var receivesSignals = false
     /// True from SIGTERM until the process is dead.
-    var isTerminating = false
+    package var isTerminating = false
 
     /// Identifies the requests of the current incarnation.
     package var sender: Request.Sender { Request.Sender(process: name, incarnation: incarnation) }

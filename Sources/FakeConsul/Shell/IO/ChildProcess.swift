@@ -95,7 +95,7 @@ package struct ChildProcess {
     }
 
     /// Finds a command like Go's `exec.LookPath`, but with the PATH of the given environment.
-    private static func find(_ name: String?, _ environment: [String]) throws(IOError) -> String {
+    package static func find(_ name: String?, _ environment: [String]) throws(IOError) -> String {
         guard let name else { throw IOError("need an executable to run") }
 
         if name.utf8.contains(UInt8(ascii: "/")) {

@@ -5,7 +5,7 @@ import FakeConsulLibC
 /// An error of the operating system, with Go's message.
 package struct SystemError: Error {
     /// The number, as in `errno`.
-    let code: Int32
+    package let code: Int32
 
     package init(_ code: Int32) {
         self.code = code

@@ -70,6 +70,15 @@ package struct SocketAddress: Sendable {
         }
     }
 
+    /// Reads a `sockaddr` of any family.
+    package init(bytes: [UInt8]) {
+        self.init()
+        length = min(length, socklen_t(bytes.count))
+        withUnsafeMutableBytes(of: &storage) { $0.copyBytes(from: bytes.prefix($0.count)) }
+    }
+
+    package var bytes: [UInt8] { withUnsafeBytes(of: storage) { Array($0.prefix(Int(length))) } }
+
     /// The local address of a socket.
     init?(boundTo descriptor: Int32) {
         self.init()
@@ -96,7 +105,7 @@ package struct SocketAddress: Sendable {
     package var isIP: Bool { family == AF_INET || family == AF_INET6 }
 
     /// Zero for a path.
-    var port: UInt16 {
+    package var port: UInt16 {
         switch family {
         case AF_INET: read(as: sockaddr_in.self).sin_port.bigEndian
         case AF_INET6: read(as: sockaddr_in6.self).sin6_port.bigEndian

@@ -97,7 +97,7 @@ package enum Sockets {
     }
 
     /// Returns the bytes that a call reads into a buffer.
-    static func bytes(
+    package static func bytes(
         maxBytes count: Int,
         _ read: (UnsafeMutableBufferPointer<UInt8>) -> Int
     ) throws(SystemError) -> [UInt8] {

@@ -165,8 +165,7 @@ final class LockstepRun {
             sockets[number]??.keepAlive = action.keepAlive
         case .listen:
             sockets[number] = .some(nil)
-            let handler = ClientNetwork.Listener.Handler.tcp { [self] in accept($0, $1, number) }
-            network.add(.init(id: number, address: action.address, owner: owner, handler: handler))
+            network.listen(id: number, at: action.address, as: owner) { [self] in accept($0, $1, number) }
         case .bind:
             sockets[number] = .some(nil)
             datagramSockets[number] = .init(id: number, at: action.address, of: owner, on: network) { [self] in
@@ -188,7 +187,7 @@ final class LockstepRun {
         case .close:
             sockets.removeValue(forKey: number)??.close()
             datagramSockets.removeValue(forKey: number)?.close()
-            network.removeListeners { $0.id == number }
+            network.removeListener(number)
         }
     }
 
@@ -238,8 +237,6 @@ final class LockstepRun {
             if !agent.formerAddresses.isEmpty {
                 emit("address", ["name": agent.name, "host": agent.identity.address])
             }
-        case .queryResolver(let call):
-            driver.world.report(.resolverAnswer(call.number, network.recursorResponse(to: call.message)))
         case .adjustApplication(let process) where process.isTerminating && !terminating.contains(process.number):
             terminating.insert(process.number)
             emit("signal", ["name": process.name, "signal": "SIGTERM"])
@@ -250,9 +247,8 @@ final class LockstepRun {
                 closeSockets { $0.sender == process.sender }
             }
         default:
-            if !probes.perform(effect), !driver.world.performIsolated(effect) {
-                network.http.perform(effect)
-                network.dns?.perform(effect)
+            if !probes.perform(effect) {
+                network.perform(effect)
             }
         }
     }

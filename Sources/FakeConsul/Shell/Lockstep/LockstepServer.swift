@@ -28,15 +28,11 @@ package final class LockstepServer {
     private var line: [UInt8]? = []
 
     static let version = 2
-    /// The address of the first agent. 127.0.0.1 must be free, because it is each process's own machine.
-    private static let firstAddress = IPAddress(v4: 0x7f00_ff01)
 
     package init(_ configuration: AgentConfiguration, sharing shared: SharedTest = SharedTest()) {
         self.shared = shared
         self.configuration = configuration
-        if configuration.addresses.advertiseLAN == .loopbackV4 {
-            self.configuration.addresses.move(to: Self.firstAddress)
-        }
+        self.configuration.vacateLocalhost()
     }
 
     deinit {

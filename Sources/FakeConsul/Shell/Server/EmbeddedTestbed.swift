@@ -3,7 +3,8 @@
 /// A testbed that has its own cluster without sockets, and moves its clock.
 package final class EmbeddedTestbed: Testbed {
     private let embedded: EmbeddedWorld
-    private let probeNetwork: ClientNetwork
+    /// The network of health checks, and of programs in virtual time.
+    package let socketNetwork: ClientNetwork
     private let probes: VirtualProbes
 
     package override var healthCheckGaps: [String] { probes.gaps }
@@ -50,6 +51,38 @@ package final class EmbeddedTestbed: Testbed {
         }
     }
 
+    /// Starts a cluster for real programs, whose sockets the caller connects to `socketNetwork`.
+    package static func forPrograms(_ configuration: AgentConfiguration, seed: UInt64) -> EmbeddedTestbed {
+        var configuration = configuration
+        configuration.vacateLocalhost()
+
+        let testbed = EmbeddedTestbed(configuration, seed: seed)
+        testbed.journal.assumeNoSockets()
+        testbed.socketNetwork.startDNS()
+        testbed.probes.cure = "let the program listen there, or start that server in the same command"
+        // A program may register a check at the address of a real interface.
+        for address in interfaceAddresses {
+            testbed.socketNetwork.hosts[address] = "localhost"
+        }
+        return testbed
+    }
+
+    /// The addresses of the real machine, without those for loopback.
+    package static let interfaceAddresses = Machine.interfaceAddresses.map(\.address).filter { !$0.isLoopback }.map(
+        \.description
+    )
+
+    /// This process's environment, with Consul's client variables pointing to the agent on a program's own machine.
+    package var environmentForPrograms: [String] {
+        Host.environment(
+            for: cluster.agents[0].configuration,
+            setting: [
+                ("CONSUL_HTTP_ADDR", VirtualAddress.localhost.withPort(socketNetwork.agentPort)),
+                ("CONSUL_DNS_ADDR", socketNetwork.dnsPort.map { VirtualAddress.localhost.withPort($0) }),
+            ]
+        )
+    }
+
     /// Starts a cluster from a loaded configuration.
     package init(
         _ configuration: AgentConfiguration,
@@ -70,8 +103,12 @@ package final class EmbeddedTestbed: Testbed {
         plan.startsCold = false
         plan.recording = recording
         embedded = EmbeddedWorld(plan, now: .simulationStart)
-        probeNetwork = ClientNetwork(on: embedded, hasLatency: true)
-        probes = VirtualProbes(on: probeNetwork, evidence: nil, cure: "use simulated service instances, or a TTL check")
+        socketNetwork = ClientNetwork(on: embedded, hasLatency: true)
+        probes = VirtualProbes(
+            on: socketNetwork,
+            evidence: nil,
+            cure: "use simulated service instances, or a TTL check"
+        )
         super.init(embedded)
         embedded.onEffect = { [weak self] in self?.perform($0) }
         embedded.perform()
@@ -79,7 +116,8 @@ package final class EmbeddedTestbed: Testbed {
 
     deinit {
         probes.close()
-        probeNetwork.http.closeAll()
+        socketNetwork.http.closeAll()
+        socketNetwork.dns?.closeAll()
         embedded.cancelAll()
     }
 
@@ -87,8 +125,10 @@ package final class EmbeddedTestbed: Testbed {
         if case .stop(let agent, _) = effect {
             embedded.world.recorder?.end()
             cluster.crash(cluster.agents[agent])
-        } else if !probes.perform(effect), !embedded.world.performIsolated(effect) {
-            probeNetwork.http.perform(effect)
+        } else if case .adjustApplication(let process) = effect {
+            onApplicationChange?(process)
+        } else if !probes.perform(effect) {
+            socketNetwork.perform(effect)
         }
     }
 
@@ -106,6 +146,9 @@ package final class EmbeddedTestbed: Testbed {
     package func advance(within limit: Duration, until condition: () -> Bool) -> Bool {
         embedded.advance(within: limit, until: condition)
     }
+
+    /// The time of the next event; nil if there is none.
+    package var nextEvent: Instant? { embedded.nextEvent }
 
     package func advance(by duration: Duration) {
         embedded.advance(by: duration)

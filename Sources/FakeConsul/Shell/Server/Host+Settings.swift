@@ -73,24 +73,33 @@ extension Host {
         // Prefer a client agent: it survives the loss of any server, so the command keeps working without the leader.
         let agent = plan.agents.firstIndex { !$0.identity.isServer } ?? 0
         let configuration = plan.agents[0].configuration
-        let token = configuration.acl.isEnabled ? configuration.acl.tokens.initialManagement : nil
-        let release = configuration.simulation.release
         var settings: [(name: String, value: String?)] = [
-            ("CONSUL_HTTP_TOKEN", token),
             ("CONSUL_SIM_ADDR", listeners.controlAddress),
             ("CONSUL_SIM_TOKEN", configuration.simulation.token),
-            (ConsulRelease.environmentVariable, release == .defaultRelease ? nil : release.description),
             (Self.enclosingVariable, listeners.controlAddress),
-            ("PATH", Self.searchPath),
         ]
-
         settings += addressVariables(of: agent, suffix: "")
         for (number, member) in plan.agents.enumerated().prefix(Self.maxExportedAgents) {
             // A single agent has the host's name.
-            let name = plan.agents.count == 1 ? "S1" : member.name.uppercased()
-            let suffix = String(name.map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "_" })
-            settings += addressVariables(of: number, suffix: "_" + suffix)
+            let name = plan.agents.count == 1 ? "s1" : member.name
+            settings += addressVariables(of: number, suffix: Self.variableSuffix(ofAgent: name))
         }
+
+        return Self.environment(for: configuration, setting: settings)
+    }
+
+    /// Returns this process's environment with these addresses, and without the settings for any other Consul.
+    static func environment(
+        for configuration: AgentConfiguration,
+        setting addresses: [(name: String, value: String?)]
+    ) -> [String] {
+        let release = configuration.simulation.release
+        let settings: [(name: String, value: String?)] =
+            addresses + [
+                ("CONSUL_HTTP_TOKEN", configuration.acl.isEnabled ? configuration.acl.tokens.initialManagement : nil),
+                (ConsulRelease.environmentVariable, release == .defaultRelease ? nil : release.description),
+                ("PATH", Self.searchPath),
+            ]
 
         let isNested = Environment[Self.enclosingVariable] != nil
         let others = Environment.all.filter { variable in
@@ -107,6 +116,11 @@ extension Host {
                     $0.isEmpty ? nil : "\(name)=\($0)"
                 }
             }
+    }
+
+    /// Returns the end of the names of an agent's own variables, such as `_C1`.
+    package static func variableSuffix(ofAgent name: String) -> String {
+        "_" + name.uppercased().map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "_" }
     }
 
     /// The system limits the size of an environment.

@@ -5,7 +5,7 @@ final class VirtualProbes {
     fileprivate let network: ClientNetwork
     private let evidence: SimulationEvidence?
     /// The advice for a check whose target is not in the simulation.
-    private let cure: String
+    var cure: String
     private var running: [ProbeID: any ExternalTask] = [:]
     /// The targets that have refused a check.
     fileprivate var refusedTargets: Set<VirtualAddress> = []
@@ -121,7 +121,7 @@ private final class Context: TaskContext {
         }
 
         target = address.text
-        socket = probes.network.connect(to: address, as: .init(agent: agent, isHealthCheck: true)) { [self] event in
+        socket = probes.network.connect(to: address, as: .init(agent: agent, isOwn: true)) { [self] event in
             switch event {
             case .connected(let from):
                 source = from

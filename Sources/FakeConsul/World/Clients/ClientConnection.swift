@@ -46,7 +46,7 @@ final class ClientConnection {
 
     /// Returns the request that stands for an attempt in the journal; nil for a health check or a dead process.
     private func attempt(sending bytes: [UInt8] = []) -> Request? {
-        guard !owner.isHealthCheck else { return nil }
+        guard !owner.isOwn else { return nil }
 
         var attempt = request
         let words = bytes.prefix(Self.maxRequestLine).split(separator: UInt8(ascii: " "), maxSplits: 2)
@@ -78,7 +78,7 @@ final class ClientConnection {
         var request = request
         request.isRouted = true
         request.sender = owner.sender
-        if owner.isHealthCheck, !request.isOwn {
+        if owner.isOwn, !request.isOwn {
             request.markAsOwn()
         }
         guard !world.isFromDeadProcess(request) else { return world.received(request, id: id, at: receiver) }

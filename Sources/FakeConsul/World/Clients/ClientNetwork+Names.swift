@@ -38,6 +38,42 @@ extension ClientNetwork {
         return host == "localhost" ? .loopbackV4 : IPAddress(agent?.identity.address ?? host)
     }
 
+    /// Returns the host name and the current address of an agent's machine.
+    package func machine(of agent: Int) -> (name: String, address: String) {
+        (cluster.agents[agent].identity.nodeName, cluster.agents[agent].identity.address)
+    }
+
+    /// Returns true for the address of an agent's machine, and for localhost.
+    package func isMachine(_ host: String) -> Bool {
+        host == VirtualAddress.localhost || cluster.agents.contains { $0.identity.address == host }
+    }
+
+    /// The DNS port of all agents; nil if they have none.
+    package var dnsPort: Int? { dns?.port }
+
+    /// Returns the host whose address a DNS query asks for, unless it belongs to the simulation.
+    package func outsideHost(in query: [UInt8]) -> String? {
+        guard let question = (try? DNSDecoder.decode(query))?.questions.first, question.type == .a else { return nil }
+
+        let settings = world.dns.settings(of: cluster.agents[0])
+        let name = question.name.lowercased.text
+        let host = String(name.dropLast())
+        let isOfConsul = [settings.domain, settings.alternateDomain].contains {
+            $0.count > 1 && name.hasSuffix("." + $0)
+        }
+        return isOfConsul || ipAddress(of: hosts[host] ?? host) != nil ? nil : host
+    }
+
+    /// Performs an effect that is left over after the probes, for clients with sockets.
+    func perform(_ effect: Effect) {
+        if case .queryResolver(let call) = effect, dns != nil {
+            world.report(.resolverAnswer(call.number, recursorResponse(to: call.message)))
+        } else if !world.performIsolated(effect) {
+            http.perform(effect)
+            dns?.perform(effect)
+        }
+    }
+
     /// Returns the recursor's response to an agent.
     func recursorResponse(to message: [UInt8]) -> [UInt8]? {
         guard let request = try? DNSDecoder.decode(message), let question = request.questions.first else { return nil }
@@ -53,5 +89,14 @@ extension ClientNetwork {
             response.code = .nameError
         }
         return DNSEncoder.encode(response, compresses: false)
+    }
+}
+
+extension AgentConfiguration {
+    /// Moves the first agent away from 127.0.0.1, which stands for each process's own machine.
+    mutating func vacateLocalhost() {
+        if addresses.advertiseLAN == .loopbackV4 {
+            addresses.move(to: IPAddress(v4: 0x7f00_ff01))
+        }
     }
 }

@@ -6,7 +6,7 @@
 /// Each agent has a machine with the agent's address, on which it listens at the same HTTP port. A declared process and
 /// a health check send from such a machine. All other clients are outside the cluster: like real sockets, they reach
 /// every agent, and only their links to service instances can fail.
-final class ClientNetwork {
+package final class ClientNetwork {
     enum Target {
         case address(VirtualAddress)
         /// An agent or a service instance, at whichever address it has.
@@ -53,7 +53,7 @@ final class ClientNetwork {
         }
     }
 
-    enum Failure: String, Error {
+    package enum Failure: String, Error {
         case refused = "connection refused"
         case reset = "connection reset"
         case timedOut = "connection timed out"
@@ -68,7 +68,7 @@ final class ClientNetwork {
     }
 
     let driver: any WorldDriver
-    let agentPort: Int
+    package let agentPort: Int
     private(set) lazy var http = VirtualHTTPServer(on: driver)
     /// Nil unless the driver's clients have sockets, with which they can send DNS queries.
     var dns: VirtualDNSServer?
@@ -79,6 +79,8 @@ final class ClientNetwork {
 
     /// Slows down the clients that retry without a delay; nil outside of simulation tests.
     var retries: RetryStormDetector?
+    /// Returns the time by which a driver delays the packets to a socket.
+    package var extraLatency: ((VirtualSocket.Owner) -> Duration)?
 
     private let hasLatency: Bool
     private var listeners: [Listener] = []
@@ -137,7 +139,8 @@ final class ClientNetwork {
 
     /// Returns the time that a response or an error takes to reach a client on a healthy link.
     func nextLatency(to owner: VirtualSocket.Owner) -> Duration {
-        nextLatency() + (retries?.delay(ofErrorFor: owner.sender?.process, at: cluster.now) ?? .zero)
+        nextLatency() + (extraLatency?(owner) ?? .zero)
+            + (retries?.delay(ofErrorFor: owner.sender?.process, at: cluster.now) ?? .zero)
     }
 
     /// Restarts the random stream at every instant, so that leaving out a fault doesn't shift all later latencies.
@@ -169,12 +172,26 @@ final class ClientNetwork {
         }
     }
 
+    /// Accepts TCP connections until `removeListener` gets the ID.
+    package func listen(
+        id: Int,
+        at address: VirtualAddress,
+        as owner: VirtualSocket.Owner,
+        accept: @escaping (VirtualSocket, _ client: VirtualAddress) -> Void
+    ) {
+        add(Listener(id: id, address: address, owner: owner, handler: .tcp(accept)))
+    }
+
+    package func removeListener(_ id: Int) {
+        removeListeners { $0.id == id }
+    }
+
     func removeListeners(where predicate: (Listener) -> Bool) {
         listeners.removeAll(where: predicate)
     }
 
     /// Returns true if the address belongs to the simulation, even if nothing listens there now.
-    func isInside(_ address: VirtualAddress, isUDP: Bool = false) -> Bool {
+    package func isInside(_ address: VirtualAddress, isUDP: Bool = false) -> Bool {
         if hasHadServer(at: address) || isUDP && usedUDPPorts.contains(address.port) {
             return true
         }
@@ -342,7 +359,7 @@ final class ClientNetwork {
     }
 
     /// Starts to connect. The socket's first event is `connected` or `failed`.
-    func connect(
+    package func connect(
         to address: VirtualAddress,
         as owner: VirtualSocket.Owner,
         onEvent: @escaping (VirtualSocket.Event) -> Void

@@ -1,17 +1,22 @@
 // SPDX-License-Identifier: MIT
 
 /// A host and a port on the simulated network.
-struct VirtualAddress: Hashable {
-    let host: String
-    let port: Int
+package struct VirtualAddress: Hashable {
+    package let host: String
+    package let port: Int
 
-    static let localhost = "127.0.0.1"
-    static let anyHost = "0.0.0.0"
+    package static let localhost = "127.0.0.1"
+    package static let anyHost = "0.0.0.0"
 
-    var text: String { host.withPort(port) }
+    package init(host: String, port: Int) {
+        self.host = host
+        self.port = port
+    }
+
+    package var text: String { host.withPort(port) }
 
     /// The address with 127.0.0.1 in place of the other names by which a client reaches its own machine.
-    var asDestination: Self {
+    package var asDestination: Self {
         ["localhost", "::1", "", Self.anyHost].contains(host) ? Self(host: Self.localhost, port: port) : self
     }
 }

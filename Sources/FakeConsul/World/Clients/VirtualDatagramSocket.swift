@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
 /// A UDP socket on the `ClientNetwork`. Its datagrams can get lost, and overtake each other.
-final class VirtualDatagramSocket {
-    enum Event {
+package final class VirtualDatagramSocket {
+    package enum Event {
         case datagram([UInt8], from: VirtualAddress)
         /// An ICMP error says that nothing listens at the address, or that a firewall has rejected the datagram.
         case unreachable(VirtualAddress)
@@ -15,10 +15,10 @@ final class VirtualDatagramSocket {
     /// Nil once the socket is closed.
     private var onEvent: ((Event) -> Void)?
 
-    static let maxLength = 65_507
+    package static let maxLength = 65_507
 
     /// - Parameter id: the ID of the socket's listener, which the caller removes along with the socket.
-    init(
+    package init(
         id: Int,
         at address: VirtualAddress,
         of owner: VirtualSocket.Owner,
@@ -34,11 +34,11 @@ final class VirtualDatagramSocket {
         network.add(.init(id: id, address: address, owner: owner, handler: handler))
     }
 
-    func close() {
+    package func close() {
         onEvent = nil
     }
 
-    func send(_ bytes: [UInt8], to target: VirtualAddress) {
+    package func send(_ bytes: [UInt8], to target: VirtualAddress) {
         guard onEvent != nil else { return }
 
         let destination = resolve(target)

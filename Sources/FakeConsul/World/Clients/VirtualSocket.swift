@@ -3,8 +3,8 @@
 /// One end of a TCP connection on the `ClientNetwork`. Its events reach the other end in order.
 ///
 /// It sends nothing new after a loss until a retransmission has been acknowledged, as in `TCPNetwork`.
-final class VirtualSocket {
-    enum Event {
+package final class VirtualSocket {
+    package enum Event {
         case connected(from: VirtualAddress)
         case data([UInt8])
         /// The other end will send nothing more.
@@ -13,20 +13,29 @@ final class VirtualSocket {
     }
 
     /// The machine and the process of a socket.
-    struct Owner {
+    package struct Owner {
         /// The agent on the same machine; nil outside the cluster, as for the test itself.
-        var agent: Int?
+        package var agent: Int?
         var sender: Request.Sender?
-        var isHealthCheck = false
+        /// True if its requests are not those of the code under test, as for a health check.
+        var isOwn: Bool
+
+        package init(agent: Int? = nil, sender: Request.Sender? = nil, isOwn: Bool = false) {
+            self.agent = agent
+            self.sender = sender
+            self.isOwn = isOwn
+        }
     }
 
     /// TCP's keep-alive, with Linux's defaults.
-    struct KeepAlive {
+    package struct KeepAlive: Sendable {
         /// The silence before the first probe.
-        var idle = Duration.seconds(7_200)
-        var interval = Duration.seconds(75)
+        package var idle = Duration.seconds(7_200)
+        package var interval = Duration.seconds(75)
         /// The number of unanswered probes after which the connection times out.
-        var count = 9
+        package var count = 9
+
+        package static let standard = KeepAlive()
 
         /// The settings of an agent's HTTP server.
         fileprivate static let server = KeepAlive(idle: .seconds(30), interval: .seconds(15))
@@ -43,8 +52,8 @@ final class VirtualSocket {
     let owner: Owner
     let connection: ClientConnection
     /// Nil once this end is closed.
-    var onEvent: ((Event) -> Void)?
-    var keepAlive: KeepAlive? { didSet { scheduleProbe(after: keepAlive?.idle) } }
+    package var onEvent: ((Event) -> Void)?
+    package var keepAlive: KeepAlive? { didSet { scheduleProbe(after: keepAlive?.idle) } }
     /// True if the handshake has completed, even if the connection has ended since.
     private(set) var hasConnected = false
 
@@ -121,7 +130,7 @@ final class VirtualSocket {
 
     // MARK: Sending
 
-    func send(_ event: Event) {
+    package func send(_ event: Event) {
         guard state == .open else { return }
 
         switch event {
@@ -273,7 +282,7 @@ final class VirtualSocket {
     // MARK: Closing
 
     /// Closes this end. The other end gets `last` after all data.
-    func close(with last: Event = .eof) {
+    package func close(with last: Event = .eof) {
         onEvent = nil
         if isClient {
             connection.close()

@@ -49,6 +49,9 @@ public struct RuleFinding: Hashable, Sendable {
         self.severity = severity
         self.message = message
     }
+
+    /// The same finding, but at most a warning.
+    package var asWarning: Self { severity == .violation ? Self(rule, .warning, message) : self }
 }
 
 /// The rules that need only requests and Consul's data.
@@ -175,10 +178,20 @@ extension ClientRule {
 /// The rules that need a program's state, or its calls during one known outage.
 extension ClientRule {
     static let ofExams: [Self] = [
-        .keepsLostLock, .forgetsState, .missesUpdates, .stopsAtOneFailure, .trustsDeadInstances, .ignoresHealthChecks,
+        .twoLeaders, .keepsLostLock, .forgetsState, .missesUpdates, .stopsAtOneFailure, .trustsDeadInstances,
+        .ignoresHealthChecks,
         .callsDeadInstances, .callsOneInstance, .forgetsReturnedInstances, .waitsForSilentInstance,
         .triesNoOtherInstance, .stopsCalling, .failsInDeployments,
     ]
+
+    package static let twoLeaders = Self(
+        name: "two leaders",
+        reason: "Both replicas do the work that the lock should leave to one.",
+        advice: """
+            Lead only after an acquisition has returned true. Stop if a renewal returns 404, and before the last \
+            successful one is as old as the lock-delay, even while a request hangs.
+            """
+    )
 
     package static let keepsLostLock = Self(
         name: "keeps a lost lock",

@@ -22,8 +22,13 @@ struct FailureReport {
     private static let maxHTMLRows = 1_000
 
     var text: String {
-        var lines = ["\(name) failed after \(RunTimeline.format(run.duration)): \(run.verdict.reason)"] + remarks
+        let heading = "\(name) failed after \(RunTimeline.format(run.duration)): \(run.verdict.reason)"
+        return ([heading] + remarks + cause).joined(separator: "\n")
+    }
 
+    /// The lines with the faults and the timeline.
+    var cause: [String] {
+        var lines: [String] = []
         if let faultCount, faultCount > run.faults.count {
             let heading = "Faults that cause it (\(run.faults.count) of \(faultCount)):"
             lines.append(run.faults.isEmpty ? "It also fails without faults." : heading)
@@ -37,7 +42,7 @@ struct FailureReport {
             isShrinkingIncomplete ? ["Shrinking has used up its runs, so fewer or shorter faults may suffice."] : []
         lines += details?.timeline.lines ?? []
 
-        return lines.joined(separator: "\n")
+        return lines
     }
 
     /// Returns the HTML report; nil if there is nothing to show.

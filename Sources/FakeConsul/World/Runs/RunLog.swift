@@ -6,7 +6,7 @@ package final class RunLog {
     package let faults: FaultLog
     let retries: RetryStormDetector
     let commits: CommitTracker
-    let rules: RuleChecker
+    package let rules: RuleChecker
 
     private let driver: any WorldDriver
     private let settings: RunSettings
@@ -42,6 +42,36 @@ package final class RunLog {
                 )
             }
         }
+    }
+
+    /// Creates the log of a run of programs, which `Testbed.addProgram` starts.
+    package convenience init(_ testbed: Testbed, _ settings: RunSettings) {
+        let hasAllRefusals = testbed.cluster.journal.hasAllRefusals
+        self.init(on: testbed.driver, settings)
+
+        cluster.journal.hasAllRefusals = hasAllRefusals
+        cluster.journal.onPortChange = { [weak self] agent in
+            if !hasAllRefusals, let name = self?.driver.world.socketClients[agent] {
+                self?.rules.client(ofProcess: name).lostConnection()
+            }
+        }
+    }
+
+    /// Starts a period of the default random faults.
+    package func playDefaultFaults(for duration: Duration) throws(FakeConsulError) {
+        _ = try play(Injection(.randomFaults(RandomFault.defaults), lifetime: duration))
+        driver.perform()
+    }
+
+    /// Ends a run of programs. It has no trace, because the kernel orders their threads.
+    ///
+    /// - Parameter findings: those of the rules that the caller has checked.
+    package func finishExam(adding findings: [RuleFinding]) -> SimulationOutcome {
+        findings.forEach(rules.report)
+
+        var outcome = finish(hasTrace: false)
+        outcome.keepViolations { _ in true }
+        return outcome
     }
 
     /// Adds an event of the user's code to the timeline, if this run has one.
@@ -87,19 +117,20 @@ package final class RunLog {
     }
 
     /// Returns how long the run must continue after its body; nil once the rules have decided.
-    func continueRecovery() -> Duration? {
+    package func continueRecovery() -> Duration? {
         let isFirst = ongoingIDs == nil
         ongoingIDs = ongoingIDs ?? (settings.recordsProfile && settings.ongoingIDs == nil ? rules.ongoingIDs : [])
 
         let time = rules.continueRecovery()
-        if isFirst, time != nil {
+        // The run of a program has no body.
+        if isFirst, time != nil, driver.world.socketClients.isEmpty {
             note("returns, and the rules wait for the recovery", from: nil)
         }
         return time
     }
 
     /// Returns the outcome of the run up to now. The caller must `conclude` it.
-    func finish() -> SimulationOutcome {
+    func finish(hasTrace: Bool = true) -> SimulationOutcome {
         var hash = requestHash
         hash.add(cluster.trace.hash.utf8)
         let findings = rules.findings()
@@ -121,7 +152,7 @@ package final class RunLog {
             seed: cluster.random.seed,
             duration: elapsed,
             faults: injected.reports,
-            traceHash: hexadecimal(hash.value)
+            traceHash: hasTrace ? hexadecimal(hash.value) : ""
         )
         return SimulationOutcome(
             report: report,
@@ -131,6 +162,7 @@ package final class RunLog {
             details: driver.world.timeline?.details(with: driver.world.history),
             faults: injected,
             violations: findings.filter { $0.severity == .violation && $0.rule != .neverStarts },
+            warnings: findings.filter { $0.severity != .violation },
             ongoingIDs: ongoingIDs ?? [],
             hasInvariants: evidence.hasInvariants,
             limitations: evidence.limitations

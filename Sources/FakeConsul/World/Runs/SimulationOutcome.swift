@@ -7,11 +7,13 @@ package struct SimulationOutcome: Sendable {
     /// Passed if the run has tested the code. Otherwise, other seeds can make up for it.
     let evidence: Verdict
     /// The reasons why the run could have missed a violation.
-    let gaps: [String]
+    var gaps: [String]
     /// Nil unless the run has recorded its timeline.
     let details: FailureReport.Details?
     var faults: RunFaults
     var violations: [RuleFinding] = []
+    /// The findings that don't change the verdict.
+    package internal(set) var warnings: [RuleFinding] = []
     /// The clients' ongoing obligations at the end of a run without faults.
     var ongoingIDs: Set<String> = []
     var hasInvariants = false
@@ -44,6 +46,22 @@ extension SimulationOutcome {
         ]
         failure = SimulationFailure(kind: .rule(first.rule), message: lines.joined(separator: "\n  "))
         faults.schedule.ongoingID = first.ongoingID
+    }
+
+    /// Discards some violations of an exam's run, and makes the first of the others its failure.
+    mutating func keepViolations(where isKept: (RuleFinding) -> Bool) {
+        violations = violations.filter(isKept)
+        failure = violations.first.map { SimulationFailure(kind: .rule($0.rule), message: $0.message) }
+        faults.schedule.ongoingID = violations.first?.ongoingID
+    }
+
+    /// Makes the run inconclusive. Its violations become warnings, because the gaps may have caused them.
+    package mutating func add(gaps added: [String]) {
+        guard !added.isEmpty else { return }
+
+        gaps = added + gaps
+        warnings += violations.map(\.asWarning)
+        keepViolations { _ in false }
     }
 
     /// The lines for a report about the run's other violations, and what it has not simulated.

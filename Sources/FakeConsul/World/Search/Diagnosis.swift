@@ -88,6 +88,9 @@ struct Diagnosis {
 
     var isRepeatable: Bool { described != nil }
 
+    /// The violations of the run that the report describes.
+    var violations: [RuleFinding] { (described ?? first).violations }
+
     var failureReport: FailureReport {
         var report = FailureReport(name: name, run: (described ?? first).report, details: described?.details)
         report.faultCount = described == nil || schedule.isOnlySeed && faultCount == 0 ? nil : faultCount
@@ -165,6 +168,7 @@ extension SimulationOutcome {
     /// The messages of the same failure may differ in details.
     fileprivate func repeats(_ other: Self) -> Bool {
         failure?.kind == other.failure?.kind
-            && (isInRealTime || report.traceHash == other.report.traceHash && report.duration == other.report.duration)
+            && (report.traceHash.isEmpty
+                || report.traceHash == other.report.traceHash && report.duration == other.report.duration)
     }
 }

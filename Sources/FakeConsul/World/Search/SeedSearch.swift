@@ -19,7 +19,9 @@ package struct SeedSearch {
         /// True if there are fewer seeds than the test asks for.
         var isPartial = false
         /// True to end the search at a run that could have missed a violation.
-        var stopsAtGap = false
+        package var stopsAtGap = false
+        /// True to continue after a diagnosis, in search of the violations of other rules.
+        package var findsEachRule = false
         /// The part of a larger search that this one is. The seeds must already be its own.
         package var shard = Shard(index: 0, count: 1)
         /// The number of runs for shrinking.
@@ -56,6 +58,16 @@ package struct SeedSearch {
         package let settings: RunSettings
     }
 
+    /// A failure after which the search has continued.
+    package struct Finding: Sendable {
+        package let violations: [RuleFinding]
+        /// False if no rerun has failed in the same way.
+        package let isRepeatable: Bool
+        package let schedule: RunSchedule
+        /// The faults and the timeline.
+        package let lines: [String]
+    }
+
     private enum Phase {
         case searching
         case diagnosing(Diagnosis, isRerunning: Bool)
@@ -74,6 +86,7 @@ package struct SeedSearch {
     /// The first run that has violated a rule. It is repeated as the last run, unless an invariant fails before.
     private var postponed: (name: String, settings: RunSettings, outcome: SimulationOutcome)?
     private(set) var tally = RunTally()
+    package private(set) var findings: [Finding] = []
     /// The number of all runs, without reruns.
     private var limit: Int
     private var startedCount = 0
@@ -82,6 +95,7 @@ package struct SeedSearch {
     private var uncounted: [Int: (run: Run, outcome: SimulationOutcome)] = [:]
 
     static let maxRuns = 1_000_000
+    private static let maxFindings = 10
     /// Limits the memory for the outcomes that wait for a slow run.
     private static let maxUncounted = 128
     /// The number of runs for which a search tries the invariants after the violation of a rule.
@@ -139,6 +153,7 @@ package struct SeedSearch {
         let seed = seed(at: position)
         var settings = planner?.plan(at: position, seed: seed) ?? RunSettings(seed: seed)
         settings.ongoingIDs = ongoingIDs
+        settings.reportedRules = reportedRules
         if position == 0, hasBaseline {
             settings.schedule.faults = []
             settings.recordsProfile = true
@@ -159,6 +174,7 @@ package struct SeedSearch {
 
         phase = .diagnosing(diagnosis, isRerunning: true)
         settings.ongoingIDs = ongoingIDs
+        settings.reportedRules = reportedRules
         return Run(id: countedCount, settings: settings)
     }
 
@@ -176,12 +192,45 @@ package struct SeedSearch {
     mutating func record(_ outcome: SimulationOutcome, of run: Run) {
         if run.settings.isRerun, case .diagnosing(var diagnosis, _) = phase {
             diagnosis.record(outcome)
-            return phase = .diagnosing(diagnosis, isRerunning: false)
+            phase = .diagnosing(diagnosis, isRerunning: false)
+            collectFinding()
+        } else {
+            uncounted[run.id] = (run, outcome)
         }
 
-        uncounted[run.id] = (run, outcome)
-        while case .searching = phase, let (run, outcome) = uncounted.removeValue(forKey: countedCount) {
+        while case .searching = phase, case (let run, var outcome)? = uncounted.removeValue(forKey: countedCount) {
+            if options.findsEachRule {
+                outcome.keepViolations { !reportedRules.contains($0.rule) }
+                // A failed run is counted again after its diagnosis.
+                uncounted[run.id] = outcome.failure == nil ? nil : (run, outcome)
+            }
             count(outcome, of: run)
+            collectFinding()
+        }
+    }
+
+    private var reportedRules: Set<ClientRule> {
+        Set(findings.filter(\.isRepeatable).flatMap(\.violations).map(\.rule))
+    }
+
+    /// Keeps the result of a complete diagnosis, and resumes the search.
+    private mutating func collectFinding() {
+        guard options.findsEachRule, let diagnosis else { return }
+
+        findings.append(
+            Finding(
+                violations: diagnosis.violations,
+                isRepeatable: diagnosis.isRepeatable,
+                schedule: diagnosis.schedule,
+                lines: diagnosis.failureReport.cause
+            )
+        )
+        uncounted[countedCount]?.outcome.keepViolations { .rule($0.rule) != diagnosis.first.failure?.kind }
+        phase = .searching
+
+        // A bug that needs no fault would distort every run.
+        if diagnosis.first.report.faults.isEmpty || findings.count == Self.maxFindings {
+            limit = startedCount
         }
     }
 
@@ -281,6 +330,14 @@ package struct SeedSearch {
         case .inconclusive(let reason): (verdict, "The test is inconclusive: \(reason).")
         }
     }
+
+    /// The reason why a gap has ended the search; otherwise nil.
+    package var gap: String? {
+        if case .inconclusive(let reason, _) = phase { reason } else { nil }
+    }
+
+    /// The requests of all runs so far.
+    package var exposure: Exposure { tally.summary.exposure }
 
     /// The number of the seeds' runs that have passed. With a diagnosis, the next one has failed.
     package var passedCount: Int { max(0, countedCount - (options.reproduction == nil ? examples.count : 0)) }

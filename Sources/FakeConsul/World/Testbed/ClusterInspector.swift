@@ -161,6 +161,9 @@ package struct ClusterInspector {
     /// The number of faults that anyone has injected since the last reset.
     package var injectionCount: Int { cluster.faults.lastNumber }
 
+    /// True if a fault makes the data unusual.
+    package var hasVariations: Bool { cluster.faults.active.contains(where: \.fault.isVariation) }
+
     package func isActive(_ fault: FaultID) -> Bool {
         cluster.faults[fault] != nil
     }

@@ -26,6 +26,9 @@ package class Testbed {
         done("commands require real time: run the scenario with -- COMMAND")
     }
 
+    /// Called when an application process must start, freeze, resume, terminate or die.
+    package var onApplicationChange: ((ApplicationProcess) -> Void)?
+
     let driver: any WorldDriver
     let network: ClientNetwork
     /// Parsed requests, without body and token. They are cached because simulated clients repeat the same requests.
@@ -63,6 +66,18 @@ package class Testbed {
         driver.perform()
         defer { driver.perform() }
         return try driver.world.perform(operation)
+    }
+
+    /// Starts an application process that receives signals. It is the sender of its agent's requests over real sockets.
+    package func addProgram(_ name: String, at agent: Int, restart: RestartPolicy) throws(FakeConsulError) {
+        driver.world.socketClients[agent] = name
+        try perform(.addApplication(name, agent: agent, restart: restart))
+        cluster.applications.enableSignals(of: name)
+    }
+
+    /// Adds an event of a program to the timeline, if there is one.
+    package func note(_ text: String, from source: String) {
+        driver.world.timeline?.note(text, from: source)
     }
 
     /// Returns a fault's state. An ended fault only has a state if it needs evidence.

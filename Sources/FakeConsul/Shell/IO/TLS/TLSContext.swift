@@ -24,6 +24,11 @@ package final class TLSContext {
         return context
     }
 
+    /// Creates a context for accepted connections with Consul's defaults.
+    package static func server(presenting material: TLSMaterial) throws(IOError) -> TLSContext {
+        try server(AgentConfiguration.TLS.Listener(), material)
+    }
+
     /// Creates a context for outgoing connections.
     ///
     /// - Parameter agent: the settings with the certificate to present and the authorities to trust. Without any, the

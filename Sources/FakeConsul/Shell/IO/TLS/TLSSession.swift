@@ -3,7 +3,7 @@
 /// Encrypts and decrypts the bytes of one TLS connection. It owns no socket: `receive` decrypts what the peer has sent,
 /// and `output` collects the encrypted bytes to send.
 package final class TLSSession {
-    enum Progress: Equatable {
+    package enum Progress: Equatable {
         case inProgress
         /// The peer will send nothing more.
         case ended
@@ -125,7 +125,7 @@ package final class TLSSession {
     // MARK: Receiving
 
     /// Decrypts bytes from the socket, and passes the plaintext to `consume`.
-    func receive(_ bytes: UnsafeRawBufferPointer, _ consume: (UnsafeRawBufferPointer) -> Void) -> Progress {
+    package func receive(_ bytes: UnsafeRawBufferPointer, _ consume: (UnsafeRawBufferPointer) -> Void) -> Progress {
         guard !hasFailed,
             bytes.count <= Int(Int32.max)
         else {
@@ -191,7 +191,7 @@ package final class TLSSession {
 
     /// Encrypts the application's bytes into `output`. Before the handshake is complete, and after a failure, they are
     /// lost.
-    func send(_ bytes: [UInt8]) {
+    package func send(_ bytes: [UInt8]) {
         guard isEstablished, !hasFailed, !hasSentCloseNotify, !bytes.isEmpty else { return }
 
         let library = context.library
@@ -214,12 +214,17 @@ package final class TLSSession {
     }
 
     /// Notifies the peer that nothing more will be sent (`close_notify`).
-    func sendCloseNotify() {
+    package func sendCloseNotify() {
         guard isEstablished, !hasFailed, !hasSentCloseNotify else { return }
         hasSentCloseNotify = true
         context.library.clearErrors()
         _ = context.library.shutdown(handle)
         collect()
+    }
+
+    /// Removes the encrypted bytes, for a caller that sends them itself.
+    package func takeOutput() -> [UInt8] {
+        output.takeAll()
     }
 
     var unsent: Int { output.count - sent }
