@@ -67,9 +67,19 @@ let package = Package(
             exclude: ["Library", "ExamCases", "Clients"],
             swiftSettings: lean
         ),
+        // Only the command uses the tracer. It handles every read and write of a program, so it is optimized.
+        .target(name: "CFakeConsulTracer"),
+        .target(
+            name: "FakeConsulTracer",
+            dependencies: [
+                "FakeConsul", "FakeConsulLibC", "Scenarios",
+                .target(name: "CFakeConsulTracer", condition: .when(platforms: [.linux])),
+            ],
+            swiftSettings: optimized
+        ),
         .executableTarget(
             name: "fake-consul",
-            dependencies: ["FakeConsul", "FakeConsulLibC", "Scenarios"],
+            dependencies: ["FakeConsul", "FakeConsulLibC", "FakeConsulTracer", "Scenarios"],
             exclude: ["agent-flags.txt", "commands.txt", "client-types.json", "snapshot-requests.json"],
             swiftSettings: lean
         ),
@@ -77,8 +87,8 @@ let package = Package(
         .testTarget(
             name: "FakeConsulTests",
             dependencies: [
-                "FakeConsulTestSupport", "FakeConsul", "FakeConsulLibC", "FakeConsulPrimitives", "Scenarios",
-                "fake-consul",
+                "FakeConsulTestSupport", "FakeConsul", "FakeConsulLibC", "FakeConsulPrimitives", "FakeConsulTracer",
+                "Scenarios", "fake-consul",
             ]
         ),
         .testTarget(
@@ -86,6 +96,11 @@ let package = Package(
             dependencies: ["FakeConsul", "FakeConsulTestSupport", "FakeConsulTesting", "Scenarios"]
         ),
         .testTarget(name: "ScenariosTests", dependencies: ["FakeConsul", "FakeConsulTestSupport", "Scenarios"]),
+        .executableTarget(name: "TracerProbe", path: "Tests/TracerProbe"),
+        .testTarget(
+            name: "TracerTests",
+            dependencies: ["FakeConsul", "FakeConsulTestSupport", "FakeConsulTracer", "Scenarios", "TracerProbe"]
+        ),
         .testTarget(
             name: "CommandTests",
             dependencies: ["FakeConsulTestSupport", "fake-consul", "FakeConsul", "Scenarios"]

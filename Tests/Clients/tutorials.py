@@ -13,11 +13,10 @@ import shlex
 import subprocess
 import sys
 import tempfile
-from concurrent.futures import ThreadPoolExecutor
 
 TUTORIALS = pathlib.Path(__file__).resolve().parents[2] / "docs/tutorials"
 BINARY = pathlib.Path(sys.argv[1]).resolve()
-PASSED, FAILED, INCONCLUSIVE = 0, 2, 3
+PASSED, FAILED = 0, 2
 
 
 def blocks(page, language):
@@ -38,9 +37,8 @@ def check(file, text, command, status, lines):
         )
 
     report = f"$ {command}\n{result.stdout}"
-    if result.returncode == INCONCLUSIVE and "the machine was overloaded" in result.stdout:
-        # The exam runs in real time, and has already repeated the test case several times.
-        print(f"{report}SKIPPED: the exam, because the machine is too busy\n", flush=True)
+    if "-virtual-time needs Linux" in result.stderr and "self-test" not in result.stderr:
+        print(f"{report}SKIPPED: the exam, because tracing is impossible here\n", flush=True)
         return
 
     printed = [without_numbers(line) for line in result.stdout.splitlines()]
@@ -70,19 +68,10 @@ def follow_any_language():
     fixed = re.sub(r"  } catch .*?\n  }\n", fix, service, flags=re.DOTALL)
     failure, success = blocks("any-language.md", "")
 
-    # The whole exam needs too much CPU time, so both versions run only the test case that fails.
-    command = success.removeprefix("$ ").splitlines()[0]
-    assert f"To rerun these: {command}\n" in failure
-    finding = failure[failure.index("\nFAIL: ") :].strip().partition("\n\n")[0].splitlines()
-    verdict = re.findall(r"^PASS: .*", success, re.MULTILINE)
-
-    with ThreadPoolExecutor() as pool:
-        runs = [
-            pool.submit(check, "service.mjs", service, command, FAILED, finding),
-            pool.submit(check, "service.mjs", fixed, command, PASSED, verdict),
-        ]
-        for run in runs:
-            run.result()
+    for text, session, status in [(service, failure, FAILED), (fixed, success, PASSED)]:
+        command, *lines = session.removeprefix("$ ").splitlines()
+        # The whole search needs too much CPU time.
+        check("service.mjs", text, command.replace(" -- ", " -seeds 5 -- "), status, lines)
 
 
 follow_alerts()

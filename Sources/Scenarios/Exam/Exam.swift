@@ -40,6 +40,8 @@ public struct Exam: Sendable {
     public var stateCommand = ""
     /// False if the program controls the clock, so that a busy machine has no effect on the results.
     package var detectsOverload = true
+    /// The files for the agents' HTTPS port. With them and one job, an agent in real time gets Consul's usual ports.
+    package var certificates: (authority: String, certificate: String, key: String)?
 
     private enum Program: Sendable {
         case command([String])
@@ -47,6 +49,13 @@ public struct Exam: Sendable {
     }
 
     private let program: Program
+
+    /// Empty for code in this process.
+    var command: [String] {
+        if case .command(let command) = program { command } else { [] }
+    }
+
+    var disabledRuleSet: Set<ClientRule> { Set(ClientRule.all.filter { disabledRules.contains($0.name) }) }
 
     /// The built-in test cases.
     public static var testCases: [Scenario] {
@@ -56,7 +65,7 @@ public struct Exam: Sendable {
     /// Creates an exam for a command, which finds Consul through `CONSUL_HTTP_ADDR` and `CONSUL_DNS_ADDR`.
     ///
     /// The environment variable `EXAM_PORT` contains the first of ten consecutive free ports. `EXAM_CASE` is the
-    /// name of the test case.
+    /// name of the test case, and `TMPDIR` an empty folder that is removed afterwards.
     public init(command: [String]) {
         name = command.map(ScenarioRun.quoted).joined(separator: " ")
         program = .command(command)
@@ -154,28 +163,64 @@ public struct Exam: Sendable {
         return options
     }
 
+    /// Starts the cluster of a test case in real time.
+    func startCluster(for testCase: Scenario, seed: UInt64) async throws -> FakeConsul {
+        let options = options(for: testCase, seed: seed)
+        guard let (_, certificate, key) = certificates, jobs == 1 else { return try await FakeConsul.start(options) }
+        guard options.copyOf == nil, testCase.datacenters.isEmpty, testCase.servers < 8 else {
+            Machine.printOnce(
+                "in this cluster, the agent is not at localhost:8500, so the program must use CONSUL_HTTP_ADDR"
+            )
+            return try await FakeConsul.start(options)
+        }
+
+        // Each agent's ports are 1,000 above those of the one before, and the program uses the first client agent.
+        var usual = options
+        usual.port = 8_500 - 1_000 * (testCase.clients > 0 ? testCase.servers : 0)
+        let settings: JSONValue = [
+            "ports": ["https": .number(usual.port + 1)],
+            "tls": ["https": ["cert_file": .string(certificate), "key_file": .string(key)]],
+        ]
+        usual.configuration = (try? TLSContext.client(nil, verifies: false)) == nil ? "" : settings.compact
+
+        do {
+            return try await FakeConsul.start(usual)
+        } catch {
+            // The program might reach a real agent.
+            throw FakeConsulError(
+                "with -jobs 1, the agents need fixed ports: \(error). If the program uses CONSUL_HTTP_ADDR, omit that flag"
+            )
+        }
+    }
+
     private func runTestCase(_ number: Int) async throws -> ExamReport.ExamCase {
         let testCase = testCases[number]
-        let disabledRules = try ClientRule.named(disabledRules, field: "disabledRules")
-        let consul = try await FakeConsul.start(options(for: testCase, seed: seed &+ UInt64(number)))
+        _ = try ClientRule.named(disabledRules, field: "disabledRules")
+        let machine = try ExamMachine(replica: 1, in: testCase.title, of: self)
+        defer { ExamMachine.remove([machine]) }
+
+        let consul = try await startCluster(for: testCase, seed: seed &+ UInt64(number))
         let agent = consul.agents.first { !$0.isServer } ?? consul.agents[0]
         let isCancelled = Locked(false)
+
         let result: ExamReport.ExamCase? = await withTaskCancellationHandler {
             await consul.withTestbed { testbed, loop, variables, done in
-                let launcher = ProgramLauncher(on: loop, environment: variables)
-                testbed.run = launcher.runShell
+                let host = RealTimeHost(on: testbed, loop, environment: variables)
+                testbed.run = host.launcher.runShell
 
-                let environment = CaseEnvironment(
-                    exam: self,
-                    testCase: testCase.title,
-                    disabledRules: disabledRules,
-                    agent: agent,
-                    testbed: testbed,
-                    launcher: launcher,
-                    isCancelled: isCancelled
-                )
+                var subject = machine.subject(on: host)
+                subject.isCancelled = { isCancelled { $0 } }
+                if detectsOverload {
+                    var meter = DelayMeter(virtualTime: testbed.now)
+                    subject.measureDelay = {
+                        meter.measure(virtualTime: testbed.now, processes: host.launcher.processIDs)
+                    }
+                }
+                if case .task(let body) = program {
+                    subject.replaceProgram(using: host.launcher) { try await body(agent) }
+                }
 
-                ExamCaseRun(testCase, on: testbed, environment.subject, finish: done).begin()
+                ExamCaseRun(testCase, on: testbed, subject, finish: done).begin()
             }
         } onCancel: {
             isCancelled { $0 = true }
@@ -184,80 +229,6 @@ public struct Exam: Sendable {
         await consul.stop()
         guard let result else { throw CancellationError() }
         return result
-    }
-
-    /// Sets up and launches the program for one test case. Confined to the simulation's thread.
-    private struct CaseEnvironment {
-        let exam: Exam
-        let testCase: String
-        let disabledRules: Set<ClientRule>
-        let agent: FakeConsul.AgentInfo
-        let testbed: Testbed
-        let launcher: ProgramLauncher
-        let isCancelled: Locked<Bool>
-        private let port = ProgramLauncher.freePorts(10)
-
-        private static let setupTimeout = Duration.seconds(60)
-        private static let stateTimeout = Duration.seconds(5)
-
-        private var variables: [String] { ["EXAM_PORT=\(port)", "EXAM_CASE=\(testCase)"] }
-
-        var subject: ExamCaseRun.Subject {
-            var subject = ExamCaseRun.Subject(baselineDuration: exam.baselineDuration)
-            subject.disabledRules = disabledRules
-            subject.secondValues = exam.secondValues
-            subject.isCancelled = { isCancelled { $0 } }
-
-            if exam.detectsOverload {
-                var meter = DelayMeter(virtualTime: testbed.now)
-                subject.measureDelay = { meter.measure(virtualTime: testbed.now, processes: launcher.processIDs) }
-            }
-
-            if !exam.setupCommand.isEmpty {
-                subject.setUp = { done in
-                    let command = ["/bin/sh", "-c", exam.setupCommand]
-                    launcher.start(command, with: variables, limit: Self.setupTimeout) { status, output in
-                        done(status == 0 ? nil : "the setup command exited with status \(status): \(output)")
-                    }
-                }
-            }
-
-            switch exam.program {
-            case .command(let command):
-                subject.start = { launcher.start(command, with: variables, onExit: $0) }
-                subject.end = launcher.terminateAll
-            case .task(let body):
-                let agent = agent
-                var task: Task<Void, Never>?
-                subject.start = { ended in
-                    let ending = launcher.callback(ended)
-                    task = Task {
-                        do {
-                            try await body(agent)
-                            ending(0, "")
-                        } catch {
-                            if !Task.isCancelled {
-                                ending(1, "\(error)")
-                            }
-                        }
-                    }
-                }
-
-                subject.end = { done in
-                    task?.cancel()
-                    launcher.terminateAll(done)
-                }
-            }
-
-            if !exam.stateCommand.isEmpty {
-                subject.queryState = { completion in
-                    let command = ["/bin/sh", "-c", exam.stateCommand]
-                    launcher.start(command, with: variables, limit: Self.stateTimeout, onExit: completion)
-                }
-            }
-
-            return subject
-        }
     }
 }
 
@@ -309,9 +280,34 @@ extension Scenario {
 }
 
 extension ExamCaseRun.Subject {
+    /// Runs a task in place of a command.
+    fileprivate mutating func replaceProgram(
+        using launcher: ProgramLauncher,
+        with body: @escaping @Sendable () async throws -> Void
+    ) {
+        var task: Task<Void, Never>?
+        start = { ended in
+            let ending = launcher.callback(ended)
+            task = Task {
+                do {
+                    try await body()
+                    ending(0, "")
+                } catch {
+                    if !Task.isCancelled {
+                        ending(1, "\(error)")
+                    }
+                }
+            }
+        }
+        end = { done in
+            task?.cancel()
+            launcher.terminateAll(done)
+        }
+    }
+
     /// Runs simulated clients in place of a program, as a scenario that outlasts the test case.
     fileprivate init(simulating load: Load, after given: [Given], on testbed: Testbed) {
-        self.init(maxFreezeTime: .seconds(900))
+        self.init(maxFreezeTime: Self.maxVirtualFreezeTime)
         testbed.journal.assumeNoSockets()
 
         var scenario = Scenario("", duration: .seconds(7_200)) { load }

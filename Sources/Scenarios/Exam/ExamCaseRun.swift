@@ -29,6 +29,9 @@ final class ExamCaseRun {
         var journalCapacity = RunningScenario.journalCapacity
         /// Returns true once the exam has been cancelled.
         var isCancelled: () -> Bool = { false }
+
+        /// It outlasts any timeout that the rules accept.
+        static let maxVirtualFreezeTime = Duration.seconds(900)
     }
 
     private enum Phase {
@@ -57,6 +60,7 @@ final class ExamCaseRun {
     private var leader = LeaderRules()
     private var calls: CallRules
     private var ownFindings: [RuleFinding] = []
+    private var unusedFeatures: [ConsulFeature: String] = [:]
 
     private var phase = Phase.setup
     private var phaseStart: Instant
@@ -260,7 +264,11 @@ final class ExamCaseRun {
         if let stateProblem {
             return fail(stateProblem)
         }
-        if let reason = testCase.requiredFeature?.skipReason(for: usage) {
+        let usage = usage
+        for feature in ConsulFeature.allCases {
+            unusedFeatures[feature] = feature.skipReason(for: usage)
+        }
+        if let reason = testCase.requiredFeature.flatMap({ unusedFeatures[$0] }) {
             return checker.findings().isEmpty ? end(with: .skipped(reason)) : conclude()
         }
 
@@ -444,7 +452,8 @@ final class ExamCaseRun {
 
         let needed = checker.timeoutLimit + .seconds(5)
         guard needed <= subject.maxFreezeTime else {
-            let message = "its blocking queries would need a freeze of \(needed.roughText): use a wait of at most 1m"
+            let message =
+                "its blocking queries would need a freeze of \(needed.roughText): use -virtual-time, or a wait of at most 1m"
             ownFindings.append(RuleFinding(.noTimeout, .notChecked, message))
             return .zero
         }
@@ -645,6 +654,7 @@ final class ExamCaseRun {
         guard let finish = finish.take() else { return }
 
         var result = ExamReport.ExamCase(run?.scenario ?? testCase, outcome)
+        result.unusedFeatures = unusedFeatures
         if result.wasEvaluated, let run {
             result.failedExpectations = run.expectationChecks.filter(\.verdict.isFailure).map(\.name)
             result.diagram = run.diagram(of: requests + calls.calls, states: states)

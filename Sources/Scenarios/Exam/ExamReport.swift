@@ -36,16 +36,20 @@ public struct ExamReport: Sendable {
         private var lacksEvidence = false
         let hasFaults: Bool
         /// True if the program started during the faults, and never sent a request.
-        fileprivate var wasIdleAfterFaults = false
+        private(set) var wasIdleAfterFaults = false
         var failedExpectations: [String] = []
         var diagram = JSONValue.null
         /// The cluster's `raft_multiplier`; nil for a single agent, or if the test case did not run.
         var raftMultiplier: Int?
+        /// The reasons to skip the test cases for features that the program has not used.
+        var unusedFeatures: [ConsulFeature: String] = [:]
+        /// The explanation of each violation, in virtual time.
+        var causes: [ClientRule: Cause] = [:]
 
         init(_ testCase: Scenario, _ outcome: Outcome) {
             name = testCase.title
             summary = testCase.summary
-            hasFaults = testCase.steps.contains(where: \.action.isDisruptive)
+            hasFaults = name == ExamSearch.name || testCase.steps.contains(where: \.action.isDisruptive)
 
             switch outcome {
             case .evaluated(let findings, let run):
@@ -77,8 +81,27 @@ public struct ExamReport: Sendable {
             verdict = reasons.isEmpty ? run : .failed(reasons.joined(separator: ", "))
         }
 
+        var violatedRules: Set<ClientRule> { Set(findings.filter { $0.severity == .violation }.map(\.rule)) }
+
+        /// Makes the test case inconclusive, and its violations warnings.
+        mutating func discardVerdict(because reason: String) {
+            findings = findings.map(\.asWarning)
+            verdict = .inconclusive(reason)
+            skipReason = nil
+            failure = nil
+            wasIdleAfterFaults = false
+        }
+
         /// The reason for the verdict in one line.
         public var message: String { verdict?.reason ?? skipReason ?? "" }
+    }
+
+    /// The events that led to a violation.
+    struct Cause: Equatable, Sendable {
+        /// The faults and the timeline.
+        let lines: [String]
+        /// The shell command that repeats the run.
+        let command: String
     }
 
     /// The result of one rule in all test cases.
@@ -91,6 +114,7 @@ public struct ExamReport: Sendable {
         public let message: String
         /// The names of the test cases with that result.
         public let testCases: [String]
+        var cause: Cause?
     }
 
     /// The program, as on a command line.
@@ -105,6 +129,8 @@ public struct ExamReport: Sendable {
     public var allowsInconclusive = false
     /// True if the test cases ran on a copy of a real datacenter.
     var isOfCopy = false
+    /// The limits of the runs, which don't change the verdict.
+    var notes: [String] = []
 
     init(program: String, testCases: [ExamCase], duration: Duration) {
         self.program = program
@@ -134,14 +160,24 @@ public struct ExamReport: Sendable {
             for rule in ClientRule.all where !all.contains(where: { $0.rule == rule }) {
                 let found = testCases.compactMap { testCase in
                     testCase.findings.first { $0.rule == rule && $0.severity == severity }.map {
-                        (testCase.name, $0.message)
+                        (name: testCase.name, message: $0.message, cause: testCase.causes[rule])
                     }
                 }
-                all += found.prefix(1).map {
-                    Finding(rule: rule, severity: severity, message: $1, testCases: found.map(\.0))
+                // Only the search shrinks its faults.
+                if let best = found.first(where: { $0.name == ExamSearch.name }) ?? found.first {
+                    all.append(
+                        Finding(
+                            rule: rule,
+                            severity: severity,
+                            message: best.message,
+                            testCases: found.map(\.name),
+                            cause: best.cause
+                        )
+                    )
                 }
             }
         }
+
         return all
     }
 
@@ -263,6 +299,7 @@ extension ExamReport: CustomStringConvertible {
             lines += parts.enumerated().map { ($0 == 0 ? head : pad("", to: max(2, head.count))) + $1 }
         }
 
+        var shown: [Cause] = []
         for finding in allFindings {
             let label =
                 finding.severity == .violation ? "FAIL" : finding.severity == .warning ? "Warning" : "Not checked"
@@ -271,6 +308,13 @@ extension ExamReport: CustomStringConvertible {
             if finding.severity != .notChecked {
                 add(finding.rule.reason, after: "  ")
                 add(finding.rule.advice, after: "  ")
+            }
+            if let cause = finding.cause {
+                lines +=
+                    (shown.contains(cause) ? [] : [""] + cause.lines.map { "  " + $0 }) + [
+                        "  Repeat it with: " + cause.command
+                    ]
+                shown.append(cause)
             }
             lines.append("")
         }
@@ -284,6 +328,9 @@ extension ExamReport: CustomStringConvertible {
         let others = Dictionary(grouping: testCases.filter { !$0.wasEvaluated }, by: \.message)
         for (reason, group) in others.sorted(by: { $0.key < $1.key }) {
             add("\(group[0].verdict?.label ?? "Skipped") \(group.map(\.name).joined(separator: ", ")): \(reason)")
+        }
+        for note in notes {
+            add("Note: \(note).")
         }
         if let reducedJobs {
             add("Because of an overload, test cases were repeated, at most \(reducedJobs) at a time.")
@@ -307,7 +354,11 @@ extension ExamReport: CustomStringConvertible {
     public var junit: String {
         let checks = testCases.map { testCase in
             let details = testCase.findings.filter { $0.severity != .notChecked }
-                .map { "\($0.rule.name): \($0.message)\n\($0.rule.reason)\n\($0.rule.advice)" }
+                .map { finding in
+                    let cause = testCase.causes[finding.rule].map { $0.lines + [$0.command] } ?? []
+                    let lines = ["\(finding.rule.name): \(finding.message)", finding.rule.reason, finding.rule.advice]
+                    return (lines + cause).joined(separator: "\n")
+                }
             return JUnit.Check(
                 testCase.name,
                 testCase.verdict,
@@ -354,6 +405,8 @@ extension ExamReport: CustomStringConvertible {
                 "reason": .string(finding.rule.reason),
                 "advice": .string(finding.rule.advice),
                 "test_cases": .array(finding.testCases.map { .string($0) }),
+                "cause": .array(finding.cause?.lines.map(JSONValue.string) ?? []),
+                "command": finding.cause.map { JSONValue.string($0.command) } ?? .null,
             ]
         }
 
@@ -367,6 +420,7 @@ extension ExamReport: CustomStringConvertible {
             "warning": isOfCopy ? .string(DatacenterCopy.reportWarning) : .null,
             "findings": .array(findings.map(value)),
             "not_checked": .array(notChecked.map(value)),
+            "notes": .array(notes.map(JSONValue.string)),
             "test_cases": .array(testCases),
         ]
     }

@@ -36,16 +36,18 @@ package final class ProgramLauncher {
     ///   - limit: the time after which the program is killed; nil for none.
     ///   - onExit: called with the exit status as a shell reports it, and the tail of the captured output or the reason
     ///     why the program could not start. Child processes may still be running.
+    @discardableResult
     package func start(
         _ command: [String],
         with variables: [String] = [],
         limit: Duration? = nil,
+        onLine: ((String) -> Void)? = nil,
         onExit: @escaping (_ status: Int32, _ output: String) -> Void
-    ) {
-        let program = RunningProgram(on: loop, onExit)
+    ) -> any ProgramHandle {
+        let program = RunningProgram(on: loop, output: ProgramOutput(onLine: onLine), onExit)
         programs.removeAll(where: \.isFinished)
         programs.append(program)
-        program.start(command, variables + environment(), inheritsStreams: inheritsStreams)
+        program.start(command, ProgramLaunch.merge(variables, over: environment()), inheritsStreams: inheritsStreams)
 
         if let limit {
             loop.schedule(after: limit) {
@@ -54,6 +56,7 @@ package final class ProgramLauncher {
                 }
             }
         }
+        return program
     }
 
     /// The process IDs of the programs that are running.
@@ -152,12 +155,12 @@ private func terminalForegroundGroup() -> pid_t? {
 /// A program and its children.
 ///
 /// They have their own process group, unless they share our terminal: its input and Ctrl-C reach only one group.
-private final class RunningProgram: ReadinessHandler {
+private final class RunningProgram: ReadinessHandler, ProgramHandle {
     private let loop: EventLoop
     private var onExit: ((Int32, String) -> Void)?
     private var child: ChildProcess?
     private var isOutputOpen = false
-    private var output: [UInt8] = []
+    private var output: ProgramOutput
     private(set) var hasExited = false
     /// The environment variable that identifies the program's children in our process group; nil if it has its own.
     private var marker: String?
@@ -167,9 +170,8 @@ private final class RunningProgram: ReadinessHandler {
 
     var processID: String? { hasExited ? nil : child.map { String($0.id) } }
 
-    private static let maxOutputSize = 64 << 10
-
-    init(on loop: EventLoop, _ onExit: @escaping (Int32, String) -> Void) {
+    init(on loop: EventLoop, output: ProgramOutput, _ onExit: @escaping (Int32, String) -> Void) {
+        self.output = output
         self.loop = loop
         self.onExit = onExit
     }
@@ -190,7 +192,7 @@ private final class RunningProgram: ReadinessHandler {
 
             poll(after: .milliseconds(1))
         } catch {
-            output = Array(error.message.utf8)
+            output.append(Array(error.message.utf8))
             loop.later { [self] in finish(127) }
         }
     }
@@ -214,7 +216,7 @@ private final class RunningProgram: ReadinessHandler {
 
     private func finish(_ status: Int32) {
         hasExited = true
-        onExit.take()?(status, String(decoding: output, as: UTF8.self))
+        onExit.take()?(status, output.finish())
     }
 
     func ready(_ readiness: Readiness) {
@@ -227,7 +229,7 @@ private final class RunningProgram: ReadinessHandler {
             if bytes.isEmpty {
                 return closeOutput()
             }
-            output = (output + bytes).suffix(Self.maxOutputSize)
+            output.append(bytes)
         }
 
         // A program that prints continuously must not starve the simulation.
@@ -259,6 +261,16 @@ private final class RunningProgram: ReadinessHandler {
 
         for id in marker == nil ? [-child.id] : Set(members + (hasExited ? [] : [child.id])).sorted() {
             ChildProcess.send(signal, to: id)
+        }
+    }
+
+    func setFrozen(_ isFrozen: Bool) {
+        send(isFrozen ? SIGSTOP : SIGCONT)
+    }
+
+    func terminate() {
+        if let child, !hasExited {
+            ChildProcess.send(SIGTERM, to: child.id)
         }
     }
 

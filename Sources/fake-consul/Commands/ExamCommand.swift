@@ -2,6 +2,7 @@
 
 import FakeConsul
 import FakeConsulLibC
+import FakeConsulTracer
 import Scenarios
 
 extension Subcommand {
@@ -24,7 +25,9 @@ private enum ExamRunner {
         if knownClient != nil, call.command?.isEmpty == false {
             throw CommandError("-like: cannot be combined with a program")
         }
-        if knownClient != nil, let flag = programFlags.first(where: { call.values[$0] != nil }) {
+        if knownClient != nil,
+            let flag = (programFlags + ["virtual-time", "seeds"]).first(where: { call.values[$0] != nil })
+        {
             throw CommandError("-\(flag): cannot be combined with -like")
         }
 
@@ -59,7 +62,7 @@ private enum ExamRunner {
             }
         }
 
-        var report = try knownClient.map { try simulate($0, in: exam) } ?? run(exam)
+        var report = try knownClient.map { try simulate($0, in: exam) } ?? run(exam, for: call, on: cluster)
         report.allowsInconclusive = call.allowsInconclusive
         Terminal.print(call.isJSON ? report.json : "\(report)")
         try reports.write(report)
@@ -68,25 +71,20 @@ private enum ExamRunner {
         let failures = report.testCases.filter { $0.failure != nil }
         if !failures.isEmpty {
             let hint =
-                "If copies of the program conflict, for example over a fixed port, use $EXAM_PORT or -jobs 1."
-            throw CommandError("Some test cases could not run. \(hint)")
+                call.isVirtual
+                ? "" : " If copies of the program conflict, for example over a fixed port, use $EXAM_PORT or -jobs 1."
+            throw CommandError("Some test cases could not run.\(hint)")
         }
 
         let suspects = report.testCases.filter {
             $0.verdict?.isPass == false || $0.findings.contains { $0.severity == .warning }
         }
-        if !suspects.isEmpty, knownClient == nil {
-            var flags = cluster.arguments.map { ScenarioRun.quoted($0) + " " }
-            flags += programFlags.compactMap { flag in
-                call.values[flag].map { "-\(flag) \(ScenarioRun.quoted($0)) " }
-            }
-            flags += ["value", "disable-rule"].flatMap { flag in
-                call.list(flag).map { "-\(flag) \(ScenarioRun.quoted($0)) " }
-            }
+        if call.isVirtual, report.verdict.isFailure {
+            note("To repeat a run in real time, omit -virtual-time from its command.")
+        } else if !suspects.isEmpty, knownClient == nil, !call.isVirtual, !call.isReproduction {
             let names = suspects.map(\.name).joined(separator: ",")
-            note("To rerun these: fake-consul exam -only \(names) \(flags.joined())-- \(report.program)")
+            note("To rerun these: " + commandLine(["-only", names] + flags(of: call, on: cluster), for: exam))
         }
-
         if knownClient == nil, exam.stateCommand.isEmpty {
             note("To also check the program's own state, add: -state COMMAND")
         }
@@ -105,7 +103,22 @@ private enum ExamRunner {
     }
 
     /// The flags that apply only to a real program, not to a simulated client.
-    private static let programFlags = ["setup", "state", "jobs", "baseline-duration"]
+    private static let programFlags = ["setup", "state", "jobs", "baseline-duration", "replicas"]
+
+    /// Returns the flags that describe the cluster and the program.
+    private static func flags(
+        of call: CommandCall,
+        on cluster: ClusterOptions,
+        without omitted: [String] = []
+    ) -> [String] {
+        let own = (programFlags + ["value", "disable-rule"]).filter { !omitted.contains($0) }
+        return cluster.arguments.filter { flag in !omitted.contains { flag.hasPrefix("-\($0)=") } }
+            + own.flatMap { flag in call.list(flag).flatMap { ["-" + flag, $0] } }
+    }
+
+    private static func commandLine(_ flags: [String], for exam: Exam) -> String {
+        (["fake-consul", "exam"] + flags.map(ScenarioRun.quoted) + ["--", exam.name]).joined(separator: " ")
+    }
 
     private static func read(_ file: String) throws -> String {
         String(decoding: try Subcommand.read(file), as: UTF8.self)
@@ -113,12 +126,13 @@ private enum ExamRunner {
 
     private static func list() throws {
         let rows = try Scenario.examCaseNames.map { [$0, try Scenario(examCase: $0).summary] }
-        Terminal.table(rows).forEach(Terminal.print)
+        let search = [ExamSearch.name, "With -virtual-time: " + ExamSearch.testCase(replicas: 1).summary]
+        Terminal.table(rows + [search]).forEach(Terminal.print)
     }
 
     private static func testCases(_ call: CommandCall) throws -> [Scenario] {
-        let names = call.values["only"]?.split(separator: ",").map(String.init) ?? Scenario.examCaseNames
-        return try (names + call.list("also")).map { name in
+        let names = call.isReproduction ? [] : (call.selectedNames ?? Scenario.examCaseNames) + call.list("also")
+        return try names.filter { $0 != ExamSearch.name }.map { name in
             try Scenario.examCaseNames.contains(name) ? Scenario(examCase: name) : ScenarioCommand.read(name)
         }
     }
@@ -149,7 +163,108 @@ private enum ExamRunner {
         }
     }
 
-    private static func run(_ exam: Exam) throws -> ExamReport {
+    /// Returns nil if the exam has only its other test cases.
+    private static func search(for call: CommandCall, on cluster: ClusterOptions) throws -> ExamSearch? {
+        let isSelected = call.isReproduction || call.selectedNames?.contains(ExamSearch.name) ?? call.isVirtual
+        let flag = ["replicas", "seeds"].first { call.values[$0] != nil }
+        guard call.isVirtual || call.isReproduction || !isSelected && flag == nil else {
+            throw CommandError("-\(flag ?? "only search"): requires -virtual-time")
+        }
+
+        if let flag, !isSelected {
+            throw CommandError("-\(flag): applies only to the test case search, so add that to -only")
+        }
+
+        let replicas = try call.integer("replicas") ?? 1
+        guard ExamSearch.replicaRange.contains(replicas) else {
+            throw CommandError("-replicas: must be from 1 to \(ExamSearch.replicaRange.upperBound)")
+        }
+
+        let first = min(cluster.seed ?? 1, .max - ExamSearch.defaultRuns)
+        let seeds = try call.seeds() ?? first...(first + ExamSearch.defaultRuns - 1)
+        return isSelected
+            ? try ExamSearch(
+                cluster.applied(to: ExamSearch.testCase(replicas: replicas)),
+                replicas: replicas,
+                seeds: seeds
+            ) : nil
+    }
+
+    private static func run(_ exam: Exam, for call: CommandCall, on cluster: ClusterOptions) throws -> ExamReport {
+        let search = try search(for: call, on: cluster)
+        guard call.isVirtual || call.isReproduction || exam.jobs == 1 else { return try runInRealTime(exam) }
+
+        let certificates = try ExamCertificates(datacenter: cluster.settings["datacenter"]?.text ?? "dc1")
+        defer { certificates.folder.remove() }
+        var exam = exam
+        exam.certificates = certificates.files
+
+        // A test case has one replica. In real time, -jobs 1 gives it the usual ports.
+        let mode = (call.isVirtual ? ["-virtual-time"] : []) + ["-jobs", "1"]
+        let searchFlags = flags(of: call, on: cluster, without: ["seed", "jobs"])
+        let testCaseFlags = flags(of: call, on: cluster, without: ["seed", "jobs", "replicas"])
+        let command: @Sendable ([String]) -> String = { [exam] selection in
+            commandLine(mode + selection + (selection.contains("-only") ? testCaseFlags : searchFlags), for: exam)
+        }
+
+        if call.isVirtual {
+            return try runInVirtualTime(exam, search: search, tls: certificates.material, command: command)
+        }
+        guard let search else { return try runInRealTime(exam) }
+
+        exam.detectsOverload = Environment["FAKE_CONSUL_IGNORE_OVERLOAD"] == nil
+        Terminal.printError("Repeating the run in real time, which takes 2 to 10 minutes.")
+        return try handlingSignals { [exam] in try await search.reproduce(in: exam, command: command) }
+    }
+
+    private static func runInVirtualTime(
+        _ exam: Exam,
+        search: ExamSearch?,
+        tls: TLSMaterial,
+        command: @escaping @Sendable ([String]) -> String
+    ) throws -> ExamReport {
+        TracedRun.prepareProcess()
+        if let problem = TracedRun.selfTest() {
+            throw CommandError(
+                "-virtual-time needs Linux on x86-64, where ptrace and seccomp are allowed, and no other tracer is attached. "
+                    + "Omit the flag to run the exam in real time. The reason: \(problem)"
+            )
+        }
+
+        var exam = exam
+        exam.jobs = min(exam.jobs, TracedRun.processors)
+        let isCancelled = Locked(false)
+        let files = SharedFiles()
+        let driver: VirtualExam.Driver = { [exam] job, testbed, begin in
+            var run = TracedRun()
+            run.processor = job
+            run.maxBusyTime = max(.seconds(2), exam.baselineDuration * 2)
+            run.tls = tls
+            run.sharedFiles = files
+            run.isCancelled = { isCancelled { $0 } }
+            return run.perform(on: testbed, begin: begin)
+        }
+
+        let total = (search == nil ? 0 : search?.runCount).map { $0 + exam.testCases.count }
+        return try ProgressReporter.show(Progress(total: total, unit: "run", concurrency: exam.jobs)) { reporter in
+            let virtual = VirtualExam(
+                exam,
+                search: search,
+                driver: driver,
+                command: command,
+                progress: reporter.record,
+                announce: reporter.print
+            )
+            return try handlingSignals {
+                try await withTaskCancellationHandler(
+                    operation: { try virtual.run() },
+                    onCancel: { isCancelled { $0 = true } }
+                )
+            }
+        }
+    }
+
+    private static func runInRealTime(_ exam: Exam) throws -> ExamReport {
         // The test cases run concurrently and in real time, so the first results say nothing about the total time.
         var progress = Progress(total: exam.testCases.count, unit: "test case")
         progress.expectedDuration = exam.expectedDuration()
@@ -165,34 +280,34 @@ private enum ExamRunner {
                 reporter.record(completed: completed.count)
             }
 
-            return try runHandlingSignals(exam) { testCase in
-                state { $0.completed.append(testCase) }
-                predict()
-            } jobsChanged: { jobs in
-                state { state in
-                    let completed = Set(state.completed.map(\.name))
-                    state.rest.testCases.removeAll { completed.contains($0.title) }
-                    state.rest.jobs = jobs
-                    state.since = .now
-                }
+            return try handlingSignals {
+                try await exam.run { testCase in
+                    state { $0.completed.append(testCase) }
+                    predict()
+                } jobsChanged: { jobs in
+                    state { state in
+                        let completed = Set(state.completed.map(\.name))
+                        state.rest.testCases.removeAll { completed.contains($0.title) }
+                        state.rest.jobs = jobs
+                        state.since = .now
+                    }
 
-                reporter.print("The machine is overloaded. Continuing with \(counted(jobs, "test case")) at a time.")
-                predict()
+                    reporter.print(
+                        "The machine is overloaded. Continuing with \(counted(jobs, "test case")) at a time."
+                    )
+                    predict()
+                }
             }
         }
     }
 
     /// Runs the exam on other threads while this one handles signals. Otherwise Ctrl-C would orphan the programs.
-    private static func runHandlingSignals(
-        _ exam: Exam,
-        progress: @escaping @Sendable (ExamReport.ExamCase) -> Void,
-        jobsChanged: @escaping @Sendable (Int) -> Void
-    ) throws -> ExamReport {
+    private static func handlingSignals(_ run: @escaping @Sendable () async throws -> ExamReport) throws -> ExamReport {
         let loop = try EventLoop()
         let result = Locked<Result<ExamReport, any Error>?>(nil)
         let task = Task {
             do {
-                let report = try await exam.run(progress: progress, jobsChanged: jobsChanged)
+                let report = try await run()
                 result { $0 = .success(report) }
             } catch {
                 result { $0 = .failure(error) }
@@ -214,4 +329,11 @@ private enum ExamRunner {
         }
         return try result.get()
     }
+}
+
+extension CommandCall {
+    fileprivate var isVirtual: Bool { isOn("virtual-time") }
+    /// True if the exam only repeats one run of its search.
+    fileprivate var isReproduction: Bool { Environment["FAKE_CONSUL_SCHEDULE"] != nil && values["like"] == nil }
+    fileprivate var selectedNames: [String]? { values["only"]?.split(separator: ",").map(String.init) }
 }

@@ -24,11 +24,12 @@ struct AgentCertificate: Sendable {
         days: Int,
         clusterID: String,
         domain: String,
-        permittedDomains: [String]
+        permittedDomains: [String],
+        now: Instant = WallClock().now
     ) throws(CryptoError) -> AgentCertificate {
         let (key, publicKey) = newKey()
         do throws(CryptoError) {
-            var template = try template(publicKey, days: days == 0 ? 365 : days)
+            var template = try template(publicKey, days: days == 0 ? 365 : days, from: now.seconds)
             template.keyUsage = [.certificateSigning, .crlSigning, .digitalSignature]
             template.subject = DistinguishedName(
                 ofAuthority: name.isEmpty ? "Consul Agent CA \(decimal(template.serialNumber))" : name
@@ -60,7 +61,8 @@ struct AgentCertificate: Sendable {
         days: Int,
         dnsNames: [String],
         ipAddresses: [String],
-        isForServers: Bool?
+        isForServers: Bool?,
+        now: Instant = WallClock().now
     ) throws(CryptoError) -> AgentCertificate {
         let signer = try PrivateKey(pem: key)
         let issuer: Certificate
@@ -73,7 +75,7 @@ struct AgentCertificate: Sendable {
         let (key, publicKey) = Self.newKey()
         let signed: Certificate
         do throws(CryptoError) {
-            var template = try Self.template(publicKey, days: days)
+            var template = try Self.template(publicKey, days: days, from: now.seconds)
             template.subject = DistinguishedName(commonName: name)
             let uses = [ObjectID.serverAuthentication, .clientAuthentication]
             template.extendedKeyUsages = isForServers.map { $0 ? uses : uses.reversed() } ?? []
@@ -94,12 +96,16 @@ struct AgentCertificate: Sendable {
             throw CryptoError("failed to parse certificate")
         }
 
-        try signed.verify(against: issuer, at: WallClock().now)
+        try signed.verify(against: issuer, at: now)
         return AgentCertificate(certificate: signed.pem, key: key.pem(with: publicKey))
     }
 
-    private static func template(_ key: PublicKey, days: Int) throws(CryptoError) -> CertificateTemplate {
-        let now = WallClock().now.seconds
+    private static func template(
+        _ key: PublicKey,
+        days: Int,
+        from now: Int64
+    ) throws(CryptoError) -> CertificateTemplate {
+
         // The format has four digits for the year.
         guard (-700_000..<2_900_000).contains(days), now + Int64(days) * 86_400 < 253_402_300_800 else {
             throw CryptoError("asn1: structure error: cannot represent time as GeneralizedTime")

@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: MIT
+
+#if os(Linux) && arch(x86_64)
+import CFakeConsulTracer
+import FakeConsul
+import FakeConsulLibC
+
+/// Decides whether all threads sleep. A mistake would make the clock jump while a program works.
+///
+/// The threads share the tracer's CPU, so a scan during which none of them has run is an atomic snapshot. No real
+/// timeout takes part in the decision, so the load of the machine can't change it.
+struct IdleDetector {
+    /// The thread that is most likely to be busy.
+    weak var suspect: Tracee?
+
+    private var pause = minPause
+    private var childSignal = blockChildSignal()
+
+    private static let minPause = 50_000
+    private static let maxPause = 2_000_000
+
+    /// The CPUs that this process may use, in an order that spreads concurrent exams over them.
+    static let processors: [Int] = {
+        var mask = [UInt8](repeating: 0, count: 1_024)
+        _ = mask.withUnsafeMutableBytes {
+            systemCall(SYS_sched_getaffinity, Int(getpid()), $0.count, Int(bitPattern: $0.baseAddress))
+        }
+        let allowed = (0..<mask.count * 8).filter { mask[$0 / 8] & 1 << ($0 % 8) != 0 }
+        return allowed.isEmpty ? [0] : allowed.shuffled()
+    }()
+
+    /// Binds the calling thread and its future children to one CPU.
+    init(processor index: Int) throws(SystemError) {
+        let processor = Self.processors[index % Self.processors.count]
+        var mask = [UInt8](repeating: 0, count: 1_024)
+        mask[processor / 8] = 1 << (processor % 8)
+        let result = mask.withUnsafeBytes {
+            systemCall(SYS_sched_setaffinity, 0, $0.count, Int(bitPattern: $0.baseAddress))
+        }
+        guard result == 0 else { throw SystemError(Int32(-result)) }
+    }
+
+    /// Blocks SIGCHLD in the calling thread, and returns the set with only that signal.
+    static func blockChildSignal() -> sigset_t {
+        var set = sigset_t()
+        sigemptyset(&set)
+        sigaddset(&set, SIGCHLD)
+        pthread_sigmask(SIG_BLOCK, &set, nil)
+        return set
+    }
+
+    mutating func recordActivity(of thread: Tracee?) {
+        suspect = thread
+        pause = Self.minPause
+    }
+
+    /// Lets the threads run until one stops, or for a moment. The kernel doesn't report when one falls asleep.
+    mutating func wait() {
+        var timeout = timespec(tv_sec: 0, tv_nsec: pause)
+        if sigtimedwait(&childSignal, nil, &timeout) < 0 {
+            pause = min(pause * 2, Self.maxPause)
+        }
+    }
+
+    /// Returns true if there was a moment at which every thread slept, or waited for the tracer.
+    mutating func isIdle(_ threads: [Tracee]) -> Bool {
+        guard suspect.map(Self.isRunnable) != true else { return false }
+
+        var earlierTime: Duration?
+        while true {
+            let switches = Self.contextSwitches
+            suspect = threads.first(where: Self.isRunnable) ?? threads.first(where: Self.isBlockedInKernel)
+            if suspect != nil || Self.contextSwitches == switches {
+                return suspect == nil
+            }
+
+            // On a busy machine, other programs interrupt every long scan.
+            let time = Self.cpuTime(of: threads)
+            if time == earlierTime {
+                return true
+            }
+            earlierTime = time
+        }
+    }
+
+    /// The state S is not enough, because a thread can be preempted after it has set that.
+    private static func isRunnable(_ thread: Tracee) -> Bool {
+        guard let isRunnable = thread.status.isRunnable else {
+            thread.reportInaccessible()
+            return true
+        }
+        return isRunnable
+    }
+
+    /// A thread that waits for the disk continues by itself.
+    private static func isBlockedInKernel(_ thread: Tracee) -> Bool {
+        switch thread.status.state {
+        case "S", "t", "T", "Z", nil: false
+        case "D": !thread.awaitsChild
+        default: true
+        }
+    }
+
+    private static var contextSwitches: Int {
+        let thisThread: Int32 = 1
+        var usage = rusage()
+        getrusage(thisThread, &usage)
+        return usage.ru_nvcsw + usage.ru_nivcsw
+    }
+
+    /// Returns the CPU time of the threads' processes.
+    static func cpuTime(of threads: [Tracee]) -> Duration {
+        threads.reduce(.zero) { sum, thread in
+            var clock = clockid_t()
+            return thread.id == thread.process.id && clock_getcpuclockid(thread.id, &clock) == 0
+                ? sum + time(of: clock) : sum
+        }
+    }
+
+    static func time(of clock: clockid_t) -> Duration {
+        var time = timespec()
+        clock_gettime(clock, &time)
+        return .seconds(time.tv_sec) + .nanoseconds(time.tv_nsec)
+    }
+}
+
+/// The files of a thread in `/proc`.
+final class ThreadStatus {
+    let folder: String
+    /// The reason why the files of a live thread could not be opened.
+    let error: SystemError?
+
+    private let callFile: Int32
+    private let stateFile: Int32
+
+    init(_ id: pid_t) {
+        folder = "/proc/\(id)/task/\(id)"
+        stateFile = open(folder + "/stat", O_RDONLY | O_CLOEXEC)
+        callFile = open(folder + "/syscall", O_RDONLY | O_CLOEXEC)
+        let last = SystemError.last
+        // The files of a thread that is exiting belong to root.
+        error = min(callFile, stateFile) < 0 && Self.hasMemory(folder) ? last : nil
+    }
+
+    deinit {
+        closeDescriptor(callFile)
+        closeDescriptor(stateFile)
+    }
+
+    private static func hasMemory(_ folder: String) -> Bool {
+        (try? Files.read(folder + "/statm"))?.first ?? UInt8(ascii: "0") != UInt8(ascii: "0")
+    }
+
+    /// True if it is running or waiting for a CPU; nil if the kernel doesn't say.
+    var isRunnable: Bool? {
+        var letter: UInt8 = 0
+        guard pread(callFile, &letter, 1, 0) == 1 else { return Self.hasMemory(folder) ? nil : false }
+        return letter == UInt8(ascii: "r")
+    }
+
+    /// The letter that `ps` shows; nil if the thread is gone.
+    var state: Unicode.Scalar? {
+        withUnsafeTemporaryAllocation(byteCount: 64, alignment: 1) { text in
+            let count = pread(stateFile, text.baseAddress, text.count, 0)
+            return text.prefix(max(0, count - 2)).lastIndex(of: UInt8(ascii: ")")).map { Unicode.Scalar(text[$0 + 2]) }
+        }
+    }
+
+    func hasHandler(for signal: Int32) -> Bool {
+        (field("SigCgt").flatMap { UInt64($0, radix: 16) } ?? 0) >> (signal - 1) & 1 == 1
+    }
+
+    func isNonblocking(_ descriptor: Int32) -> Bool {
+        (field("flags", in: "fdinfo/\(descriptor)").flatMap { Int32($0, radix: 8) } ?? 0) & O_NONBLOCK != 0
+    }
+
+    func field(_ name: String, in file: String = "status") -> String? {
+        let prefix = Array("\(name):\t".utf8)
+        let line = (try? Files.read("\(folder)/\(file)"))?.split(separator: UInt8(ascii: "\n")).first {
+            $0.starts(with: prefix)
+        }
+        return line.map { String(decoding: $0.dropFirst(prefix.count), as: UTF8.self) }
+    }
+}
+#endif

@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: MIT
+
+#if os(Linux) && arch(x86_64)
+import CFakeConsulTracer
+import FakeConsul
+import FakeConsulLibC
+
+/// A TCP or UDP socket of a program. Its addresses are those that the program sees.
+class InternetSocket: Channel {
+    struct Option: Hashable {
+        let level: Int32
+        let name: Int32
+    }
+
+    let family: Int32
+    var local: VirtualAddress?
+    var peer: VirtualAddress?
+    var options: [Option: [UInt8]] = [:]
+    /// The error that the next call gets.
+    var error: Int32?
+    /// Its ID among the listeners of the simulated network.
+    var listenerID: Int?
+
+    init(family: Int32, of program: TracedProgram) {
+        self.family = family
+        super.init(of: program)
+    }
+
+    var agent: Int { program.launch.agent }
+    var network: ProgramNetwork { tracer.network }
+    var anyAddress: VirtualAddress { VirtualAddress(host: family == AF_INET ? VirtualAddress.anyHost : "::", port: 0) }
+
+    /// The address at which it receives in the simulated network, which has one address per machine, and localhost.
+    var simulatedAddress: VirtualAddress {
+        let isLocal = local?.host == VirtualAddress.localhost || local?.host == "::1"
+        return VirtualAddress(host: isLocal ? VirtualAddress.localhost : VirtualAddress.anyHost, port: local?.port ?? 0)
+    }
+
+    func option(_ level: some BinaryInteger, _ name: Int32) -> Int? {
+        guard let bytes = options[Option(level: Int32(level), name: name)], bytes.count >= 4 else { return nil }
+        return Int(bytes.withUnsafeBytes { $0.loadUnaligned(as: Int32.self) })
+    }
+
+    func bind(to address: VirtualAddress) throws {
+        guard local == nil else { throw SystemError(EINVAL) }
+
+        let port = address.port == 0 ? try network.freePort(for: self) : address.port
+        let sharesPort =
+            option(SOL_SOCKET, SO_REUSEPORT) ?? 0 != 0 || !isStream && option(SOL_SOCKET, SO_REUSEADDR) ?? 0 != 0
+        let isTaken =
+            address.port != 0
+            && network.sockets(at: port, beside: self).contains { other in
+                other.listenerID != nil && other.family == family
+                    && (address.host == anyAddress.host || [address.host, anyAddress.host].contains(other.local?.host))
+            }
+        guard !isTaken || sharesPort, port != network.simulated.agentPort else { throw SystemError(EADDRINUSE) }
+
+        local = VirtualAddress(host: address.host, port: port)
+    }
+
+    func bindIfNeeded() throws {
+        if local == nil {
+            try bind(to: anyAddress)
+        }
+    }
+
+    /// Sets the peer, and the local address that the kernel would choose for it.
+    func connect(to address: VirtualAddress) throws {
+        try bindIfNeeded()
+        peer = address
+        if let bound = local, bound.host == anyAddress.host {
+            let isLocal = address.host == VirtualAddress.localhost || address.host == "::1"
+            local = VirtualAddress(
+                host: isLocal ? address.host : network.simulated.machine(of: agent).address,
+                port: bound.port
+            )
+        }
+    }
+
+    /// Returns an address as a `sockaddr` of this socket's family.
+    func encode(_ address: VirtualAddress) -> [UInt8] {
+        let isV6 = address.host.contains(":")
+        let host =
+            isV6 == (family == AF_INET6) ? address.host : isV6 ? VirtualAddress.localhost : "::ffff:" + address.host
+        return SocketAddress(ip: host, port: UInt16(address.port))?.bytes ?? []
+    }
+
+    override func close() {
+        listenerID.take().map(network.simulated.removeListener)
+        super.close()
+    }
+}
+
+/// A UDP socket. The tracer takes datagrams from the program's memory, because the channel has no addresses.
+final class DatagramSocket: InternetSocket {
+    private var simulated: VirtualDatagramSocket?
+    /// The sender of each unread message; nil for one that stands for an ICMP error.
+    var senders: [VirtualAddress?] = []
+    /// The address that the program has used for each destination, from which it expects the response.
+    private var aliases: [VirtualAddress: VirtualAddress] = [:]
+
+    private static let maxUnread = 1_000
+
+    override func bind(to address: VirtualAddress) throws {
+        try super.bind(to: address)
+
+        let id = network.nextListenerID()
+        listenerID = id
+        simulated = .init(id: id, at: simulatedAddress, of: program.owner, on: network.simulated) { [weak self] event in
+            self?.program.whenRunning { self?.handle(event) }
+        }
+    }
+
+    func send(_ bytes: [UInt8], to address: VirtualAddress?) throws {
+        guard let address = address ?? peer else { throw SystemError(EDESTADDRREQ) }
+        try bindIfNeeded()
+
+        let destination = network.destination(for: address)
+        aliases[destination] = destination == address ? nil : address
+        if [53, network.simulated.dnsPort].contains(address.port), let host = network.simulated.outsideHost(in: bytes) {
+            tracer.recordGap(ProgramNetwork.gap(forServer: host))
+        } else if !network.simulated.isInside(destination, isUDP: true) {
+            tracer.recordNote("the datagrams to \(address.text) were lost, because that is outside the simulation")
+        }
+        simulated?.send(bytes, to: destination)
+    }
+
+    private func handle(_ event: VirtualDatagramSocket.Event) {
+        guard senders.count < Self.maxUnread else { return }
+
+        if case .datagram(let bytes, let sender) = event {
+            senders.append(aliases[sender] ?? sender)
+            deliver(bytes)
+        } else if peer != nil {
+            senders.append(nil)
+            deliver([0])
+        }
+    }
+
+    override func close() {
+        simulated.take()?.close()
+        super.close()
+    }
+}
+#endif

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: MIT
+
+#if os(Linux) && arch(x86_64)
+import CFakeConsulTracer
+import FakeConsul
+import FakeConsulLibC
+
+/// The ports of the programs' machines, and their way into the simulated network.
+final class ProgramNetwork {
+    let simulated: ClientNetwork
+
+    private unowned let tracer: Tracer
+    private var portCount = 0
+    private var listenerCount = 0
+    /// The addresses that have refused a program. A server may still start there.
+    private var refusedAddresses: Set<VirtualAddress> = []
+    /// For each agent, the time until which its requests so far would last at the sustained rate.
+    private var backlogs: [String: Instant] = [:]
+    private lazy var tls = Result { try TLSContext.server(presenting: tracer.settings.tls) }
+
+    static let httpsPort = 8501
+    private static let ephemeralPorts = 32_768..<61_000
+    /// A loop of requests without a delay would take hours. After a burst that the rules notice, it is slowed down.
+    private static let maxBurst = 1_000
+    private static let sustainedInterval = Duration.milliseconds(40)
+
+    init(_ tracer: Tracer) {
+        self.tracer = tracer
+        simulated = tracer.simulation.socketNetwork
+        tracer.testbed.journal.observeRequests { [weak self] in self?.countRequest(to: $0.agent) }
+        simulated.extraLatency = { [weak self] owner in
+            owner.agent.flatMap { self?.isFlooding($0) } == true ? Self.sustainedInterval : .zero
+        }
+    }
+
+    private func countRequest(to agent: String) {
+        let now = tracer.testbed.now
+        let limit = now + Self.sustainedInterval * Self.maxBurst + .seconds(1)
+        backlogs[agent] = min(limit, max(now, backlogs[agent] ?? now) + Self.sustainedInterval)
+    }
+
+    private func isFlooding(_ agent: Int) -> Bool {
+        let limit = tracer.testbed.now + Self.sustainedInterval * Self.maxBurst
+        return backlogs[tracer.testbed.agents[agent].name] ?? limit > limit
+    }
+
+    // MARK: Ports
+
+    /// Returns the open sockets at a port of the same machine, with the same protocol.
+    func sockets(at port: Int, beside socket: InternetSocket) -> [InternetSocket] {
+        // A program may just have closed one.
+        tracer.channels.poll()
+        return tracer.channels.live.compactMap { $0 as? InternetSocket }.filter {
+            $0.local?.port == port && !$0.isClosed && $0 !== socket && $0.isStream == socket.isStream
+                && $0.agent == socket.agent
+        }
+    }
+
+    func freePort(for socket: InternetSocket) throws -> Int {
+        for _ in Self.ephemeralPorts {
+            portCount += 1
+            let port = Self.ephemeralPorts.upperBound - 1 - portCount % Self.ephemeralPorts.count
+            if sockets(at: port, beside: socket).isEmpty {
+                return port
+            }
+        }
+        throw SystemError(EADDRNOTAVAIL)
+    }
+
+    func nextListenerID() -> Int {
+        listenerCount += 1
+        return listenerCount
+    }
+
+    // MARK: Destinations
+
+    /// Returns the simulated address for one that a program has used. Every name server is its own agent.
+    func destination(for address: VirtualAddress) -> VirtualAddress {
+        let isLocal =
+            address.host == "::" || EmbeddedTestbed.interfaceAddresses.contains(address.host)
+            || address.port == 53 && !simulated.isMachine(address.host)
+        return isLocal ? VirtualAddress(host: VirtualAddress.localhost, port: address.port) : address.asDestination
+    }
+
+    func acceptTLS() -> TLSSession? {
+        do {
+            return try .accepting(tls.get())
+        } catch {
+            tracer.abort("HTTPS is not available: \(error)")
+            return nil
+        }
+    }
+
+    func recordRefusal(at address: VirtualAddress) {
+        // No server can listen at port 0.
+        if refusedAddresses.count < 1_000, address.port != 0 {
+            refusedAddresses.insert(address)
+        }
+    }
+
+    static func gap(forServer name: String) -> String {
+        "the program needs \(name), which is outside the simulation: "
+            + "start that server in the same command, at localhost, or configure the program without it"
+            + (name.contains("consul") || name.hasSuffix(":8500") ? ". Its agent is at localhost:8500" : "")
+    }
+
+    var gaps: [String] { refusedAddresses.filter { !simulated.isInside($0) }.map(\.text).sorted().map(Self.gap) }
+}
+#endif

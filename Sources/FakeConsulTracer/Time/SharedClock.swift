@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: MIT
+
+#if os(Linux) && arch(x86_64)
+import CFakeConsulTracer
+import FakeConsul
+import FakeConsulLibC
+
+/// The clock that the programs read, in memory that they share with the tracer.
+///
+/// Each read advances it slightly, so it can be up to 20 ms ahead of the simulation.
+final class SharedClock {
+    private let segment: Int32
+    private let shared: UnsafeMutablePointer<tracer_clock>
+
+    private static let maxLead = Duration.milliseconds(20)
+    private static let initialUptime = Duration.seconds(86_400)
+    /// Deadlines are rounded up to this many nanoseconds, so that a loop with short sleeps stays affordable.
+    private static let resolution: Int64 = 1_000_000
+
+    init(now: Instant) throws(SystemError) {
+        let segment = shmget(0, MemoryLayout<tracer_clock>.size, 0o600)
+        guard segment >= 0 else { throw .last }
+        // Linux keeps it until the last process has detached, and still lets others attach.
+        defer { shmctl(segment, IPC_RMID, nil) }
+        guard let address = shmat(segment, nil, 0), Int(bitPattern: address) != -1 else { throw .last }
+
+        self.segment = segment
+        shared = address.bindMemory(to: tracer_clock.self, capacity: 1)
+        shared.pointee.boot = Int((now - Self.initialUptime).nanoseconds)
+        advance(to: now)
+    }
+
+    deinit {
+        shmdt(shared)
+    }
+
+    /// Returns the ID of the memory, and lets a process attach it even if it has another user.
+    func share(with process: pid_t) -> Int {
+        var owner = stat()
+        var settings = shmid_ds()
+        if stat("/proc/\(process)", &owner) == 0, shmctl(segment, IPC_STAT, &settings) == 0 {
+            settings.shm_perm.uid = owner.st_uid
+            shmctl(segment, IPC_SET, &settings)
+        }
+        return Int(segment)
+    }
+
+    var time: Instant { Instant(nanoseconds: Int64(shared.pointee.time)) }
+    var boot: Instant { Instant(nanoseconds: Int64(shared.pointee.boot)) }
+    /// True if the simulation must catch up before the next read.
+    var isAhead: Bool { shared.pointee.time > shared.pointee.limit }
+
+    func advance(to now: Instant) {
+        shared.pointee.time = max(shared.pointee.time, Int(now.nanoseconds))
+        shared.pointee.limit = Int((now + Self.maxLead).nanoseconds)
+    }
+
+    func read() -> Instant {
+        Instant(nanoseconds: Int64(tracer_read_clock(shared)))
+    }
+
+    /// Returns the time at which a clock was 0; nil for CPU time, which stays real.
+    func origin(of clock: clockid_t) -> Instant? {
+        switch clock {
+        case CLOCK_REALTIME, CLOCK_REALTIME_COARSE, CLOCK_REALTIME_ALARM, CLOCK_TAI: Instant(nanoseconds: 0)
+        case CLOCK_MONOTONIC, CLOCK_MONOTONIC_RAW, CLOCK_MONOTONIC_COARSE, CLOCK_BOOTTIME, CLOCK_BOOTTIME_ALARM: boot
+        default: nil
+        }
+    }
+
+    /// Returns the time at which a wait for this one ends. It is always in the future.
+    func deadline(at wanted: Instant) -> Instant {
+        Self.roundedUp(max(wanted, time + .nanoseconds(1)))
+    }
+
+    static func roundedUp(_ time: Instant) -> Instant {
+        time + .nanoseconds((resolution - time.nanoseconds % resolution) % resolution)
+    }
+}
+
+/// The representation of a duration in a system call.
+enum TimeFormat {
+    /// The argument itself. The others are pointers.
+    case milliseconds
+    case timespec, timeval
+
+    fileprivate var fractionsPerSecond: Int { self == .timeval ? 1_000_000 : 1_000_000_000 }
+}
+
+/// The system calls that read a clock. The vDSO makes them rare.
+extension Tracee {
+    func duration(_ format: TimeFormat, at argument: Int) throws -> Duration {
+        guard format != .milliseconds else { return .milliseconds(Int32(truncatingIfNeeded: argument)) }
+
+        let (seconds, fraction) = try read((Int, Int).self, at: argument)
+        // Linux accepts more than a second in the microseconds of `select`.
+        guard seconds >= 0, (0..<1_000_000_000).contains(fraction) else { throw SystemError(EINVAL) }
+        return .seconds(seconds) + .nanoseconds(fraction * (1_000_000_000 / format.fractionsPerSecond))
+    }
+
+    /// Does nothing for a null pointer.
+    func write(_ duration: Duration, as format: TimeFormat, to address: Int) throws {
+        guard address != 0 else { return }
+
+        let (seconds, rest) = Int(max(0, duration.nanoseconds)).quotientAndRemainder(dividingBy: 1_000_000_000)
+        try write((seconds, rest / (1_000_000_000 / format.fractionsPerSecond)), to: address)
+    }
+
+    /// Reads the clock. A thread that polls it first waits for the simulation, so that its loop can end.
+    private func readClock(_ finish: @escaping (Instant) throws -> Int) throws -> SystemCall.Action {
+        let clock = tracer.clock
+        guard clock.isAhead else { return .result(try finish(clock.read())) }
+
+        let call = PendingCall(number: SYS_pause, deadline: clock.time, restart: .always, isPollingClock: true) {
+            $0 == 0 ? try finish(clock.read()) : $0
+        }
+        return .observe(call)
+    }
+
+    func getClockTime() throws -> SystemCall.Action {
+        guard let origin = tracer.clock.origin(of: int(0)) else { return .proceed }
+
+        return try readClock { [self] now in
+            try write(now - origin, as: .timespec, to: self[1])
+            return 0
+        }
+    }
+
+    func getTimeOfDay() throws -> SystemCall.Action {
+        try readClock { [self] now in
+            try write(.nanoseconds(now.nanoseconds), as: .timeval, to: self[0])
+            if self[1] != 0 {
+                try write(0, to: self[1])
+            }
+            return 0
+        }
+    }
+
+    func getSeconds() throws -> SystemCall.Action {
+        try readClock { [self] now in
+            if self[0] != 0 {
+                try write(now.seconds, to: self[0])
+            }
+            return Int(now.seconds)
+        }
+    }
+
+    func getTicks() -> SystemCall.Action {
+        .then { [clock = tracer.clock] in $0 < 0 ? $0 : Int((clock.read() - clock.boot).milliseconds / 10) }
+    }
+
+    func getUptime() -> SystemCall.Action {
+        .then { [self] result in
+            try write((tracer.clock.time - tracer.clock.boot).components.seconds, to: self[0])
+            return result
+        }
+    }
+}
+#endif

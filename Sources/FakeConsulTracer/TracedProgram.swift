@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: MIT
+
+#if os(Linux) && arch(x86_64)
+import CFakeConsulTracer
+import FakeConsul
+import FakeConsulLibC
+import Scenarios
+
+/// A command with all its descendants, including those that detach.
+final class TracedProgram: ProgramHandle {
+    unowned let tracer: Tracer
+    let launch: ProgramLaunch
+    var random: SeededRandom
+
+    private(set) var hasStarted = false
+    private(set) var isFrozen = false
+    private(set) var isKilled = false
+    private var mainID: pid_t?
+    private var processIDs: Set<pid_t> = []
+    private var status: Int32?
+    private var hasReportedExit = false
+    /// The events that have arrived while it is frozen.
+    private var heldEvents: [() -> Void] = []
+    fileprivate var output: ProgramOutput
+
+    /// Held while a new child has copies of the descriptors of all runs, which would delay the effect of closing one.
+    static let spawnLock = Locked(())
+
+    init(_ launch: ProgramLaunch, random: SeededRandom, tracer: Tracer) {
+        self.launch = launch
+        self.random = random
+        self.tracer = tracer
+        output = ProgramOutput(onLine: launch.onLine)
+    }
+
+    var owner: VirtualSocket.Owner { .init(agent: launch.agent, sender: launch.sender, isOwn: launch.role != .program) }
+    var isFinished: Bool { hasReportedExit && processIDs.isEmpty }
+
+    /// Returns the first process and its wait status; nil if it can't start.
+    func spawn(in inherited: [String]) -> (id: pid_t, status: Int32)? {
+        hasStarted = true
+        let environment = launch.environment(inheriting: inherited)
+        let arguments = launch.command.map { strdup($0) }
+        let variables = environment.map { strdup($0) }
+        defer {
+            for text in arguments + variables {
+                free(text)
+            }
+        }
+
+        do {
+            let path = try ChildProcess.find(launch.command.first, environment)
+            let (reader, writer) = try Sockets.pipe(blocksWriter: true)
+            defer { closeDescriptor(writer) }
+            // A process that has changed its user may open /dev/stdout.
+            fchmod(writer, 0o622)
+            tracer.channels.add(OutputChannel(of: self), descriptor: reader)
+
+            var status: Int32 = 0
+            let filter = SystemCall.filter
+            let id = Self.spawnLock { _ in
+                tracer_spawn(path, arguments + [nil], variables + [nil], writer, filter, UInt16(filter.count), &status)
+            }
+            guard id > 0 else { throw IOError("cannot trace \(path): \(SystemError(-id).message)") }
+
+            mainID = id
+            return (id, status)
+        } catch {
+            output.append(Array(((error as? SystemError)?.message ?? "\(error)").utf8))
+            status = 127
+            return nil
+        }
+    }
+
+    fileprivate func add(_ id: pid_t) {
+        processIDs.insert(id)
+        if isKilled {
+            ChildProcess.send(SIGKILL, to: id)
+        }
+    }
+
+    fileprivate func remove(_ id: pid_t, status: Int32) {
+        processIDs.remove(id)
+        if id == mainID {
+            mainID = nil
+            self.status = status
+        }
+    }
+
+    /// Reports the exit of the first process, once. Its output must have been read.
+    func reportExit() {
+        guard let status, !hasReportedExit else { return }
+
+        hasReportedExit = true
+        launch.onExit(status, output.finish())
+    }
+
+    /// Does something that may wake a thread: now, or at the end of the freeze.
+    func whenRunning(_ work: @escaping () -> Void) {
+        if isFrozen {
+            heldEvents.append(work)
+        } else {
+            tracer.mayBeBusy = true
+            work()
+        }
+    }
+
+    /// A program that sleeps stays frozen for as long as nothing wakes it.
+    func setFrozen(_ isFrozen: Bool) {
+        self.isFrozen = isFrozen
+        tracer.mayBeBusy = true
+        heldEvents.takeAll().forEach(whenRunning)
+    }
+
+    func terminate() {
+        guard let mainID else { return kill() }
+
+        tracer.mayBeBusy = true
+        ChildProcess.send(SIGTERM, to: mainID)
+    }
+
+    func kill() {
+        isKilled = true
+        status = hasStarted ? status : 128 + SIGKILL
+        hasStarted = true
+        for id in processIDs {
+            ChildProcess.send(SIGKILL, to: id)
+        }
+        setFrozen(false)
+    }
+
+    func killUnlessExited() {
+        if status == nil {
+            kill()
+        }
+    }
+}
+
+/// The state that the threads of a process share.
+final class TracedProcess {
+    let id: pid_t
+    let program: TracedProgram
+    var vdso = 0
+    /// The address of the memory for the arguments of injected calls.
+    var scratch = 0
+    /// The timer of `alarm` and `setitimer`.
+    let alarm: ProgramTimer
+    var posixTimers: [Int32: ProgramTimer] = [:]
+
+    static let scratchSize = 64 << 10
+
+    init(_ id: pid_t, of program: TracedProgram) {
+        self.id = id
+        self.program = program
+        alarm = ProgramTimer(of: program) { _ in kill(id, SIGALRM) }
+        program.add(id)
+    }
+
+    convenience init(_ id: pid_t, forkedFrom parent: TracedProcess) {
+        self.init(id, of: parent.program)
+        vdso = parent.vdso
+        scratch = parent.scratch
+    }
+
+    func removePOSIXTimers() {
+        for timer in posixTimers.values {
+            timer.disarm()
+        }
+        posixTimers = [:]
+    }
+
+    func exited(with status: Int32) {
+        alarm.disarm()
+        removePOSIXTimers()
+        program.remove(id, status: status)
+    }
+}
+
+/// The pipe for a program's standard output and standard error.
+private final class OutputChannel: Channel {
+    override func received(_ bytes: [UInt8]) {
+        program.output.append(bytes)
+    }
+}
+#endif

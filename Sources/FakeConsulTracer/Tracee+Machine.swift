@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: MIT
+
+#if os(Linux) && arch(x86_64)
+import CFakeConsulTracer
+import FakeConsul
+import FakeConsulLibC
+import Scenarios
+
+/// The system calls through which a program sees its simulated machine.
+extension Tracee {
+    private static let maxHosts = 200
+    /// Every JVM reads the counters of all others.
+    private static let systemFolders = ["/proc/", "/sys/", "/dev/", "/tmp/hsperfdata_"]
+
+    func getHostName() -> SystemCall.Action {
+        .then { [self] result in
+            let name = tracer.simulation.socketNetwork.machine(of: program.launch.agent).name
+            try write(
+                bytes: name.utf8.prefix(64) + [0],
+                to: self[0] &+ (MemoryLayout<utsname>.offset(of: \.nodename) ?? 0)
+            )
+            return result
+        }
+    }
+
+    @discardableResult
+    func writeRandomBytes(_ count: Int, to address: Int) throws -> Int {
+        let bytes = program.random.bytes(min(max(0, count), 1 << 20))
+        try write(bytes: bytes, to: address)
+        return bytes.count
+    }
+
+    /// Ignores a request to hide the process's memory from the tracer.
+    func controlProcess() -> SystemCall.Action {
+        let setDumpable = 4
+        return int(0) == setDumpable && self[1] == 0 ? .result(0) : .proceed
+    }
+
+    func openFile(in folder: Int32, path address: Int, flags: Int32) throws -> SystemCall.Action {
+        guard flags & O_DIRECTORY == 0 else { return .proceed }
+
+        let path = try path(at: address)
+        guard flags & O_ACCMODE == O_RDONLY, let content = simulatedContent(of: path) else {
+            let path = absolutePath(of: path, in: folder)
+            if flags & O_ACCMODE != O_WRONLY {
+                checkSharing(of: path)
+            }
+            return flags & O_TRUNC != 0 || flags & O_CREAT != 0 && access(path, F_OK) != 0 ? modify(path) : .proceed
+        }
+
+        let closesOnExec = flags & O_CLOEXEC == 0 ? 0 : 1
+        let descriptor = try inject(SYS_memfd_create, scratch([0]), closesOnExec)
+        try inject(SYS_pwrite64, descriptor, scratch(Array(content.utf8)), content.utf8.count)
+        return .result(descriptor)
+    }
+
+    private func simulatedContent(of path: String) -> String? {
+        switch path {
+        case "/etc/resolv.conf":
+            return "nameserver 127.0.0.1\nsearch .\n"
+        case "/etc/hostname", "/proc/sys/kernel/hostname":
+            return tracer.simulation.socketNetwork.machine(of: program.launch.agent).name + "\n"
+        case "/etc/hosts":
+            let agents = ([program.launch.agent] + tracer.testbed.agents.indices.prefix(Self.maxHosts)).unique
+            let lines = agents.map(tracer.simulation.socketNetwork.machine).map { "\($0.address) \($0.name)\n" }
+            let real = (try? Files.read(path, limit: 16 << 10)) ?? Array("127.0.0.1 localhost\n".utf8)
+            return lines.joined() + String(decoding: real, as: UTF8.self)
+        case "/proc/uptime":
+            return "\((tracer.clock.time - tracer.clock.boot).inSeconds) 0.00\n"
+        default:
+            return nil
+        }
+    }
+
+    // MARK: Files
+
+    private func absolutePath(of name: String, in descriptor: Int32) -> String {
+        guard !name.hasPrefix("/") else { return name }
+
+        var target = [UInt8](repeating: 0, count: Int(PATH_MAX))
+        let count = readlink(
+            "/proc/\(id)/" + (descriptor == AT_FDCWD ? "cwd" : "fd/\(descriptor)"),
+            &target,
+            target.count
+        )
+        return String(decoding: target.prefix(max(0, count)), as: UTF8.self) + (name.isEmpty ? "" : "/" + name)
+    }
+
+    func writeFile() -> SystemCall.Action {
+        modify(absolutePath(of: "", in: int(0)))
+    }
+
+    func touchFile() throws -> SystemCall.Action {
+        let useCurrentTime = 1 << 30 - 1
+        guard try self[2] == 0 || read(Int.self, at: self[2] &+ 24) == useCurrentTime else { return .proceed }
+        return modify(absolutePath(of: self[1] == 0 ? "" : try path(at: self[1]), in: int(0)))
+    }
+
+    /// Performs a call that changes a file, and gives that the virtual time. The user's own files keep real times.
+    private func modify(_ path: String) -> SystemCall.Action {
+        guard let folder = program.launch["TMPDIR"], path.hasPrefix(folder + "/") else { return .proceed }
+
+        return .then { [clock = tracer.clock] result in
+            if result >= 0, let real = realpath(path, nil) {
+                let now = clock.read()
+                let time = timespec(tv_sec: Int(now.seconds), tv_nsec: Int(now.nanoseconds % 1_000_000_000))
+                if String(cString: real).hasPrefix(folder + "/") {
+                    utimensat(AT_FDCWD, real, [time, time], AT_SYMLINK_NOFOLLOW)
+                }
+                free(real)
+            }
+            return result
+        }
+    }
+
+    private func checkSharing(of path: String) {
+        let launch = program.launch
+        guard let files = tracer.settings.sharedFiles, launch.role != .setup, !path.hasSuffix(".pyc") else { return }
+
+        // The copies with the same port have run one after the other.
+        guard !Self.systemFolders.contains(where: path.hasPrefix),
+            let reader = launch["EXAM_PORT"],
+            files.record(path, readBy: reader)
+        else { return }
+
+        let problem =
+            "several copies of the program share the file \(path): keep it in $TMPDIR, which is each one's own"
+        launch.role == .state ? tracer.recordGap(problem) : tracer.recordNote(problem)
+    }
+}
+#endif

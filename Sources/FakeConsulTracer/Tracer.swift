@@ -1,0 +1,388 @@
+// SPDX-License-Identifier: MIT
+
+#if os(Linux) && arch(x86_64)
+import CFakeConsulTracer
+import FakeConsul
+import FakeConsulLibC
+import Scenarios
+
+/// Alternates between the programs of one run and its simulation. The clock moves only while all threads sleep.
+///
+/// It is confined to its thread, as ptrace requires.
+final class Tracer: ProgramHost {
+    /// The reason why `waitpid` has reported a thread.
+    enum Event {
+        case exit(status: Int32)
+        /// The filter has stopped a system call.
+        case call
+        /// The kernel is about to perform a call, or has performed it.
+        case callBoundary
+        case signal(Int32)
+        case newThread(isVfork: Bool)
+        case vforkDone, exec, groupStop, other
+    }
+
+    private struct ThreadGone: Error {}
+
+    let settings: TracedRun
+    let simulation: EmbeddedTestbed
+    let clock: SharedClock
+    let channels: ChannelTable
+    /// The timers that are armed.
+    var timers: [ProgramTimer] = []
+    /// True if a thread may have been woken since all were last asleep.
+    var mayBeBusy = false
+    /// The agent of each process so far.
+    private(set) var agentsByProcess: [pid_t: Int] = [:]
+    private(set) lazy var network = ProgramNetwork(self)
+
+    private var idleDetector: IdleDetector
+    private var programs: [TracedProgram] = []
+    private var programCounts: [String: Int] = [:]
+    private var threads: [Tracee] = []
+    private var threadsByID: [pid_t: Tracee] = [:]
+    private var events: [(id: pid_t, event: Event)] = []
+    /// The events of new threads that their parents have not reported yet.
+    private var earlyEvents: [pid_t: Event] = [:]
+    /// The processes that have exited, and that their parents may never reap.
+    private var zombies: [pid_t] = []
+    private var hasNewZombie = false
+    private var result = RunRemarks()
+    private var isStopped = false
+    /// The CPU time since the programs have last slept, and the real time and the CPU clocks at its last update.
+    private var busy: (time: Duration, checkedAt: Duration, clocks: Duration?)?
+    private lazy var environment = simulation.environmentForPrograms
+
+    private static let maxThreads = 4_000
+    private static let maxRemarks = 5
+    /// `__WALL` and `__WNOTHREAD`: all threads that this one traces, but not those of other runs.
+    private static let ownThreads: Int32 = 0x6000_0000
+
+    init(_ settings: TracedRun, on testbed: EmbeddedTestbed) throws(SystemError) {
+        self.settings = settings
+        simulation = testbed
+        idleDetector = try IdleDetector(processor: settings.processor)
+        clock = try SharedClock(now: testbed.now)
+        channels = try ChannelTable()
+
+        // Each thread needs two descriptors.
+        var limit = rlimit()
+        getrlimit(Int32(RLIMIT_NOFILE.rawValue), &limit)
+        limit.rlim_cur = max(limit.rlim_cur, min(limit.rlim_max, 65_536))
+        setrlimit(Int32(RLIMIT_NOFILE.rawValue), &limit)
+    }
+
+    var testbed: Testbed { simulation }
+
+    static func prepareProcess() {
+        // The first process of a container may not reap orphans.
+        let setChildSubreaper = 36
+        systemCall(SYS_prctl, setChildSubreaper, 1)
+        // Otherwise, most stops of a traced thread would wake the main thread.
+        _ = IdleDetector.blockChildSignal()
+    }
+
+    // MARK: Programs
+
+    @discardableResult
+    func start(_ launch: ProgramLaunch) -> any ProgramHandle {
+        let name = "\(launch.role) \(launch.agent)"
+        programCounts[name, default: 0] += 1
+        let random = SeededRandom(seed: testbed.seed, name: "\(name) \(programCounts[name, default: 0])")
+
+        var launch = launch
+        launch.variables += ["HOSTNAME=" + simulation.socketNetwork.machine(of: launch.agent).name]
+        let program = TracedProgram(launch, random: random, tracer: self)
+        programs.append(program)
+        if let limit = launch.limit {
+            testbed.after(limit) { [weak program] in program?.killUnlessExited() }
+        }
+
+        mayBeBusy = true
+        return program
+    }
+
+    func terminateAll(_ done: @escaping () -> Void) {
+        for program in programs {
+            program.kill()
+        }
+        done()
+    }
+
+    func stop() {
+        isStopped = true
+    }
+
+    func recordGap(_ gap: String) {
+        result.gaps = Array((result.gaps + [gap]).unique.prefix(Self.maxRemarks))
+    }
+
+    func recordNote(_ note: String) {
+        result.notes = Array((result.notes + [note]).unique.prefix(Self.maxRemarks))
+    }
+
+    /// Ends a run that can't continue.
+    func abort(_ reason: String) {
+        if !isStopped {
+            recordGap(reason)
+        }
+        stop()
+    }
+
+    // MARK: The main loop
+
+    func run() -> RunRemarks {
+        while !isStopped {
+            if mayBeBusy {
+                settle()
+            } else {
+                advance()
+            }
+        }
+
+        (network.gaps + testbed.healthCheckGaps).forEach(recordGap)
+        killAll()
+        return result
+    }
+
+    /// Runs the threads until all sleep. Then takes their output, or starts a program, which may wake them again.
+    private func settle() {
+        while !isStopped {
+            checkLimits()
+            if !events.isEmpty || fetchEvent(WNOHANG) {
+                let (id, event) = events.removeFirst()
+                handle(event, of: id)
+            } else if !idleDetector.isIdle(threads) {
+                idleDetector.wait()
+            } else if !fetchEvent(WNOHANG) {
+                break
+            }
+        }
+
+        mayBeBusy = false
+        reapOrphans()
+        channels.poll()
+        guard !mayBeBusy, !isStopped else { return }
+
+        for program in programs {
+            program.reportExit()
+        }
+        programs.removeAll(where: \.isFinished)
+
+        if !mayBeBusy, let program = programs.first(where: { !$0.hasStarted && !$0.isFrozen }) {
+            mayBeBusy = true
+            if let (id, status) = program.spawn(in: environment) {
+                add(id, to: TracedProcess(id, of: program))
+                events.append((id, Event(status)))
+            }
+        }
+    }
+
+    /// Fires one timer that is due, or else moves the clock to the next deadline or event.
+    private func advance() {
+        let thread = threads.min { $0.deadline ?? .latest < $1.deadline ?? .latest }
+        let timer = timers.min { $0.dueTime < $1.dueTime }
+        let now = testbed.now
+
+        if let thread, thread.deadline ?? .latest <= now {
+            thread.expire()
+            idleDetector.recordActivity(of: thread)
+            mayBeBusy = true
+        } else if let timer, timer.dueTime <= now {
+            timer.expire()
+            mayBeBusy = true
+        } else {
+            let next = max(
+                now,
+                min(thread?.deadline ?? .latest, timer?.dueTime ?? .latest, simulation.nextEvent ?? .latest)
+            )
+            guard next < .latest, !settings.isCancelled() else { return abort("the exam was interrupted") }
+
+            if next > now, !threads.contains(where: { $0.pending?.isPollingClock == true }) {
+                busy = nil
+            }
+            clock.advance(to: next)
+            simulation.advance(by: next - now)
+        }
+    }
+
+    /// Ends the run if it is cancelled, or if the programs never sleep. Only CPU time counts, so load has no effect.
+    private func checkLimits() {
+        let now = IdleDetector.time(of: CLOCK_MONOTONIC)
+        guard let (time, checkedAt, earlierClocks) = busy else { return busy = (.zero, now, nil) }
+        guard now - checkedAt > .milliseconds(100) else { return }
+
+        let clocks = IdleDetector.cpuTime(of: threads) + IdleDetector.time(of: CLOCK_THREAD_CPUTIME_ID)
+        busy = (time + max(.zero, clocks - (earlierClocks ?? clocks)), now, clocks)
+        if time.milliseconds / 100 != (busy?.time ?? time).milliseconds / 100 {
+            releaseClockReaders()
+        }
+
+        if settings.isCancelled() {
+            abort("the exam was interrupted")
+        } else if time > settings.maxBusyTime {
+            abort(
+                "\(idleDetector.suspect?.name ?? "the program") has used \(settings.maxBusyTime.roughText) of CPU time without sleeping, so the clock can't move: "
+                    + "let its loops sleep, or increase -baseline-duration if it starts so slowly"
+            )
+        }
+    }
+
+    /// Lets the threads continue that wait to read the clock, because another one may be spinning for them, as in Erlang.
+    private func releaseClockReaders() {
+        for thread in threads where thread.pending?.isPollingClock == true && thread.deadline != nil {
+            clock.advance(to: clock.time)
+            thread.expire()
+        }
+    }
+
+    // MARK: Events
+
+    /// Appends the next event to `events`. Returns false if there is none.
+    private func fetchEvent(_ options: Int32) -> Bool {
+        var status: Int32 = 0
+        var id: pid_t
+        repeat {
+            id = waitpid(-1, &status, Self.ownThreads | options)
+        } while id < 0 && errno == EINTR
+
+        if id > 0 {
+            events.append((id, Event(status)))
+        }
+        return id > 0
+    }
+
+    /// Waits for one thread. It collects the events of all, because the exit of a main thread comes after theirs.
+    func nextStop(of thread: Tracee) throws -> Event {
+        while !events.contains(where: { $0.id == thread.id }), fetchEvent(0) {}
+
+        guard let index = events.firstIndex(where: { $0.id == thread.id }) else { throw ThreadGone() }
+        switch events[index].event {
+        case .exit, .exec: throw ThreadGone()
+        default: return events.remove(at: index).event
+        }
+    }
+
+    private func handle(_ event: Event, of id: pid_t) {
+        guard let thread = threadsByID[id] else { return earlyEvents[id] = event }
+
+        idleDetector.recordActivity(of: thread)
+        switch event {
+        case .call:
+            thread.beginCall()
+        case .callBoundary:
+            thread.endCall()
+        case .signal(let signal):
+            thread.deliver(signal)
+        case .groupStop:
+            thread.awaitContinue()
+        case .newThread(let isVfork):
+            if let child = thread.eventThread {
+                let isSibling = systemCall(SYS_tgkill, Int(thread.process.id), Int(child)) != -ESRCH
+                add(child, to: isSibling ? thread.process : TracedProcess(child, forkedFrom: thread.process))
+            }
+            thread.awaitsChild = isVfork
+            thread.resume()
+        case .vforkDone, .other:
+            thread.awaitsChild = false
+            thread.resume()
+        case .exec:
+            if let former = thread.eventThread, former != id {
+                remove(former)
+            }
+            thread.prepareAfterExec()
+        case .exit(let status):
+            remove(id)
+            if id == thread.process.id {
+                thread.process.exited(with: status)
+                zombies.append(id)
+                hasNewZombie = true
+            }
+        }
+    }
+
+    private func add(_ id: pid_t, to process: TracedProcess) {
+        let thread = Tracee(id, of: process)
+        threads.append(thread)
+        threadsByID[id] = thread
+        agentsByProcess[process.id] = process.program.launch.agent
+        if let event = earlyEvents.removeValue(forKey: id) {
+            events.insert((id, event), at: 0)
+        }
+
+        if let error = thread.status.error {
+            abort(
+                "the tracer cannot read \(thread.status.folder) (\(error.message)): raise `ulimit -n`, or run the exam as the program's user"
+            )
+        } else if threads.count > Self.maxThreads {
+            abort("the programs have more than \(Self.maxThreads) threads: use fewer replicas, or omit -virtual-time")
+        }
+    }
+
+    private func remove(_ id: pid_t) {
+        threadsByID[id] = nil
+        threads.removeAll { $0.id == id }
+    }
+
+    // MARK: Ending
+
+    /// A zombie would make a restarted database believe that its predecessor still runs.
+    private func reapOrphans() {
+        guard hasNewZombie else { return }
+
+        hasNewZombie = false
+        zombies.removeAll { id in
+            let status = ThreadStatus(id)
+            guard status.state == "Z", status.field("TracerPid") == "0" else { return true }
+            return waitpid(id, nil, WNOHANG) == id
+        }
+    }
+
+    private func killAll() {
+        terminateAll {}
+        events += earlyEvents.map { ($0, $1) }
+        while !events.isEmpty || fetchEvent(0) {
+            let (id, event) = events.removeFirst()
+            if case .exit = event {
+                zombies.append(id)
+            } else {
+                kill(id, SIGKILL)
+            }
+        }
+
+        hasNewZombie = true
+        reapOrphans()
+        channels.closeAll()
+        for thread in threads {
+            thread.pending = nil
+        }
+        // The programs' closures keep their run alive, and with it the tracer.
+        programs = []
+        threads = []
+        threadsByID = [:]
+        timers = []
+    }
+}
+
+extension Tracer.Event {
+    /// Decodes a wait status, as ptrace(2) describes it.
+    fileprivate init(_ status: Int32) {
+        let signal = status >> 8 & 0xff
+        guard status & 0xff == 0x7f else {
+            self = .exit(status: status & 0x7f == 0 ? signal : 128 + status & 0x7f)
+            return
+        }
+
+        self =
+            switch __ptrace_eventcodes(UInt32(status >> 16)) {
+            case PTRACE_EVENT_SECCOMP: .call
+            case PTRACE_EVENT_CLONE, PTRACE_EVENT_FORK: .newThread(isVfork: false)
+            case PTRACE_EVENT_VFORK: .newThread(isVfork: true)
+            case PTRACE_EVENT_VFORK_DONE: .vforkDone
+            case PTRACE_EVENT_EXEC: .exec
+            case PTRACE_EVENT_STOP: signal == SIGTRAP ? .other : .groupStop
+            default: signal == SIGTRAP | 0x80 ? .callBoundary : .signal(signal)
+            }
+    }
+}
+#endif

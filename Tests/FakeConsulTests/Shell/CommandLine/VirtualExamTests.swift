@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulTestSupport
+import FakeConsulTracer
+import Foundation
+import Testing
+
+@testable import FakeConsul
+
+/// Examines shell scripts with `exam -virtual-time`.
+@Suite(
+    .liveOverlapping,
+    .enabled(if: TracedRun.isPermitted, "needs Linux on x86-64, with ptrace and seccomp"),
+    .enabled(if: FileManager.default.isExecutableFile(atPath: "/usr/bin/curl"), "needs curl")
+)
+struct VirtualExamTests {
+    private let folder = TemporaryDirectory()
+
+    private static let poller = "while :; do curl -sm5 localhost:8500/v1/kv/a; sleep 10; done"
+    /// It registers only once, and has no timeout.
+    private static let serviceWithTwoBugs = """
+        put() { curl -sXPUT localhost:8500/v1/agent/"$@"; }
+        until put service/register -fd '{"Name":"web","Check":{"TTL":"60s"}}'; do sleep 5; done
+        while :; do put check/pass/service:web -f || echo heartbeat failed; sleep 20; done
+        """
+
+    private func exam(
+        _ flags: String,
+        state: String? = nil,
+        _ script: String
+    ) async throws -> (status: Int32, report: JSONValue) {
+        let arguments =
+            ["exam", "-virtual-time", "-json"] + flags.split(separator: " ").map(String.init)
+            + (state.map { ["-state", $0] } ?? [])
+        let outcome = try await BuiltCommand.run(
+            arguments + ["--", "sh", "-c", script],
+            environment: ["TMPDIR": folder.path, "no_proxy": "*"],
+            in: URL(fileURLWithPath: folder.path)
+        )
+        return (outcome.status, try require(JSONValue.reading(Array(outcome.output.utf8)), outcome.errors))
+    }
+
+    private func reasons(in report: JSONValue) -> String {
+        report.list("test_cases").map { $0.text("reason") }.joined(separator: "\n")
+    }
+
+    @Test func search_reportsEachBug_withItsOutputAndACommandThatRepeatsIt() async throws {
+        let (status, report) = try await exam("-only search -seeds 20", Self.serviceWithTwoBugs)
+        expectEqual(status, 2)
+        expectEqual(report.list("findings").map { $0.text("rule") }, ["no timeout", "registers once"])
+
+        let finding = try require(report.list("findings").last)
+        expect(finding.compact, contains: "prints: heartbeat failed")
+
+        let path = Files.directory(of: BuiltCommand.path) + ":/usr/bin:/bin"
+        let again = try await TestProcess(
+            ["/bin/sh", "-c", finding.text("command")],
+            environment: ["PATH": path, "no_proxy": "*"]
+        ).wait()
+        expect(again.output, contains: "FAIL: registers once (search)")
+        expect(again.output, contains: "1 test case")
+    }
+
+    @Test(arguments: [("echo leader=true", 2), ("[ $EXAM_REPLICA = 1 ] && echo leader=true || echo leader=false", 0)])
+    func search_allowsOneLeader(state: String, status: Int) async throws {
+        let result = try await exam("-only search -seeds 3 -replicas 2", state: state, Self.poller)
+        expectEqual(Int(result.status), status, reasons(in: result.report))
+        expectEqual(result.report.list("findings").map { $0.text("rule") }, status == 0 ? [] : ["two leaders"])
+    }
+
+    @Test func restartedReplica_thatClaimsTheLeadership_isCounted() async throws {
+        let script = """
+            [ $EXAM_REPLICA = 1 ] || [ -e $TMPDIR/s ] && role=leader; echo ${role:-standby} > $TMPDIR/s; \(Self.poller)
+            """
+        let schedule = #"{"seed":1,"faults":[{"at":"5s","kind":"crash","selector":"replica-2","for":"5s"}]}"#
+        let outcome = try await BuiltCommand.run(
+            ["exam", "-virtual-time", "-json", "-replicas", "2", "-state", "cat $TMPDIR/s", "--", "sh", "-c", script],
+            environment: ["FAKE_CONSUL_SCHEDULE": schedule, "no_proxy": "*"]
+        )
+        expect(outcome.output, contains: "replica-2 ever since its restart")
+    }
+
+    @Test func replicaThatFinishesEarly_isNamed() async throws {
+        let (_, report) = try await exam("-only search -seeds 2 -replicas 2", "[ $EXAM_REPLICA = 1 ] || " + Self.poller)
+        expect(report.compact, contains: "replica-1 had finished before the first fault")
+    }
+
+    @Test(.enabled(if: (try? OpenSSL.shared.get()) != nil, "needs OpenSSL"))
+    func productionSettings_work() async throws {
+        let script = """
+            while curl -fsS --cacert $CONSUL_CACERT -H "X-Consul-Token: $CONSUL_HTTP_TOKEN" https://localhost:8501/v1/acl/tokens \
+            && curl -fsS consul.service.consul:8500/v1/status/leader; do sleep 10; done; exit 1
+            """
+        let acl =
+            #"{"acl":{"enabled":true,"default_policy":"deny","tokens":{"initial_management":"secret","dns":"secret"}}}"#
+        folder.write(Array(acl.utf8), to: "acl.json")
+        let (status, report) = try await exam("-only baseline -config-file acl.json", script)
+        expectEqual(status, 0, reasons(in: report))
+    }
+
+    @Test(arguments: ["unknown-service", "search"])
+    func outsideServer_turnsAFailureIntoAnInconclusiveResult(testCase: String) async throws {
+        let (status, report) = try await exam("-only \(testCase)", "curl -s 192.0.2.1:5432; " + Self.serviceWithTwoBugs)
+        expectEqual(status, 3)
+        expect(reasons(in: report), contains: "192.0.2.1:5432, which is outside the simulation")
+    }
+
+    @Test func failure_isInconclusive_unlessItRepeats() async throws {
+        let script =
+            "mkdir once && while :; do curl -fsm5 localhost:8500/v1/catalog/nodes || exit 1; sleep 5; done; "
+            + Self.poller
+        let (status, report) = try await exam("-only rpc-limit", script)
+        expectEqual(status, 3)
+        expect(reasons(in: report), contains: "did not repeat")
+    }
+
+    @Test(arguments: [("state", 3), ("$TMPDIR/state", 0)])
+    func stateFile_mustNotBeShared(file: String, status: Int) async throws {
+        let result = try await exam(
+            "-only search -seeds 3 -replicas 2",
+            state: "cat \(file)",
+            "echo up > \(file); " + Self.poller
+        )
+        expectEqual(Int(result.status), status, reasons(in: result.report))
+    }
+
+    @Test func temporaryFolders_areRemoved_withoutTheTargetsOfTheirLinks() async throws {
+        folder.write([1], to: "own")
+        _ = try await exam("-only baseline", "mkdir $TMPDIR/a && ln -s $PWD $TMPDIR/a/link && " + Self.poller)
+        expectEqual(try FileManager.default.contentsOfDirectory(atPath: folder.path), ["own"])
+    }
+
+    @Test func noProcessSurvives_whenTheExamIsKilled() async throws {
+        // The reader ends when the last process that has the pipe is gone.
+        let script = """
+            mkfifo pipe; cat pipe &
+            "$0" exam -virtual-time -- sh -c 'exec > pipe; setsid tail -f /dev/null & sleep 1; echo started; kill -9 $PPID; wait'
+            wait
+            """
+        let outcome = try await TestProcess(
+            ["/bin/sh", "-c", script, BuiltCommand.path],
+            environment: ["TMPDIR": folder.path],
+            in: URL(fileURLWithPath: folder.path)
+        ).wait()
+        expectEqual(outcome.output, "started\n")
+    }
+
+    @Test(arguments: [
+        ("-replicas 2", "requires -virtual-time"), ("-only search", "requires -virtual-time"),
+        ("-virtual-time -replicas 0", "must be from 1 to 10"),
+    ])
+    func invalidFlags_areRejected(flags: String, message: String) async throws {
+        let outcome = try await BuiltCommand.run("exam \(flags) -- true".split(separator: " ").map(String.init))
+        expectEqual(outcome.status, 1)
+        expect(outcome.errors, contains: message)
+    }
+}

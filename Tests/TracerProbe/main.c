@@ -1,0 +1,772 @@
+// SPDX-License-Identifier: MIT
+
+// The program that TracerTests runs in virtual time. It performs the probe in its argument, and prints "ok" or the
+// check that has failed. A probe with the name of a system call makes that call directly.
+
+#if defined(__linux__) && defined(__x86_64__)
+#define _GNU_SOURCE
+#include <arpa/inet.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/futex.h>
+#include <mqueue.h>
+#include <net/if.h>
+#include <netdb.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <pthread.h>
+#include <sched.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/ioctl.h>
+#include <sys/prctl.h>
+#include <sys/sem.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/sysinfo.h>
+#include <sys/time.h>
+#include <sys/timerfd.h>
+#include <sys/un.h>
+#include <sys/utsname.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+static const char *parameter;
+
+static struct {
+    const char *name;
+    void (*run)(void);
+} probes[128];
+static int probe_count;
+
+#define PROBE(id) \
+    static void probe_##id(void); \
+    __attribute__((constructor)) static void register_##id(void) { \
+        probes[probe_count].name = #id; \
+        probes[probe_count++].run = probe_##id; \
+    } \
+    static void probe_##id(void)
+
+#define CHECK(condition) ((condition) ? (void)0 : fail(__LINE__, #condition))
+#define FAILS(call, error) ((call) == -1 && errno == (error))
+/// Checks a condition, and the whole seconds that it takes, to 50 ms.
+#define TAKES(seconds, condition) \
+    do { \
+        long start = milliseconds(); \
+        CHECK(condition); \
+        CHECK(labs(milliseconds() - start - (seconds) * 1000) < 50); \
+    } while (0)
+
+#define CALL(name, ...) syscall(SYS_##name, __VA_ARGS__)
+#define SECONDS(count) (&(struct timespec){count})
+#define ADDRESS(address) (struct sockaddr *)&(address), sizeof(address)
+
+static void fail(int line, const char *condition) {
+    printf("line %d: %s (%s)\n", line, condition, strerror(errno));
+    exit(1);
+}
+
+static long milliseconds(void) {
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+static struct timespec *after(int seconds, clockid_t clock) {
+    static struct timespec time;
+    clock_gettime(clock, &time);
+    time.tv_sec += seconds;
+    return &time;
+}
+
+static volatile int signal_count;
+
+static void count_signal(int number) { signal_count++; }
+
+static void handle(int number, int flags) {
+    sigaction(number, &(struct sigaction){.sa_handler = count_signal, .sa_flags = flags}, NULL);
+}
+
+static int word;
+static char text[4096];
+
+// MARK: Waits
+
+PROBE(poll) { TAKES(90, CALL(poll, NULL, 0, 90000) == 0); }
+PROBE(ppoll) { TAKES(90, CALL(ppoll, NULL, 0, SECONDS(90), NULL, 8) == 0); }
+PROBE(pselect6) { TAKES(90, CALL(pselect6, 0, NULL, NULL, NULL, SECONDS(90), NULL) == 0); }
+PROBE(epoll_wait) { TAKES(90, CALL(epoll_wait, epoll_create(1), text, 1, 90000) == 0); }
+PROBE(epoll_pwait) { TAKES(90, CALL(epoll_pwait, epoll_create(1), text, 1, 90000, NULL, 8L) == 0); }
+
+PROBE(epoll_pwait2) {
+    if (!FAILS(syscall(441, -1, NULL, 0, NULL, NULL, 8L), ENOSYS)) {
+        TAKES(90, syscall(441, epoll_create(1), text, 1, SECONDS(90), NULL, 8L) == 0);
+    }
+}
+
+PROBE(select) {
+    fd_set set = {0};
+    int idle = epoll_create(1);
+    struct timeval timeout = {90};
+    FD_SET(idle, &set);
+    TAKES(90, CALL(select, idle + 1, &set, NULL, NULL, &timeout) == 0);
+    CHECK(!FD_ISSET(idle, &set) && timeout.tv_sec == 0);
+}
+
+PROBE(nanosleep) {
+    struct timespec rest;
+    handle(SIGALRM, SA_RESTART);
+    alarm(30);
+    TAKES(30, FAILS(CALL(nanosleep, &(struct timespec){90, 500000000}, &rest), EINTR));
+    CHECK(rest.tv_sec == 60);
+    TAKES(10, CALL(nanosleep, SECONDS(10), NULL) == 0);
+    CHECK(FAILS(CALL(nanosleep, SECONDS(-1), NULL), EINVAL) && FAILS(CALL(nanosleep, 8L, NULL), EFAULT));
+}
+
+PROBE(clock_nanosleep) {
+    TAKES(90, CALL(clock_nanosleep, CLOCK_MONOTONIC, 0, SECONDS(90), NULL) == 0);
+    TAKES(90, CALL(clock_nanosleep, CLOCK_REALTIME, TIMER_ABSTIME, after(90, CLOCK_REALTIME), NULL) == 0);
+    handle(SIGALRM, 0);
+    alarm(5);
+    TAKES(5, FAILS(CALL(clock_nanosleep, CLOCK_MONOTONIC, 0, SECONDS(__LONG_MAX__), NULL), EINTR));
+}
+
+PROBE(futex) {
+    TAKES(90, FAILS(CALL(futex, &word, FUTEX_WAIT_PRIVATE, 0, SECONDS(90)), ETIMEDOUT));
+    TAKES(90, FAILS(CALL(futex, &word, FUTEX_WAIT_BITSET, 0, after(90, CLOCK_MONOTONIC), NULL, -1), ETIMEDOUT));
+    if ((word = fork()) == 0) {
+        pause();
+    }
+    TAKES(90, FAILS(CALL(futex, &word, FUTEX_LOCK_PI, 0, after(90, CLOCK_REALTIME)), ETIMEDOUT));
+}
+
+PROBE(futex_waitv) {
+    long waiter[] = {0, (long)&word, 2};
+    if (!FAILS(syscall(449, NULL, 0, 0, NULL, 0), ENOSYS)) {
+        TAKES(90, FAILS(syscall(449, waiter, 1, 0, after(90, CLOCK_MONOTONIC), CLOCK_MONOTONIC), ETIMEDOUT));
+    }
+}
+
+PROBE(semtimedop) {
+    int set = semget(IPC_PRIVATE, 1, 0600);
+    TAKES(90, FAILS(CALL(semtimedop, set, &(struct sembuf){0, -1}, 1, SECONDS(90)), EAGAIN));
+    semctl(set, 0, IPC_RMID);
+}
+
+PROBE(rt_sigtimedwait) { TAKES(90, FAILS(CALL(rt_sigtimedwait, &(sigset_t){0}, NULL, SECONDS(90), 8), EAGAIN)); }
+
+static int message_queue(void) {
+    sprintf(text, "tracer-probe-%d", getpid());
+    int queue = CALL(mq_open, text, O_RDWR | O_CREAT, 0600, &(struct mq_attr){.mq_maxmsg = 1, .mq_msgsize = 1});
+    CALL(mq_unlink, text);
+    return queue;
+}
+
+PROBE(mq_timedreceive) {
+    TAKES(90, FAILS(CALL(mq_timedreceive, message_queue(), text, 1, NULL, after(90, CLOCK_REALTIME)), ETIMEDOUT));
+}
+
+PROBE(mq_timedsend) {
+    int queue = message_queue();
+    CHECK(CALL(mq_timedsend, queue, text, 1, 0, NULL) == 0);
+    TAKES(90, FAILS(CALL(mq_timedsend, queue, text, 1, 0, after(90, CLOCK_REALTIME)), ETIMEDOUT));
+}
+
+PROBE(ignored_signal) {
+    signal(SIGALRM, SIG_IGN);
+    setitimer(ITIMER_REAL, &(struct itimerval){{7}, {7}}, NULL);
+    TAKES(90, sleep(90) == 0);
+    TAKES(90, CALL(epoll_wait, epoll_create(1), text, 1, 90000) == 0);
+}
+
+PROBE(stop_and_continue) {
+    int child = fork();
+    if (child == 0) {
+        _exit(sleep(10));
+    }
+    sleep(1);
+    kill(child, SIGSTOP);
+    sleep(90);
+    CHECK(waitpid(child, NULL, WNOHANG) == 0);
+    kill(child, SIGCONT);
+    TAKES(0, waitpid(child, NULL, 0) == child);
+}
+
+// MARK: Clocks
+
+static const long start_of_run = 1767603600;
+
+PROBE(time) { CHECK(CALL(time, NULL) == start_of_run && time(NULL) == start_of_run); }
+
+PROBE(clock_gettime) {
+    struct timespec now;
+    CHECK(CALL(clock_gettime, CLOCK_REALTIME, &now) == 0 && now.tv_sec == start_of_run);
+    CHECK(after(0, CLOCK_REALTIME_COARSE)->tv_sec == start_of_run);
+    CHECK(CALL(clock_gettime, CLOCK_BOOTTIME, &now) == 0 && now.tv_sec == milliseconds() / 1000);
+    CHECK(after(0, CLOCK_THREAD_CPUTIME_ID)->tv_sec < 1000);
+}
+
+PROBE(gettimeofday) {
+    struct timeval raw, fast;
+    usleep(250000);
+    CHECK(CALL(gettimeofday, &raw, NULL) == 0 && raw.tv_sec == start_of_run && raw.tv_usec / 10000 == 25);
+    CHECK(gettimeofday(&fast, NULL) == 0 && fast.tv_sec == start_of_run && fast.tv_usec / 10000 == 25);
+}
+
+PROBE(times) {
+    long before = CALL(times, NULL);
+    sleep(90);
+    CHECK((CALL(times, NULL) - before) / 100 == 90);
+}
+
+PROBE(sysinfo) {
+    struct sysinfo info;
+    CHECK(sysinfo(&info) == 0 && info.uptime == milliseconds() / 1000);
+}
+
+static int poll_clock_until_signal(void) {
+    while (!signal_count) {
+        milliseconds();
+    }
+    return 1;
+}
+
+PROBE(polling_the_clock) {
+    handle(SIGALRM, 0);
+    alarm(1);
+    TAKES(1, poll_clock_until_signal());
+}
+
+static void *calibrate(void *unused) {
+    for (long start = milliseconds(); milliseconds() - start < 30;) {}
+    signal_count++;
+    return NULL;
+}
+
+PROBE(spinning_for_a_clock_reader) {
+    CHECK(pthread_create(&(pthread_t){0}, NULL, calibrate, NULL) == 0);
+    while (!signal_count) {}
+}
+
+// MARK: Timers
+
+PROBE(alarm) {
+    handle(SIGALRM, 0);
+    CHECK(CALL(alarm, 50) == 0 && CALL(alarm, 90) == 50);
+    TAKES(90, FAILS(pause(), EINTR));
+}
+
+PROBE(setitimer) {
+    handle(SIGALRM, 0);
+    CHECK(CALL(setitimer, ITIMER_REAL, &(struct itimerval){{20}, {90}}, NULL) == 0);
+    TAKES(90, FAILS(pause(), EINTR));
+    TAKES(20, FAILS(pause(), EINTR));
+}
+
+PROBE(getitimer) {
+    struct itimerval value;
+    alarm(90);
+    sleep(30);
+    CHECK(CALL(getitimer, ITIMER_REAL, &value) == 0 && value.it_value.tv_sec == 60);
+}
+
+static int posix_timer(int seconds) {
+    int timer;
+    handle(SIGALRM, 0);
+    CHECK(CALL(timer_create, CLOCK_MONOTONIC, NULL, &timer) == 0);
+    CHECK(CALL(timer_settime, timer, 0, &(struct itimerspec){{0}, {seconds}}, NULL) == 0);
+    return timer;
+}
+
+PROBE(timer_create) {
+    int timer;
+    siginfo_t info;
+    sigset_t set = {0};
+    sigaddset(&set, SIGUSR1);
+    sigprocmask(SIG_BLOCK, &set, NULL);
+    struct sigevent event = {{.sival_int = 7}, SIGUSR1, SIGEV_THREAD_ID, ._sigev_un._tid = getpid()};
+    CHECK(CALL(timer_create, CLOCK_REALTIME, &event, &timer) == 0);
+    CHECK(CALL(timer_settime, timer, TIMER_ABSTIME, &(struct itimerspec){{0}, *after(90, CLOCK_REALTIME)}, NULL) == 0);
+    TAKES(90, sigwaitinfo(&set, &info) == SIGUSR1);
+    CHECK(info.si_code == SI_TIMER && info.si_int == 7);
+}
+
+PROBE(timer_settime) {
+    posix_timer(90);
+    TAKES(90, FAILS(pause(), EINTR));
+}
+
+PROBE(timer_gettime) {
+    struct itimerspec value;
+    int timer = posix_timer(90);
+    sleep(30);
+    CHECK(CALL(timer_gettime, timer, &value) == 0 && value.it_value.tv_sec == 60);
+}
+
+PROBE(timer_delete) {
+    CHECK(CALL(timer_delete, posix_timer(30)) == 0);
+    TAKES(90, sleep(90) == 0);
+}
+
+static int timer_descriptor(int seconds, int interval) {
+    int timer = CALL(timerfd_create, CLOCK_MONOTONIC, TFD_CLOEXEC);
+    CHECK(CALL(timerfd_settime, timer, 0, &(struct itimerspec){{interval}, {seconds}}, NULL) == 0);
+    return timer;
+}
+
+PROBE(timerfd_create) {
+    long count;
+    int timer = timer_descriptor(90, 10);
+    TAKES(90, read(timer, &count, 8) == 8 && count == 1);
+    sleep(35);
+    TAKES(0, read(dup(timer), &count, 8) == 8 && count == 3);
+}
+
+PROBE(timerfd_settime) {
+    int timer = timer_descriptor(1, 0);
+    sleep(2);
+    CHECK(timerfd_settime(timer, TFD_TIMER_ABSTIME, &(struct itimerspec){{0}, *after(90, CLOCK_MONOTONIC)}, NULL) == 0);
+    TAKES(90, poll(&(struct pollfd){timer, POLLIN}, 1, -1) == 1);
+}
+
+PROBE(timerfd_gettime) {
+    struct itimerspec value;
+    int timer = timer_descriptor(90, 0);
+    sleep(30);
+    CHECK(CALL(timerfd_gettime, timer, &value) == 0 && value.it_value.tv_sec == 60);
+}
+
+// MARK: Sockets
+
+static int client, server;
+static struct sockaddr_in name;
+static socklen_t length = sizeof name;
+
+static struct sockaddr_in local(int port) {
+    return (struct sockaddr_in){AF_INET, htons(port), {htonl(INADDR_LOOPBACK)}};
+}
+
+static int bound(int type, int port) {
+    struct sockaddr_in address = local(port);
+    int descriptor = socket(AF_INET, type, 0);
+    return bind(descriptor, ADDRESS(address)) == 0 ? descriptor : -1;
+}
+
+static int connected(int type, int port) {
+    struct sockaddr_in address = local(port);
+    int descriptor = socket(AF_INET, type, 0);
+    return connect(descriptor, ADDRESS(address)) == 0 ? descriptor : -1;
+}
+
+static int listening(void) {
+    int descriptor = bound(SOCK_STREAM, 80);
+    CHECK(listen(descriptor, 1) == 0);
+    return descriptor;
+}
+
+static int get(int descriptor, int option) {
+    int value = -1;
+    getsockopt(descriptor, SOL_SOCKET, option, &value, &(socklen_t){sizeof value});
+    return value;
+}
+
+static void set_timeout(int descriptor, int option, int seconds) {
+    CHECK(setsockopt(descriptor, SOL_SOCKET, option, &(struct timeval){seconds}, sizeof(struct timeval)) == 0);
+}
+
+static void open_tcp(void) {
+    int listener = listening();
+    client = connected(SOCK_STREAM, 80);
+    server = accept(listener, NULL, NULL);
+    set_timeout(client, SO_RCVTIMEO, 90);
+}
+
+static void open_udp(void) {
+    server = bound(SOCK_DGRAM, 80);
+    client = connected(SOCK_DGRAM, 80);
+}
+
+PROBE(socket) {
+    CHECK(fcntl(socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0), F_GETFD) == FD_CLOEXEC);
+    CHECK(FAILS(socket(AF_PACKET, SOCK_RAW, 0), EAFNOSUPPORT));
+}
+
+PROBE(bind) {
+    int first = listening();
+    CHECK(FAILS(bound(SOCK_STREAM, 80), EADDRINUSE));
+    close(first);
+    listening();
+}
+
+PROBE(listen) {
+    int listener = bound(SOCK_STREAM, 80);
+    CHECK(FAILS(connected(SOCK_STREAM, 80), ECONNREFUSED));
+    CHECK(listen(listener, 1) == 0 && connected(SOCK_STREAM, 80) >= 0);
+}
+
+PROBE(connect) {
+    close(listening());
+    int ports[] = {8500, 80}, errors[] = {0, ECONNREFUSED};
+    for (int index = 0; index < 2; index++) {
+        struct sockaddr_in address = local(ports[index]);
+        struct pollfd entry = {socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0), POLLOUT};
+        CHECK(FAILS(connect(entry.fd, ADDRESS(address)), EINPROGRESS));
+        CHECK(poll(&entry, 1, 0) == 1 && !(entry.revents & POLLERR) == !errors[index]);
+        CHECK(get(entry.fd, SO_ERROR) == errors[index]);
+    }
+}
+
+PROBE(accept) {
+    int listener = listening();
+    set_timeout(listener, SO_RCVTIMEO, 90);
+    TAKES(90, FAILS(CALL(accept, listener, NULL, NULL), EAGAIN));
+    connected(SOCK_STREAM, 80);
+    CHECK(CALL(accept, listener, &name, &length) >= 0 && name.sin_addr.s_addr == htonl(INADDR_LOOPBACK));
+}
+
+PROBE(accept4) {
+    int listener = listening();
+    connected(SOCK_STREAM, 80);
+    CHECK(FAILS(read(CALL(accept4, listener, NULL, NULL, SOCK_NONBLOCK), text, 1), EAGAIN));
+}
+
+PROBE(getsockname) { CHECK(CALL(getsockname, listening(), &name, &length) == 0 && name.sin_port == htons(80)); }
+
+PROBE(getpeername) {
+    CHECK(CALL(getpeername, connected(SOCK_STREAM, 8500), &name, &length) == 0 && name.sin_port == htons(8500));
+    CHECK(FAILS(CALL(getpeername, listening(), &name, &length), ENOTCONN));
+}
+
+PROBE(setsockopt) {
+    int pair[2];
+    socketpair(AF_UNIX, SOCK_STREAM, 0, pair);
+    set_timeout(pair[0], SO_RCVTIMEO, 90);
+    TAKES(90, FAILS(read(pair[0], text, 1), EAGAIN));
+    CHECK(setsockopt(listening(), IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int)) == 0);
+}
+
+PROBE(getsockopt) {
+    struct timeval timeout;
+    open_tcp();
+    CHECK(get(client, SO_DOMAIN) == AF_INET && get(bound(SOCK_DGRAM, 0), SO_TYPE) == SOCK_DGRAM);
+    CHECK(getsockopt(client, SOL_SOCKET, SO_RCVTIMEO, &timeout, &length) == 0 && timeout.tv_sec == 90);
+}
+
+PROBE(ioctl) { CHECK(ioctl(bound(SOCK_DGRAM, 0), SIOCGIFNETMASK, &(struct ifreq){.ifr_name = "lo"}) == 0); }
+
+// MARK: Input and output
+
+static struct iovec parts[] = {{text, 2}, {text + 2, 3}};
+static struct mmsghdr messages[] = {{{&name, sizeof name, parts, 2}}, {{&name, sizeof name, parts, 1}}};
+
+PROBE(read) {
+    open_tcp();
+    TAKES(90, FAILS(read(client, text, 1), EAGAIN));
+    write(client, "unread", 6);
+    sleep(1);
+    close(server);
+    CHECK(FAILS(read(client, text, 1), ECONNRESET) && read(client, text, 1) == 0);
+}
+
+PROBE(readv) {
+    open_tcp();
+    TAKES(90, FAILS(CALL(readv, client, parts, 2), EAGAIN));
+}
+
+PROBE(splice) {
+    int ends[2];
+    pipe(ends);
+    open_tcp();
+    TAKES(90, FAILS(splice(client, NULL, ends[1], NULL, 1, 0), EAGAIN));
+}
+
+PROBE(recvfrom) {
+    open_udp();
+    write(client, "hello", 5);
+    CHECK(CALL(recvfrom, server, text, 9, MSG_PEEK, &name, &length) == 5 && name.sin_family == AF_INET);
+    CHECK(CALL(recvfrom, server, text, 9, 0, &name, &length) == 5 && length == sizeof name);
+    close(server);
+    write(client, "hello", 5);
+    CHECK(FAILS(recv(client, text, 9, 0), ECONNREFUSED));
+}
+
+PROBE(recvmsg) {
+    open_udp();
+    write(client, "hello", 5);
+    CHECK(CALL(recvmsg, server, messages, 0) == 5 && name.sin_family == AF_INET);
+}
+
+PROBE(recvmmsg) {
+    open_udp();
+    write(client, "hello", 5);
+    CHECK(recvmmsg(server, messages, 2, MSG_WAITFORONE, NULL) == 1 && messages[0].msg_len == 5);
+    CHECK(name.sin_family == AF_INET);
+}
+
+static int fill(int descriptor) {
+    while (write(descriptor, text, sizeof text) > 0) {}
+    return -1;
+}
+
+PROBE(write) {
+    open_tcp();
+    set_timeout(client, SO_SNDTIMEO, 90);
+    fill(client);
+    TAKES(90, FAILS(fill(client), EAGAIN));
+}
+
+PROBE(sendfile) {
+    probe_write();
+    TAKES(90, FAILS(CALL(sendfile, client, open("/proc/self/exe", O_RDONLY), NULL, 100), EAGAIN));
+}
+
+PROBE(writev) {
+    open_udp();
+    CHECK(CALL(writev, client, parts, 2) == 5 && read(server, text, 9) == 5);
+}
+
+PROBE(sendto) {
+    open_udp();
+    name = local(80);
+    CHECK(sendto(socket(AF_INET, SOCK_DGRAM, 0), "hi", 2, 0, ADDRESS(name)) == 2 && read(server, text, 9) == 2);
+}
+
+PROBE(sendmsg) {
+    open_udp();
+    name = local(80);
+    CHECK(CALL(sendmsg, client, messages, 0) == 5 && read(server, text, 9) == 5);
+}
+
+PROBE(sendmmsg) {
+    open_udp();
+    name = local(80);
+    CHECK(sendmmsg(client, messages, 2, 0) == 2 && messages[1].msg_len == 2);
+    CHECK(read(server, text, 9) + read(server, text, 9) == 7);
+}
+
+PROBE(half_close) {
+    const char *request = "GET /v1/status/leader HTTP/1.0\r\n\r\n";
+    client = connected(SOCK_STREAM, 8500);
+    write(client, request, strlen(request));
+    shutdown(client, SHUT_WR);
+    CHECK(recv(client, text, sizeof text - 1, MSG_WAITALL) > 0 && strstr(text, "200 OK"));
+}
+
+PROBE(busy_wait) {
+    open_tcp();
+    handle(SIGALRM, 0);
+    alarm(5);
+    while (signal_count < 1 && poll(&(struct pollfd){client, POLLIN}, 1, 0) <= 0) {}
+    alarm(5);
+    while (signal_count < 2 && FAILS(recv(client, text, 1, MSG_DONTWAIT), EAGAIN)) {}
+    CHECK(signal_count == 2);
+}
+
+PROBE(large_transfer) {
+    long total = 0, count;
+    open_tcp();
+    if (fork() == 0) {
+        _exit(write(server, calloc(1, 10 << 20), 10 << 20) < 0);
+    }
+    close(server);
+    sleep(1);
+    while ((count = read(client, text, sizeof text)) > 0) {
+        total += count;
+    }
+    CHECK(count == 0 && total == 10 << 20);
+}
+
+/// The machine at the address in the parameter loses its network after ten seconds.
+PROBE(network_timeouts) {
+    name = (struct sockaddr_in){AF_INET, htons(8500), {inet_addr(parameter)}};
+    client = socket(AF_INET, SOCK_STREAM, 0);
+    setsockopt(client, SOL_SOCKET, SO_KEEPALIVE, &(int){1}, sizeof(int));
+    for (int option = TCP_KEEPIDLE; option <= TCP_KEEPCNT; option++) {
+        setsockopt(client, IPPROTO_TCP, option, &(int){option == TCP_KEEPCNT ? 2 : 15}, sizeof(int));
+    }
+    CHECK(connect(client, ADDRESS(name)) == 0);
+    TAKES(45, FAILS(read(client, text, 1), ETIMEDOUT));
+
+    struct pollfd entry = {socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0), POLLOUT};
+    CHECK(FAILS(connect(entry.fd, ADDRESS(name)), EINPROGRESS) && FAILS(connect(entry.fd, ADDRESS(name)), EALREADY));
+    TAKES(60, poll(&entry, 1, 60000) == 0);
+    CHECK(poll(&entry, 1, -1) == 1 && get(entry.fd, SO_ERROR) == ETIMEDOUT);
+
+    client = socket(AF_INET, SOCK_STREAM, 0);
+    set_timeout(client, SO_SNDTIMEO, 5);
+    TAKES(5, FAILS(connect(client, ADDRESS(name)), EINPROGRESS));
+
+    handle(SIGALRM, 0);
+    alarm(5);
+    TAKES(5, FAILS(connect(socket(AF_INET, SOCK_STREAM, 0), ADDRESS(name)), EINTR));
+
+    handle(SIGALRM, SA_RESTART);
+    alarm(5);
+    CHECK(FAILS(connect(socket(AF_INET, SOCK_STREAM, 0), ADDRESS(name)), ETIMEDOUT));
+}
+
+PROBE(look_up) { CHECK(getaddrinfo(parameter, NULL, NULL, &(struct addrinfo *){0}) == 0); }
+PROBE(refused) { CHECK(FAILS(connected(SOCK_STREAM, atoi(parameter)), ECONNREFUSED)); }
+
+PROBE(refused_unix) {
+    struct sockaddr_un address = {AF_UNIX};
+    strncpy(address.sun_path, parameter, sizeof address.sun_path - 1);
+    CHECK(FAILS(connect(socket(AF_UNIX, SOCK_STREAM, 0), ADDRESS(address)), ECONNREFUSED));
+}
+
+// MARK: The machine
+
+PROBE(open) { CHECK(read(CALL(open, "/etc/resolv.conf", O_RDONLY), text, 99) > 0 && strstr(text, "127.0.0.1\n")); }
+PROBE(openat) { CHECK(read(CALL(openat, AT_FDCWD, "/etc/hosts", O_RDONLY), text, 99) > 0 && strstr(text, "127.0.255.")); }
+
+static long age(int file) {
+    struct stat status;
+    return fstat(file, &status) == 0 ? time(NULL) - status.st_mtime : -1;
+}
+
+static int old_file(void) {
+    int file = open("heartbeat", O_WRONLY | O_CREAT, 0600);
+    CHECK(sleep(90) == 0 && age(file) == 90);
+    return file;
+}
+
+PROBE(pwrite64) {
+    int file = old_file();
+    CHECK(pwrite(file, "x", 1, 0) == 1 && age(file) == 0 && write(file, "x", 1) == 1 && age(file) == 0);
+}
+
+PROBE(utimensat) {
+    int file = old_file();
+    CHECK(utimensat(AT_FDCWD, "heartbeat", NULL, 0) == 0 && age(file) == 0);
+}
+
+PROBE(uname) {
+    struct utsname names;
+    CHECK(uname(&names) == 0 && strcmp(names.nodename, getenv("HOSTNAME")) == 0);
+}
+
+PROBE(getrandom) {
+    long numbers[2];
+    CHECK(CALL(getrandom, numbers, 8, 0) == 8 && read(open("/dev/urandom", O_RDONLY), numbers + 1, 8) == 8);
+    CHECK(numbers[0] != numbers[1]);
+    if (parameter) {
+        printf("%ld %ld\n", numbers[0], numbers[1]);
+    }
+}
+
+PROBE(prctl) { CHECK(prctl(PR_SET_DUMPABLE, 0L) == 0 && prctl(PR_GET_DUMPABLE) == 1); }
+
+PROBE(sched_setaffinity) {
+    cpu_set_t set;
+    memset(&set, 0xff, sizeof set);
+    CHECK(sched_setaffinity(0, sizeof set, &set) == 0);
+    CHECK(sched_getaffinity(0, sizeof set, &set) == 0 && CPU_COUNT(&set) == 1);
+}
+
+PROBE(sched_yield) { TAKES(0, sched_yield() == 0); }
+PROBE(io_uring_setup) { CHECK(FAILS(syscall(425, 1, text), ENOSYS)); }
+
+// Their arguments are invalid, so they would have no effect without the tracer either.
+PROBE(io_setup) { CHECK(FAILS(CALL(io_setup, 0, NULL), ENOSYS)); }
+PROBE(futex_wait) { CHECK(FAILS(syscall(455, NULL, 0L, 0L, -1), ENOSYS)); }
+PROBE(clock_settime) { CHECK(FAILS(CALL(clock_settime, CLOCK_MONOTONIC, NULL), ENOSYS)); }
+PROBE(settimeofday) { CHECK(FAILS(CALL(settimeofday, 8L, NULL), ENOSYS)); }
+PROBE(ptrace) { CHECK(FAILS(CALL(ptrace, -1L, 0L), ENOSYS)); }
+PROBE(setns) { CHECK(FAILS(CALL(setns, -1, 0), ENOSYS)); }
+
+// MARK: Idle detection
+
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+static pthread_cond_t turn_changed = PTHREAD_COND_INITIALIZER;
+static long turn;
+enum { worker_count = 7 };
+
+static void work(long kind) {
+    int child, file;
+    switch (kind) {
+    case 0:
+        for (volatile long count = 0; count < 20000; count++) {}
+        break;
+    case 1:
+        if ((child = fork()) == 0) {
+            _exit(0);
+        }
+        CHECK(waitpid(child, NULL, 0) == child);
+        break;
+    case 2:
+        CHECK(write(server, "x", 1) == 1 && read(client, text, 1) == 1);
+        break;
+    case 3:
+        file = open(parameter, O_WRONLY | O_CREAT, 0600);
+        CHECK(write(file, text, sizeof text) > 0 && fsync(file) == 0 && close(file) == 0);
+        break;
+    case 4:
+        CHECK(system("true") == 0);
+        break;
+    }
+}
+
+static void *take_turns(void *number) {
+    pthread_mutex_lock(&mutex);
+    for (int round = 0; round < 150; round++) {
+        while (turn % worker_count != (long)number) {
+            pthread_cond_wait(&turn_changed, &mutex);
+        }
+        work(turn++ % 12);
+        pthread_cond_broadcast(&turn_changed);
+    }
+    pthread_mutex_unlock(&mutex);
+    return NULL;
+}
+
+/// Threads and processes wake each other in many ways. One of them is always busy, so no timer may fire.
+PROBE(stress) {
+    pthread_t workers[worker_count];
+    open_tcp();
+    long start = milliseconds();
+    for (long number = 0; number < worker_count; number++) {
+        pthread_create(&workers[number], NULL, take_turns, (void *)number);
+    }
+    for (long number = 0; number < worker_count; number++) {
+        CHECK(pthread_timedjoin_np(workers[number], NULL, after(1, CLOCK_REALTIME)) == 0);
+    }
+    CHECK(milliseconds() - start < 5);
+}
+
+static void *open_sockets(void *unused) {
+    for (;;) {
+        CHECK(close(socket(AF_INET, SOCK_STREAM, 0)) == 0);
+    }
+}
+
+/// Signals and an exit arrive while the tracer injects calls.
+PROBE(signals_during_injection) {
+    pthread_t thread;
+    handle(SIGRTMIN, 0);
+    pthread_create(&thread, NULL, open_sockets, NULL);
+    for (int count = 1; count <= 50; count++) {
+        pthread_kill(thread, SIGRTMIN);
+        while (signal_count < count) {
+            CALL(getrandom, text, 1, 0);
+        }
+    }
+    CHECK(signal_count == 50);
+}
+
+int main(int count, char **arguments) {
+    const char *wanted = count > 1 ? arguments[1] : "";
+    parameter = count > 2 ? arguments[2] : NULL;
+    for (int index = 0; index < probe_count; index++) {
+        if (strcmp(probes[index].name, wanted) == 0) {
+            probes[index].run();
+            return puts("ok") < 0;
+        }
+    }
+    return printf("there is no probe %s\n", wanted);
+}
+#else
+int main(void) { return 1; }
+#endif

@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulLibC
+import FakeConsulTestSupport
+import Foundation
+import Testing
+
+@testable import FakeConsul
+@testable import FakeConsulTracer
+@testable import Scenarios
+
+/// Runs the probes of `Tests/TracerProbe`, and shell scripts, in virtual time.
+@Suite(.enabled(if: TracedRun.isPermitted, "needs Linux on x86-64, with ptrace and seccomp"))
+struct TracerTests {
+    private let folder = TemporaryDirectory()
+    private let probe = ScenarioRun.quoted(Bundle.main.bundlePath + "/TracerProbe")
+
+    #if os(Linux) && arch(x86_64)
+    @Test(arguments: SystemCall.all.map(\.name))
+    func systemCall_passesItsProbe(name: String) {
+        var expected = "ok"
+        if case .unsupported? = SystemCall.all.first(where: { $0.name == name })?.handling {
+            expected +=
+                "\nTracerProbe uses the system call \(name), which virtual time doesn't support: turn that off, or omit -virtual-time"
+        }
+        expectEqual(TracedRun.runScript("cd $TMPDIR; \(probe) \(name)", variables: ["TMPDIR=" + folder.path]), expected)
+    }
+    #endif
+
+    @Test(arguments: [
+        "ignored_signal", "stop_and_continue", "polling_the_clock", "spinning_for_a_clock_reader", "half_close",
+        "large_transfer",
+        "signals_during_injection", "look_up consul.service.consul", "look_up $HOSTNAME",
+    ])
+    func program_behavesAsOnLinux(name: String) {
+        expectEqual(TracedRun.runScript("\(probe) \(name)"), "ok")
+    }
+
+    @Test func loopThatChecksASocket_letsTheClockMove() {
+        expect(TracedRun.runScript("\(probe) busy_wait"), contains: "ok\nthe program checks a socket in a loop")
+    }
+
+    @Test func selfTest_passes() {
+        expectNil(TracedRun.selfTest())
+    }
+
+    /// The runs compete for one CPU, so that the kernel preempts their threads and their tracers at any point.
+    @Test func idleDetection_neverMovesTheClockOfABusyProgram() {
+        let scripts = (0..<(Effort.isHigh ? 20 : 4)).map { "\(probe) stress \(folder.path)/\($0)" }
+        expectEqual(Set(Threads.map(scripts) { TracedRun.runScript($0) }), ["ok"])
+    }
+
+    @Test func randomness_followsTheSeed() {
+        let script = "\(probe) getrandom print"
+        expectEqual(TracedRun.runScript(script), TracedRun.runScript(script))
+    }
+
+    // MARK: Gaps
+
+    @Test func realServer_isNamed_andGetsNoConnection() throws {
+        for (address, name) in [
+            (SocketAddress(ip: "127.0.0.1", port: 0), "refused"),
+            (SocketAddress(unixPath: folder.path + "/s"), "refused_unix"),
+        ] {
+            let address = try require(address)
+            let server = try Sockets.open(address.family, .stream)
+            defer { closeDescriptor(server) }
+            try Sockets.bind(server, to: address)
+            listen(server, 1)
+
+            let place = address.isIP ? "\(try require(SocketAddress(boundTo: server)).port)" : folder.path + "/s"
+            let output = TracedRun.runScript("\(probe) \(name) \(place)")
+            expect(output.hasPrefix("ok\n"), output)
+            expect(output, contains: place + (address.isIP ? ", which is outside the simulation" : " is not on"))
+            if address.isIP {
+                expectEqual(accept(server, nil, nil), -1)
+            }
+        }
+    }
+
+    @Test func outsideHost_isNamed() {
+        expect(TracedRun.runScript("\(probe) look_up db.example"), contains: "needs db.example, which is outside")
+    }
+
+    @Test(arguments: ["while :; do :; done", "while :; do echo; done", "while :; do (:); done"])
+    func programThatNeverSleeps_isNamed(script: String) {
+        var run = TracedRun()
+        run.maxBusyTime = .milliseconds(100)
+        expect(TracedRun.runScript(script, with: run), contains: "of CPU time without sleeping")
+    }
+
+    // MARK: Faults
+
+    /// Runs a script on the machine of the client agent, and returns its exit status and its output.
+    private func run(
+        _ script: String,
+        at seconds: Int,
+        _ action: @escaping @Sendable (Testbed, any ProgramHandle) -> Void
+    ) throws -> String {
+        let configuration = try EmbeddedTestbed.configuration(
+            "",
+            simulation: ["servers": .number(1), "clients": .number(1)]
+        )
+        return Threads.map([script]) { script in
+            var result = ""
+            let remarks = TracedRun().perform(on: .forPrograms(configuration, seed: 1)) { host, done in
+                var launch = ProgramLaunch(["/bin/sh", "-c", script], as: .program, agent: 1) {
+                    result = "\($0) \($1)"
+                    done()
+                }
+                launch.limit = .seconds(600)
+                let program = host.start(launch)
+                host.testbed.after(.seconds(seconds)) { action(host.testbed, program) }
+            }
+            return result + remarks.gaps.joined()
+        }[0]
+    }
+
+    @Test func connectAndKeepAlive_timeOut_whenTheNetworkIsCut() throws {
+        let output = try run("\(probe) network_timeouts 127.0.255.1", at: 10) { testbed, _ in
+            _ = try? testbed.perform(.inject(Injection(.partition([["s1"]]))))
+        }
+        expectEqual(output, "0 ok\n")
+    }
+
+    @Test func freeze_delaysTheTimersOfChildren() throws {
+        let output = try run("a=$(date +%s); sleep 10; echo $(($(date +%s) - a))", at: 5) { testbed, program in
+            program.setFrozen(true)
+            testbed.after(.seconds(60)) { program.setFrozen(false) }
+        }
+        expectEqual(output, "0 65\n")
+    }
+
+    @Test func terminate_reachesTheHandler() throws {
+        expectEqual(try run("trap 'sleep 3; exit 7' TERM; sleep 99 & wait", at: 5) { $1.terminate() }, "7 ")
+    }
+
+    @Test func kill_includesDetachedChildren() throws {
+        let output = try run("(setsid sleep 9999 & echo $!); sleep 99", at: 5) { $1.kill() }
+        let words = output.split(whereSeparator: \.isWhitespace)
+        expectEqual(words.first, "137")
+        expectEqual((try? Files.read("/proc/\(try require(words.last))/cmdline")) ?? [], [])
+    }
+}
