@@ -31,6 +31,7 @@ final class RegistrationObserver {
     private var services: [Service] = []
     private var heartbeats: [Heartbeat] = []
     private var hasRegistered = false
+    private var lastAgent: Int?
 
     private static let heartbeatPaths = ["pass", "update", "warn", "fail"].map { "/v1/agent/check/\($0)/" }
     /// A run doesn't wait for the heartbeats of a longer TTL.
@@ -47,6 +48,7 @@ final class RegistrationObserver {
     // MARK: Events
 
     func started(_ request: ObservedRequest) {
+        lastAgent = request.record.agent
         guard request.record.method == .put, request.record.path.hasPrefix("/v1/agent/") else { return }
 
         let agent = request.record.agent
@@ -214,7 +216,8 @@ final class RegistrationObserver {
     private var unregistered: [Obligation] {
         guard let failure = client.lastFailure, !hasRegistered, client.isProcess, !client.hasRoles else { return [] }
 
-        return client.checker.expectedIDs.compactMap { $0.cut(at: client.id(of: "service "))?.1 }.map { name in
+        let names = client.checker.expectedIDs.compactMap { $0.cut(at: client.id(of: "service "))?.1 }
+        return names.filter { !hasAdopted($0) }.map { name in
             client.obligation(
                 .registersOnce,
                 "service " + name,
@@ -222,6 +225,20 @@ final class RegistrationObserver {
                 .silence,
                 since: failure
             )
+        }
+    }
+
+    /// Returns true if the agent still has a service from an earlier start, and this one keeps it healthy.
+    private func hasAdopted(_ name: String) -> Bool {
+        guard let agent = lastAgent else { return false }
+
+        let candidates = local(agent).state.services.pairs.compactMap(\.value.service).filter { $0.name == name }
+        return candidates.map { Service(name: name, id: $0.id, agent: agent, attemptedAt: client.now) }.contains {
+            service in
+            entry(of: service) != nil
+                && checks(of: service).allSatisfy { check, runner in
+                    check.status != .critical && (runner.kind != .ttl || heartbeats.contains { $0.checkID == check.id })
+                }
         }
     }
 

@@ -80,6 +80,26 @@ struct VirtualExamTests {
         expect(outcome.output, contains: "replica-2 ever since its restart")
     }
 
+    @Test(arguments: [("", 0), (#","Check":{"TTL":"10m"}"#, 2)])
+    func restartedReplica_needNotRegisterAgain_ifItsServiceIsHealthy(check: String, status: Int) async throws {
+        let script = """
+            while :; do
+                [ $(curl -sm5 -o /dev/null -w '%{http_code}' localhost:8500/v1/agent/service/web) = 404 ] &&
+                    curl -sm5 -XPUT localhost:8500/v1/agent/service/register -d '{"Name":"web"\(check)}'
+                sleep 10
+            done
+            """
+        let schedule = """
+            {"seed":1,"ongoing":"the process replica-1: service web","faults":[\
+            {"at":"5s","kind":"crash","selector":"replica-1","for":"1s"},{"at":"9s","kind":"crash","selector":"c1","for":"15s"}]}
+            """
+        let outcome = try await BuiltCommand.run(
+            ["exam", "-virtual-time", "--", "sh", "-c", script],
+            environment: ["FAKE_CONSUL_SCHEDULE": schedule, "no_proxy": "*"]
+        )
+        expectEqual(Int(outcome.status), status, outcome.output)
+    }
+
     @Test func replicaThatFinishesEarly_isNamed() async throws {
         let (_, report) = try await exam("-only search -seeds 2 -replicas 2", "[ $EXAM_REPLICA = 1 ] || " + Self.poller)
         expect(report.compact, contains: "replica-1 had finished before the first fault")
