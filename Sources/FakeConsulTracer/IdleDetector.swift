@@ -139,7 +139,9 @@ final class ThreadStatus {
         callFile = open(folder + "/syscall", O_RDONLY | O_CLOEXEC)
         let last = SystemError.last
         // The files of a thread that is exiting belong to root.
-        error = min(callFile, stateFile) < 0 && Self.hasMemory(folder) ? last : nil
+        error =
+            min(callFile, stateFile) < 0 && (![EACCES, ENOENT, ESRCH].contains(last.code) || Self.hasMemory(folder))
+            ? last : nil
     }
 
     deinit {

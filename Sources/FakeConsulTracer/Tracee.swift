@@ -171,7 +171,7 @@ final class Tracee {
             tracer_set_number(&final, -1)
         }
         if PendingCall.Restart(rawValue: result) != nil {
-            // The kernel acts on this result only on its way through signal handling, which an injected call has used up.
+            // The kernel acts on this result only while it handles a signal, and none may be pending.
             ptrace(PTRACE_INTERRUPT)
         }
         currentRegisters = final

@@ -228,7 +228,7 @@ final class Tracer: ProgramHost {
         }
     }
 
-    /// Lets the threads continue that wait to read the clock, because another one may be spinning for them, as in Erlang.
+    /// Resumes the threads that wait to read the clock. Another one may be spinning for them, as in Erlang.
     private func releaseClockReaders() {
         for thread in threads where thread.pending?.isPollingClock == true && thread.deadline != nil {
             clock.advance(to: clock.time)
@@ -320,7 +320,8 @@ final class Tracer: ProgramHost {
     }
 
     private func remove(_ id: pid_t) {
-        threadsByID[id] = nil
+        // The closure of a pending call refers to its thread.
+        threadsByID.removeValue(forKey: id)?.pending = nil
         threads.removeAll { $0.id == id }
     }
 
@@ -353,13 +354,9 @@ final class Tracer: ProgramHost {
         hasNewZombie = true
         reapOrphans()
         channels.closeAll()
-        for thread in threads {
-            thread.pending = nil
-        }
+        threads.map(\.id).forEach(remove)
         // The programs' closures keep their run alive, and with it the tracer.
         programs = []
-        threads = []
-        threadsByID = [:]
         timers = []
     }
 }

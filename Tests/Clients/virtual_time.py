@@ -278,6 +278,11 @@ parts = sys.argv[2:] or ["verdicts"]
 if not set(parts) <= set(PARTS):
     sys.exit(__doc__)
 
+trial = subprocess.getoutput(f"{shlex.quote(BINARY)} exam -virtual-time -only baseline -- true")
+if "-virtual-time needs Linux" in trial and "self-test" not in trial:
+    print("SKIPPED: the exam in virtual time, because tracing is impossible here")
+    sys.exit()
+
 failures = []
 with tempfile.TemporaryDirectory() as work:
     commands = {}

@@ -55,6 +55,22 @@ struct TracerTests {
         expectEqual(TracedRun.runScript(script), TracedRun.runScript(script))
     }
 
+    #if os(Linux) && arch(x86_64)
+    @Test func run_releasesItsClock_alsoIfAThreadIsKilledInAWait() throws {
+        let configuration = try EmbeddedTestbed.configuration("", simulation: .null)
+        let isReleased = Threads.map([configuration]) { configuration in
+            weak var clock: SharedClock?
+            _ = TracedRun().perform(on: .forPrograms(configuration, seed: 1)) { host, done in
+                clock = (host as? Tracer)?.clock
+                let program = host.start(ProgramLaunch(["sleep", "99"], as: .program, agent: 0) { _, _ in done() })
+                host.testbed.after(.seconds(1), program.kill)
+            }
+            return clock == nil
+        }
+        expectEqual(isReleased, [true])
+    }
+    #endif
+
     // MARK: Gaps
 
     @Test func realServer_isNamed_andGetsNoConnection() throws {

@@ -219,7 +219,7 @@ final class StreamSocket: InternetSocket {
     }
 }
 
-/// Detects a loop that waits for a socket without sleeping, as `URLSession` does on a new connection to another machine.
+/// Detects a loop that waits for a socket without sleeping, as `URLSession` does on a new remote connection.
 struct BusyWait {
     private var emptyCount = 0
     private var lastCheck = Instant.simulationStart

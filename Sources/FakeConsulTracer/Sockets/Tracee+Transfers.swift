@@ -5,7 +5,7 @@ import CFakeConsulTracer
 import FakeConsul
 import FakeConsulLibC
 
-/// The system calls that read and write. The kernel moves the bytes, and the tracer adds timeouts, errors and addresses.
+/// The system calls that read and write. The kernel moves the bytes. The tracer adds timeouts, errors and addresses.
 extension Tracee {
     /// The form of the arguments after the descriptor.
     enum Transfer {

@@ -25,7 +25,7 @@ final class ReplicaRun {
         /// The time of its first request, and of the first success since its latest start.
         var firstRequest: Instant?
         var firstSuccess: Instant?
-        /// True if it has claimed the leadership ever since a restart. That may be a file that its predecessor has left.
+        /// True if it has claimed the leadership ever since a restart. Its state may be a leftover file.
         var hasInheritedClaim = false
 
         init(_ machine: ExamMachine) {
