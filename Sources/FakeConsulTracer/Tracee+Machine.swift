@@ -91,7 +91,7 @@ extension Tracee {
     }
 
     func touchFile() throws -> SystemCall.Action {
-        let useCurrentTime = 1 << 30 - 1
+        let useCurrentTime = (1 << 30) - 1
         guard try self[2] == 0 || read(Int.self, at: self[2] &+ 24) == useCurrentTime else { return .proceed }
         return modify(absolutePath(of: self[1] == 0 ? "" : try path(at: self[1]), in: int(0)))
     }

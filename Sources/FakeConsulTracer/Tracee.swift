@@ -337,7 +337,7 @@ final class Tracee {
         while !text.contains(0), text.count < PATH_MAX {
             // No part crosses the end of a page.
             let start = address &+ text.count
-            text += try bytes(256 - start & 255, at: start)
+            text += try bytes(256 - (start & 255), at: start)
         }
         return String(decoding: text.prefix { $0 != 0 }, as: UTF8.self)
     }

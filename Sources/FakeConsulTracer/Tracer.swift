@@ -366,7 +366,7 @@ extension Tracer.Event {
     fileprivate init(_ status: Int32) {
         let signal = status >> 8 & 0xff
         guard status & 0xff == 0x7f else {
-            self = .exit(status: status & 0x7f == 0 ? signal : 128 + status & 0x7f)
+            self = .exit(status: status & 0x7f == 0 ? signal : 128 + (status & 0x7f))
             return
         }
 

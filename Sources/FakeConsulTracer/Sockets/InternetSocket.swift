@@ -94,7 +94,7 @@ class InternetSocket: Channel {
 /// A UDP socket. The tracer takes datagrams from the program's memory, because the channel has no addresses.
 final class DatagramSocket: InternetSocket {
     private var simulated: VirtualDatagramSocket?
-    /// The sender of each unread message; nil for one that stands for an ICMP error.
+    /// The sender of each unread message; nil if the message stands for an ICMP error.
     var senders: [VirtualAddress?] = []
     /// The address that the program has used for each destination, from which it expects the response.
     private var aliases: [VirtualAddress: VirtualAddress] = [:]

@@ -74,7 +74,7 @@ final class ProgramNetwork {
 
     // MARK: Destinations
 
-    /// Returns the simulated address for one that a program has used. Every name server is its own agent.
+    /// Maps a program's destination into the simulation. Queries to any name server go to the local agent.
     func destination(for address: VirtualAddress) -> VirtualAddress {
         let isLocal =
             address.host == "::" || EmbeddedTestbed.interfaceAddresses.contains(address.host)

@@ -27,6 +27,8 @@ final class ReplicaRun {
         var firstSuccess: Instant?
         /// True if it has claimed the leadership ever since a restart. Its state may be a leftover file.
         var hasInheritedClaim = false
+        /// The number of times that the state command has failed since a claim; nil if the last state had none.
+        var failuresSinceClaim: Int?
 
         init(_ machine: ExamMachine) {
             self.machine = machine
@@ -57,6 +59,7 @@ final class ReplicaRun {
     private var lastExit = ""
     private var lastStateError = ""
     private var earlyExit: RuleFinding?
+    private var unknownClaim: RuleFinding?
     private var pendingQueries = 0
     private var sampledAt: Instant
     /// The latest change of a lock or a process.
@@ -97,8 +100,11 @@ final class ReplicaRun {
     }
 
     func begin() {
-        guard testbed.agents(for: nil).count >= replicas.count else {
-            return end(because: "each replica needs a client agent: use fewer replicas, or a larger cluster")
+        let agents = testbed.agents(for: nil).prefix { testbed.agents[$0].datacenter == datacenter }
+        guard agents.count >= replicas.count else {
+            return end(
+                because: "each replica needs a client agent in \(datacenter): use fewer replicas, or a larger cluster"
+            )
         }
 
         replicas[0].machine.run(exam.setupCommand, named: "setup command", on: host) { [self] error in
@@ -172,6 +178,7 @@ final class ReplicaRun {
         } else if process.incarnation != before?.incarnation {
             replica.hasInheritedClaim = before != nil
             replica.firstSuccess = nil
+            replica.failuresSinceClaim = nil
             replica.handle = replica.machine.startProgram(
                 on: host,
                 as: process.sender,
@@ -243,6 +250,11 @@ final class ReplicaRun {
             testbed.note("has the state " + state, from: replica.machine.name)
         }
         replica.state = state
+        if let state {
+            replica.failuresSinceClaim = StateText.claimsLock(state) ? 0 : nil
+        } else {
+            replica.failuresSinceClaim? += 1
+        }
 
         replica.hasInheritedClaim = replica.hasInheritedClaim && state.map(StateText.claimsLock) != false
 
@@ -264,6 +276,16 @@ final class ReplicaRun {
             at: sampledAt,
             hasHadFaults: !isBeforeFaults
         )
+
+        if !claims.isEmpty,
+            let silent = replicas.first(where: {
+                $0.process?.state == .running && $0.process?.isTerminating == false && $0.failuresSinceClaim ?? 0 > 1
+            })
+        {
+            let message =
+                "the state command of the former leader \(silent.machine.name) has failed: let it respond even while Consul doesn't"
+            unknownClaim = RuleFinding(.twoLeaders, .notChecked, message)
+        }
 
         if let state = replicas[0].state, phase != .faults {
             data?.compare(state, isPortClosed: false)
@@ -404,7 +426,7 @@ final class ReplicaRun {
     private var ownFindings: [RuleFinding] {
         guard phase != .setup else { return [] }
 
-        var findings = (data?.findings ?? []) + [leaders.violation, earlyExit].compactMap { $0 }
+        var findings = (data?.findings ?? []) + [leaders.violation, earlyExit, unknownClaim].compactMap { $0 }
         if hasSeenLock, !leaders.hasSeenClaim, replicas.count > 1 {
             findings.append(RuleFinding(.twoLeaders, .notChecked, "print leader=true or leader=false with -state"))
         }
@@ -423,9 +445,7 @@ final class ReplicaRun {
     func end(because gap: String? = nil) {
         guard let finish = finish.take() else { return }
 
-        var outcome = log.finishExam(
-            adding: ownFindings
-        )
+        var outcome = log.finishExam(adding: ownFindings)
         outcome.add(gaps: [gap].compactMap { $0 })
         phase = .finished
         host.terminateAll { [outcome] in finish(outcome) }

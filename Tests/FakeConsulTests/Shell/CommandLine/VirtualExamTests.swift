@@ -100,6 +100,16 @@ struct VirtualExamTests {
         expectEqual(Int(outcome.status), status, outcome.output)
     }
 
+    @Test func leaderWhoseStateCommandFails_isNotChecked() async throws {
+        let state = "case $EXAM_REPLICA$(ls $TMPDIR) in 1|2late) echo leader;; 2) echo standby;; *) exit 1; esac"
+        let (_, report) = try await exam(
+            "-only search -seeds 2 -replicas 2",
+            state: state,
+            "(sleep 60; touch $TMPDIR/late) & " + Self.poller
+        )
+        expect(report.compact, contains: "the state command of the former leader replica-1 has failed")
+    }
+
     @Test func replicaThatFinishesEarly_isNamed() async throws {
         let (_, report) = try await exam("-only search -seeds 2 -replicas 2", "[ $EXAM_REPLICA = 1 ] || " + Self.poller)
         expect(report.compact, contains: "replica-1 had finished before the first fault")
