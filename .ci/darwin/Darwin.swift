@@ -11,6 +11,10 @@ public var errno: Int32 {
 
 public var environ: UnsafeMutablePointer<UnsafeMutablePointer<CChar>?> { _NSGetEnviron().pointee! }
 
+public func openat(_ fd: Int32, _ path: UnsafePointer<CChar>, _ flags: Int32) -> Int32 {
+    -1
+}
+
 public func open(_ path: UnsafePointer<CChar>, _ flags: Int32) -> Int32 {
     -1
 }
