@@ -321,6 +321,8 @@ struct DNSQueryResult {
 enum DNSLookupError: Error {
     case pending
     case nameNotFound
+    /// The name has the form of no lookup.
+    case invalidName
     /// The name exists, but has no records of the type.
     case noData
     case failed(ConsulError)
@@ -330,7 +332,7 @@ enum DNSLookupError: Error {
         switch self {
         case .noData:
             .noError
-        case .nameNotFound:
+        case .nameNotFound, .invalidName:
             .nameError
         case .pending:
             .serverFailure

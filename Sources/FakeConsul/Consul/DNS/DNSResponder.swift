@@ -129,6 +129,10 @@ final class DNSResponder {
                     case .pending: break
                     }
                 } else if let reply = answerer.answerInZone() {
+                    if let name = answerer.invalidName {
+                        let line = AgentLog.Line("agent.dns", "QName invalid", ["qname": name])
+                        cluster.log(.warn, line, of: pending.agent)
+                    }
                     return respond(to: pending, with: reply)
                 }
 

@@ -126,6 +126,7 @@ struct API {
         )
 
         caller.closesConnection = request.closesConnection(afterReading: 0)
+        warnAboutMistakes(in: request, to: route, at: agent)
         if let reply = earlyReply(route, request, at: agent) {
             return cluster.submit(.reply(reply), from: caller)
         }
@@ -151,6 +152,28 @@ struct API {
     }
 
     // MARK: Before the handler
+
+    private func warnAboutMistakes(in request: Request, to route: Route, at agent: Agent) {
+        let hasToken = request.query.has("token")
+        let hasUnusedBody = request.contentLength > 0 && request.method == .get
+        guard hasToken || hasUnusedBody, !route.isProfilerRoute, !request.query.isMalformed else { return }
+
+        var url: String { Redaction.url(path: request.rawPath, query: request.rawQuery) }
+        if hasToken {
+            let message =
+                "This request used the token query parameter which is deprecated and will be removed in a future "
+                + "Consul version"
+            cluster.log(.warn, AgentLog.Line("agent.http", message, ["logUrl": url]), of: agent)
+        }
+
+        if hasUnusedBody, route.handler(of: .get) != nil, !agent.requests.blocks(request.path) {
+            let message =
+                "GET request has a non-empty body that will be ignored; check whether parameters meant for the query "
+                + "string were accidentally placed in the body"
+            let line = AgentLog.Line("agent.http", message, ["url": url, "from": request.remoteAddress])
+            cluster.log(.warn, line, of: agent)
+        }
+    }
 
     /// Returns the reply to a request that must not reach a handler, or nil. The checks are in Consul's order.
     private func earlyReply(_ route: Route, _ request: Request, at agent: Agent) -> Reply? {

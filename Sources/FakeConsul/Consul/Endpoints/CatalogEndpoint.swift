@@ -282,6 +282,14 @@ enum CatalogEndpoint: Endpoint {
         let gateway = try call.name(orReject: "Missing gateway name")
         return read(options) { (view) throws(ConsulError) in
             try view.initialAuthorizer().require(.read, .service(gateway))
+            if view.store.configEntries[.ingressGateway, gateway] == nil,
+                view.store.configEntries[.terminatingGateway, gateway] == nil
+            {
+                let message = "no terminating-gateway or ingress-gateway associated with this gateway"
+                let line = AgentLog.Line("agent.server.catalog", message, ["gateway": gateway])
+                view.cluster.log(.warn, line, of: view.agent)
+            }
+
             let found = view.store.gatewayServices(of: gateway, watch: &view.watch)
             return .json(try view.visible(found.value), index: found.index)
         }

@@ -22,7 +22,15 @@ enum EventEndpoint: Endpoint {
         let options = QueryOptions(datacenter: call.datacenter, token: call.token)
         return .read(Read(options: options, needsNoLeader: true, omitsIndexHeaders: true, mapError: reworded)) {
             [event] (view) throws(ConsulError) in
-            try view.authorizer().require(.write, .event(event.name))
+            let authorizer = try view.authorizer()
+            if !authorizer.allows(.write, .event(event.name)) {
+                let id = authorizer.accessorID == Authorizer.anonymousID ? "anonymous token" : authorizer.accessorID
+                let values: KeyValuePairs = ["event": event.name, "accessorID": id]
+                let line = AgentLog.Line("agent.server.internal", "user event blocked by ACLs", values)
+                view.cluster.log(.warn, line, of: view.agent)
+            }
+
+            try authorizer.require(.write, .event(event.name))
             return .json(try view.cluster.fire(event, from: view.server))
         }
     }

@@ -13,7 +13,7 @@ enum PreparedQueryChange {
 
             var query = query
             query.id = view.newID { (try? $0.preparedQueries.get($1)) != nil }
-            try authorize(query, try view.authorizer())
+            try authorize(query, try view.authorizer(), view)
             try PreparedQueryRules.check(query)
             return .propose(.preparedQuery(.set(query))) { [id = query.id] (result) throws(ConsulError) in
                 try result.throwIfRejected(errorPrefix)
@@ -27,8 +27,8 @@ enum PreparedQueryChange {
         query.id = id
         return call.write(.preparedQuery, ["apply"]) { [query] (view) throws(ConsulError) in
             let authorizer = try view.authorizer()
-            try authorize(query, authorizer)
-            try authorize(try existing(id, view), authorizer)
+            try authorize(query, authorizer, view)
+            try authorize(try existing(id, view), authorizer, view)
             try PreparedQueryRules.check(query)
             return .propose(.preparedQuery(.set(query)), render: render)
         }
@@ -37,7 +37,7 @@ enum PreparedQueryChange {
     static func delete(_ call: Call, _ id: String) throws(ConsulError) -> Operation {
         call.write(.preparedQuery, ["apply"]) { (view) throws(ConsulError) in
             let authorizer = try view.authorizer()
-            try authorize(try existing(id, view), authorizer)
+            try authorize(try existing(id, view), authorizer, view)
             return .propose(.preparedQuery(.delete(id: id)), render: render)
         }
     }
@@ -53,10 +53,17 @@ enum PreparedQueryChange {
         return try call.decode(PreparedQuery.shape) { PreparedQuery(&$0) }
     }
 
-    private static func authorize(_ query: PreparedQuery, _ authorizer: Authorizer) throws(ConsulError) {
-        if let name = query.aclName {
-            try authorizer.require(.write, .query(name))
-        }
+    private static func authorize(
+        _ query: PreparedQuery,
+        _ authorizer: Authorizer,
+        _ view: LeaderView
+    ) throws(ConsulError) {
+        guard let name = query.aclName, !authorizer.allows(.write, .query(name)) else { return }
+
+        let message = "Operation on prepared query denied due to ACLs"
+        let line = AgentLog.Line("agent.server.prepared_query", message, ["query": query.id])
+        view.cluster.log(.warn, line, of: view.agent)
+        throw authorizer.denial(.write, .query(name))
     }
 
     private static func existing(_ id: String, _ view: LeaderView) throws(ConsulError) -> PreparedQuery {

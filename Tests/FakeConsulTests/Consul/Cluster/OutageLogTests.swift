@@ -157,6 +157,32 @@ struct OutageLogTests {
         )
     }
 
+    @Test func agent_warnsAboutMistakesOfClients() throws {
+        let world = try TestWorld()
+        _ = world.send("GET", "/v1/catalog/services?token=secret")
+        _ = world.text("GET", "/v1/catalog/gateway-services/edge", "stale")
+        _ = world.queryDNS("web.services.consul.", at: world.cluster.agents[0].name)
+        _ = world.queryDNS("web.service.consul.", at: world.cluster.agents[0].name)
+        expectLines(
+            "[WARN]  agent.http: This request used the token query parameter",
+            "/v1/catalog/services?token=<hidden>",
+            "[WARN]  agent.http: GET request has a non-empty body",
+            "associated with this gateway: gateway=edge",
+            "[WARN]  agent.dns: QName invalid: qname=web.services.",
+            of: world.cluster.agents[0]
+        )
+        expectEqual(world.cluster.agents[0].logCount(of: "QName invalid"), 1)
+
+        let closed = try TestWorld(json: #"{"acl":{"enabled":true,"default_policy":"deny"}}"#)
+        _ = closed.send("PUT", "/v1/event/fire/deploy")
+        _ = closed.text("POST", "/v1/query", #"{"Name":"a","Service":{"Service":"web"}}"#)
+        expectLines(
+            #"user event blocked by ACLs: event=deploy accessorID="anonymous token""#,
+            "Operation on prepared query denied due to ACLs",
+            of: closed.cluster.agents[0]
+        )
+    }
+
     @Test func healthyCluster_logsNoWarnings() throws {
         let world = try settledWorld()
         let counts = world.cluster.agents.map { $0.log.count }

@@ -15,7 +15,7 @@ extension DNSAnswerer {
     ) throws(DNSLookupError) {
         let labels = DNSName(trimmed(query.name.lowercased())).labels
         guard let (kind, parts, suffixes) = Self.split(labels, type: query.type), !parts.isEmpty else {
-            throw .nameNotFound
+            throw .invalidName
         }
 
         if kind == "query" {
@@ -27,7 +27,7 @@ extension DNSAnswerer {
             return try address(parts, query, into: &reply)
         }
 
-        guard let locality = DNSLocality(suffixes, settings.release) else { throw .nameNotFound }
+        guard let locality = DNSLocality(suffixes, settings.release) else { throw .invalidName }
 
         let datacenter = locality.datacenter(orElse: settings.datacenter)
         switch kind {
@@ -89,7 +89,7 @@ extension DNSAnswerer {
     }
 
     /// Returns a name in lower case without its zone. Like `trimDomain`, tries the longer zone first.
-    private func trimmed(_ name: String) -> String {
+    func trimmed(_ name: String) -> String {
         var longer = settings.domain
         var shorter = settings.alternateDomain
         if shorter.utf8.count > longer.utf8.count {
@@ -114,19 +114,19 @@ extension DNSAnswerer {
         _ query: DNSQuery,
         into reply: inout DNSMessage
     ) throws(DNSLookupError) {
-        guard parts.count == 1 else { throw .nameNotFound }
+        guard parts.count == 1 else { throw .invalidName }
 
         let size = parts[0].utf8.count / 2
         guard size == 4 || size == 16 else {
             if settings.release.has(.malformedAddresses) {
-                throw .nameNotFound
+                throw .invalidName
             }
             return
         }
         guard let bytes = try? Hex.decode(parts[0]),
             let address = IPAddress(bytes: bytes)
         else {
-            throw .nameNotFound
+            throw .invalidName
         }
 
         var record = DNSRecord(ownName(of: query), address: address, ttl: settings.nodeTTL)

@@ -52,7 +52,7 @@ extension DNSAnswerer {
         depth: Int,
         isGlobal: inout Bool
     ) throws(DNSLookupError) {
-        guard suffixes.count <= 1 else { throw .nameNotFound }
+        guard suffixes.count <= 1 else { throw .invalidName }
 
         isGlobal = false
         var name = parts.joined(separator: ".")

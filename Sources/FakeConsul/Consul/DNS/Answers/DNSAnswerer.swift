@@ -16,6 +16,8 @@ struct DNSAnswerer {
     let results: [DNSLookup: DNSLookupResult]
     var random: SeededRandom
     private(set) var missing: [DNSLookup] = []
+    /// The question's name without the zone, if it has the form of no lookup.
+    private(set) var invalidName: String?
     /// The number of records that may still be generated. Without a limit, names that refer to each other could produce
     /// any number.
     private(set) var budget = Self.maxRecords
@@ -93,6 +95,10 @@ struct DNSAnswerer {
         } catch .pending {
             return nil
         } catch {
+            if case .invalidName = error {
+                invalidName = trimmed(name.lowercased())
+            }
+
             reply.code = error.code
             if error.code == .noError || error.code == .nameError {
                 reply.authorities.append(soa)
