@@ -347,6 +347,13 @@ extension AgentConfiguration {
     /// True if a real agent would get its certificate from the servers.
     var usesAutoTLS: Bool { autoEncrypt.tls || autoConfig.isEnabled }
 
+    /// True if a server's HTTPS listener presents its certificate for peering, for lack of a configured one. Consul
+    /// also issues that certificate without such a listener, but then no client can see it.
+    var servesPeeringCertificate: Bool {
+        server.isEnabled && connect.isEnabled && server.peeringEnabled && ports.https >= 0
+            && tls.https.certFile.isEmpty && !tls.https.verifyIncoming
+    }
+
     private func warnAboutStreaming(_ report: ConfigurationReport) {
         if server.isEnabled && agent.useStreamingBackend && !server.enableStreaming {
             report.warn("use_streaming_backend = true requires rpc.enable_streaming on servers to work properly")

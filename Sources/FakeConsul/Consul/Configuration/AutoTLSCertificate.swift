@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// The certificate that a client agent gets from its servers through `auto_encrypt` or `auto_config`. All fields are
-/// PEM-encoded.
+/// The certificate that a client agent gets through `auto_encrypt` or `auto_config`, or a server for peering. All
+/// fields are PEM-encoded.
 struct AutoTLSCertificate: Equatable, Sendable, BinaryRecord {
     /// The agent's certificate, followed by the intermediates.
     var chain = ""

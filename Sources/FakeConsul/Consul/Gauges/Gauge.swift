@@ -142,7 +142,10 @@ struct GaugeSource {
     /// The seconds until the agent's TLS certificate for connections to other agents expires. The agent checks once an
     /// hour.
     var secondsLeftOfCertificate: [Gauge.Reading] {
-        guard watchesCertificates, let end = agent.configuration.tls.certificateExpiry else { return [] }
+        // A server gets its certificate for peering only after it has decided whether to report the gauge.
+        let issued = agent.identity.isServer ? nil : agent.autoTLSCertificate
+        let end = agent.configuration.tls.certificateExpiry ?? issued.flatMap { try? Certificate(pem: $0.chain) }?.notAfter
+        guard watchesCertificates, let end else { return [] }
         return [secondsLeft(until: end, checkedSince: agent.startedAt, agent.certificateLabels)]
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// Requests a client agent's own certificate from the Connect CA, and renews it (`consul agent/auto-config`).
+/// Requests an agent's own certificate from the Connect CA, and renews it (`consul agent/auto-config`,
+/// `agent/consul/servercert`).
 final class AutoTLS {
     /// Separate from the certificates of services, which clients can read.
     private let leaves: LeafCertificates
@@ -13,7 +14,7 @@ final class AutoTLS {
 
     /// Starts requesting certificates if the agent's configuration enables it.
     static func start(of agent: Agent, in cluster: Cluster) {
-        guard agent.configuration.usesAutoTLS else { return }
+        guard agent.configuration.usesAutoTLS || agent.configuration.servesPeeringCertificate else { return }
 
         let autoTLS = AutoTLS(of: agent, in: cluster)
         agent.autoTLS = autoTLS
@@ -37,6 +38,13 @@ final class AutoTLS {
         let isAutoConfig = configuration.autoConfig.isEnabled
         var options = QueryOptions()
         options.datacenter = agent.identity.datacenter
+
+        if agent.identity.isServer {
+            options.token = cluster.simulationToken
+            let request = LeafRequest(service: agent.identity.nodeName, options: options)
+            request.isForServer = true
+            return request
+        }
 
         // With `auto_config`, the intro token authorizes the request, and the servers create the agent's ACL token.
         options.token = isAutoConfig ? cluster.simulationToken : agent.tokens.agentOrUser
@@ -80,9 +88,10 @@ final class AutoTLS {
     }
 
     /// Waits until the agent has joined. This does not count as a failure, because Consul would call the `retry_join`
-    /// addresses directly.
+    /// addresses directly. A server waits for the CA.
     private func awaitServer(delay: Duration) {
-        guard agent.servers.isEmpty else { return refresh() }
+        let isReady = agent.server.map { $0.store.connect.activeRoot != nil } ?? !agent.servers.isEmpty
+        guard !isReady else { return refresh() }
         cluster.runAfter(delay, at: agent, owner: self) { $0.awaitServer(delay: min(delay * 2, .milliseconds(500))) }
     }
 
@@ -125,11 +134,12 @@ final class AutoTLS {
     private func failed(_ error: ConsulError) {
         let method = agent.configuration.autoConfig.isEnabled ? "AutoConfig.InitialConfiguration" : "AutoEncrypt.Sign"
         let message = agent.autoTLSCertificate == nil ? "\(method) RPC failed" : "error in handling cache update event"
-        cluster.log(
-            .error,
-            AgentLog.Line("agent.auto_config", message, ["error": error.message]),
-            of: agent
-        )
+        let values: KeyValuePairs = ["error": error.message]
+        let line =
+            agent.identity.isServer
+            ? AgentLog.Line("agent.server.cert-manager", "failed to handle cache update event", values)
+            : AgentLog.Line("agent.auto_config", message, values)
+        cluster.log(.error, line, of: agent)
 
         failures += 1
         let delay = failures == 1 ? .zero : min(.seconds(1 << min(failures - 2, 10)), Self.maxRetryDelay)

@@ -140,6 +140,8 @@ final class LeafRequest {
     let options: QueryOptions
     /// The names for the agent's own certificate; nil for a service's. If set, `service` is the node's name.
     var agentNames: AlternativeNames?
+    /// True for a server's certificate for peering.
+    var isForServer = false
     /// Throws if the leader's configuration does not permit the request.
     var checkServer: ((AgentConfiguration) throws(ConsulError) -> Void)?
     private var isFirst = true

@@ -306,6 +306,11 @@ final class LeafCertificates {
         }
 
         var names = request.agentNames ?? AlternativeNames()
+        if request.isForServer {
+            id = .server(host: id.host, datacenter: request.options.datacenter)
+            names.dnsNames = ["server.\(request.options.datacenter).peering.\(id.host)"]
+        }
+
         names.uris = [id.uri]
         let curve = Curve.p256
         let key = PrivateKey.ec(

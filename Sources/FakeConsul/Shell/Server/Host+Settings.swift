@@ -7,12 +7,12 @@ extension Host {
     /// Loads the certificates for HTTPS, if the configuration has HTTPS listeners.
     package func openTLS(_ configuration: AgentConfiguration) throws(IOError) {
         guard configuration.ports.https >= 0, !configuration.addresses.https.isEmpty else { return }
-        // Only a client agent that runs in its own process can have these settings, because servers reject them.
-        let autoTLS = { [weak self] in self?.ownAgents.first?.autoTLSCertificate }
+        // The agents of one process share their certificates.
+        let autoTLS = { [weak self] in self?.ownAgents.lazy.compactMap(\.autoTLSCertificate).first }
         listeners.tls = try TLSAcceptor(
             configuration.tls.https,
             timeout: configuration.limits.httpsHandshakeTimeout,
-            autoTLS: configuration.usesAutoTLS ? autoTLS : nil
+            autoTLS: configuration.usesAutoTLS || configuration.servesPeeringCertificate ? autoTLS : nil
         )
     }
 

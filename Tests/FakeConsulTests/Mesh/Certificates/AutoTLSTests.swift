@@ -5,7 +5,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// Client agents that get their own certificate from the Connect CA.
+/// Agents that get their own certificate from the Connect CA.
 struct AutoTLSTests {
     private static let server = #""server":true,"bootstrap":true"#
     private static let allowing = server + #","auto_encrypt":{"allow_tls":true}"#
@@ -39,6 +39,17 @@ struct AutoTLSTests {
         )
         expectEqual(leaf.authorityKeyID, try activeRoot(in: world).subjectKeyID)
         expectNil(world["s1"].autoTLSCertificate)
+        expectEqual(world.cluster.gaugeSource(of: world["c1"]).secondsLeftOfCertificate.count, 1)
+    }
+
+    @Test(arguments: [
+        ("", true), (#","acl":{"enabled":true,"default_policy":"deny"}"#, true),
+        (#","peering":{"enabled":false}"#, false),
+    ])
+    func serverWithHTTPS_getsACertificate_whenPeeringIsOn(_ settings: String, _ isIssued: Bool) throws {
+        let world = try TestWorld(json: #"{"ports":{"https":8501}\#(settings)}"#)
+        let leaf = try world.cluster.agents[0].autoTLSCertificate.map { try Certificate(pem: $0.chain) }
+        expectEqual(leaf?.alternativeNames.dnsNames.first?.hasPrefix("server.dc1.peering."), isIssued ? true : nil)
     }
 
     @Test func clientAgent_getsNone_withoutAllowTLS() throws {
