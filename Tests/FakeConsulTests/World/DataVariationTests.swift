@@ -169,6 +169,18 @@ struct DataVariationTests {
         }
     }
 
+    @Test func optionalData_canBePartial() throws {
+        let world = try world()
+        try world.inject(.vary(.sharedNode, of: "web-3"))
+        try world.inject(.vary(.taggedAddresses))
+        let all = try entries(world)
+        expectEqual(all.last?["Node"]?["TaggedAddresses"]?.members.map(\.name), ["wan"])
+        expectEqual(all.last?["Node"]?["Meta"]?.members.map(\.name), ["external-source"])
+        for side in ["lan", "wan"] {
+            expectEqual(all.prefix(2).count { $0["Service"]?["TaggedAddresses"]?[side] != nil }, 1)
+        }
+    }
+
     @Test func schedule_doesNotHealAnInstance_thatTheTestHasBroken() throws {
         let noChecks = Injection(.randomFaults([.variation(.noChecks)]), lifetime: .seconds(100))
         let crashed = try world(#""instance_counts":"web=1""#)

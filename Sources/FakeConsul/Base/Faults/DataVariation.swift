@@ -15,7 +15,7 @@ public enum DataVariation: String, Hashable, Sendable, CaseIterable {
     case ipv6
     /// An instance has another port than the others, above 32767.
     case dynamicPort = "dynamic_port"
-    /// An instance has further tagged addresses.
+    /// An instance has further tagged addresses, but only one of `lan` and `wan`.
     case taggedAddresses = "tagged_addresses"
     /// An instance has empty, repeated and non-ASCII tags, and tags with separators.
     case oddTags = "odd_tags"
@@ -45,7 +45,7 @@ public enum DataVariation: String, Hashable, Sendable, CaseIterable {
     case oddID = "odd_id"
     /// An instance is on a node without an agent, an ID, metadata or `serfHealth`. Only the node has an address.
     case externalNode = "external_node"
-    /// Instances share a node without an agent, whose address is not theirs.
+    /// Instances share a node without an agent, whose address is not theirs. Its only tagged address is `wan`.
     case sharedNode = "shared_node"
     /// The catalog has unrelated services, with similar or odd names. One has no port, and one is a sidecar proxy.
     case otherServices = "other_services"

@@ -65,7 +65,8 @@ extension Cluster {
         }
         if variations.contains(.taggedAddresses) {
             let own = ServiceAddress(address: instance.address.description, port: instance.port)
-            registration.service.taggedAddresses = ["lan": own, "wan": own, "admin-net": own]
+            let side = instance.number.isMultiple(of: 2) ? "wan" : "lan"
+            registration.service.taggedAddresses = [side: own, "admin-net": own]
         }
         if variations.contains(.ipv6), let (host, port) = instance.advertised, host.contains(":") {
             // The instance has both protocols, so that DNS still has an A record for it.

@@ -8,6 +8,16 @@ struct ExternalRecords {
         let address: String
         var service: NodeService
         var checks: [HealthCheck] = []
+        /// True if the node has some of the tagged addresses and metadata of an agent's node. Otherwise it has none.
+        var hasPartialNode = false
+
+        fileprivate func nodeFields(metaName: String) -> JSONMembers {
+            guard hasPartialNode else { return ["Node": node, "Address": address] }
+
+            let tagged: JSONMembers = ["wan": address]
+            let meta: JSONMembers = ["external-source": "kubernetes"]
+            return ["Node": node, "Address": address, "TaggedAddresses": tagged, metaName: meta]
+        }
     }
 
     struct Write {
@@ -21,10 +31,10 @@ struct ExternalRecords {
             self.body = body
         }
 
-        fileprivate init(catalog action: String, _ members: JSONMembers) {
+        fileprivate init(catalog action: String, _ members: JSONMembers, _ others: JSONMembers = [:]) {
             method = "PUT"
             target = "/v1/catalog/" + action
-            body = members.document.json
+            body = JSONValue.object(merging: members, others).json
         }
 
         /// A transaction that replaces one record of an instance by another.
@@ -34,7 +44,7 @@ struct ExternalRecords {
             }
 
             let old: JSONMembers = ["ID": id, "Service": entry.service.name]
-            let newNode: JSONMembers = ["Node": entry.node, "Address": entry.address]
+            let newNode = entry.nodeFields(metaName: "Meta")
             var operations = addsNode ? [operation("set", "Node", ["Node": newNode])] : []
             operations += [
                 operation("delete", "Service", ["Node": node, "Service": old]),
@@ -109,10 +119,9 @@ extension ExternalRecords.Entry {
         }
 
         let fields: JSONMembers = [
-            "Node": node, "Address": address, "Service": JSONWriter.document(service.write),
-            "Checks": checks.map { JSONWriter.document($0.write) },
+            "Service": JSONWriter.document(service.write), "Checks": checks.map { JSONWriter.document($0.write) },
         ]
-        return removals + [ExternalRecords.Write(catalog: "register", fields)]
+        return removals + [ExternalRecords.Write(catalog: "register", nodeFields(metaName: "NodeMeta"), fields)]
     }
 }
 
@@ -143,7 +152,7 @@ extension Cluster {
             checks.append(check)
         }
 
-        return ExternalRecords.Entry(node: node, address: address, service: service, checks: checks)
+        return .init(node: node, address: address, service: service, checks: checks, hasPartialNode: isShared)
     }
 
     /// The records of `other_services`. Like the service `consul`, they are at a server's address and serve no HTTP.
