@@ -44,7 +44,12 @@ final class ServiceTracker {
         instanceCount = testbed.state.instanceCount
         let all = testbed.state.instances(since: testbed.now).filter { $0.datacenter == datacenter }
         instances = Dictionary(grouping: all) { $0.service.lowercased() }
-        serviceOfInstance = Dictionary(all.map { ($0.name, $0.service) }) { first, _ in first }
+        serviceOfInstance.merge(all.map { ($0.name, $0.service) }) { first, _ in first }
+        for instance in all {
+            for service in instance.otherServices.unique where service != instance.service {
+                instances[service.lowercased(), default: []].append(instance)
+            }
+        }
     }
 
     /// Records a lookup, and starts instances of the services that have none.
@@ -56,7 +61,14 @@ final class ServiceTracker {
         for name in lookup.service.map({ [$0] }) ?? listed {
             let key = name.lowercased()
             if known.count < Self.maxServices, known.insert(key).inserted {
-                lookedUp.append(instances[key]?.first?.service ?? name)
+                let spellings = instances[key]?.first.map { [$0.service] + $0.otherServices }
+                let service = spellings?.first { $0.lowercased() == key } ?? name
+                lookedUp.append(service)
+                // Calls to a process with several services count for the one that the program looks up.
+                for instance in instances[key] ?? [] where !instance.otherServices.isEmpty {
+                    serviceOfInstance[instance.name] = service
+                }
+
                 if !exists(name) {
                     deadlines[key] = testbed.now + Self.registrationTimeout
                     // The cluster is in the middle of handling a request.

@@ -25,6 +25,17 @@ struct AgentDirectory: Sendable {
         let service: String
         /// The agent on the same machine.
         let agent: Int
+        /// The further registrations of a copied process.
+        var others: [(name: String, service: String)] = []
+
+        func provides(_ name: String) -> Bool {
+            service == name || others.contains { $0.service == name }
+        }
+
+        func isSelected(by text: String) -> Bool {
+            name == text || others.contains { $0.name == text } || provides(text)
+                || text.hasSuffix("/") && provides(String(text.dropLast()))
+        }
     }
 
     /// The maximum number of service instances in a simulation.
@@ -55,8 +66,15 @@ struct AgentDirectory: Sendable {
         }
 
         let datacenter = members[instance.agent].datacenter
-        if serviceDatacenters[instance.service]?.contains(datacenter) != true {
-            serviceDatacenters[instance.service, default: []].append(datacenter)
+        add(datacenter, toService: instance.service)
+        for other in instance.others {
+            add(datacenter, toService: other.service)
+        }
+    }
+
+    private mutating func add(_ datacenter: String, toService service: String) {
+        if serviceDatacenters[service]?.contains(datacenter) != true {
+            serviceDatacenters[service, default: []].append(datacenter)
         }
     }
 
@@ -172,7 +190,7 @@ struct SelectorResolver {
             }
 
             let instances = directory.instances
-                .filter { $0.name == name || $0.service == name || name == $0.service + "/" }
+                .filter { $0.isSelected(by: name) }
                 .filter { selector.datacenter == nil || selector.datacenter == directory.members[$0.agent].datacenter }
                 .map(\.number)
 

@@ -90,7 +90,7 @@ extension Fault {
         }
 
         let current = directory.instances.filter {
-            $0.service == service && directory.members[$0.agent].datacenter == datacenter
+            $0.provides(service) && directory.members[$0.agent].datacenter == datacenter
         }
         return FaultTarget(agents: current.map(\.number))
     }

@@ -29,7 +29,8 @@ extension Cluster {
                 number: instance.number,
                 name: instance.name,
                 service: instance.settings.service,
-                agent: instance.agent
+                agent: instance.agent,
+                others: instance.otherSources.map { ($0.name, $0.source.service.name) }
             )
             directory.add(entry, exists: instance.exists)
         }

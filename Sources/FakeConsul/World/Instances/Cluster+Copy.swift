@@ -75,15 +75,19 @@ extension Cluster {
             hosts[node.node.address] = hosts[""]
 
             let counts = Dictionary(node.services.map { ($0.service.name, 1) }, uniquingKeysWith: +)
-            for source in node.services {
-                let service = source.service
+            let name = { (service: NodeService) in
+                "\(service.name)/\(agent.name)" + (counts[service.name] == 1 ? "" : "/" + service.id)
+            }
+
+            for sources in node.processes {
+                let service = sources[0].service
                 var settings = defaults[service.name] ?? InstanceSettings(service.name)
                 defaults[service.name] = settings
                 settings.port = addresses.replacedPorts[service.defaultPort] ?? service.defaultPort
 
                 let instance = instances.add(
                     settings,
-                    name: "\(service.name)/\(agent.name)" + (counts[service.name] == 1 ? "" : "/" + service.id),
+                    name: name(service),
                     serviceID: service.id,
                     agent: agent.number,
                     preferring: hosts[service.address],
@@ -95,7 +99,11 @@ extension Cluster {
                     hosts[service.address] = instance.address
                 }
 
-                instance.source = source
+                instance.source = sources[0]
+                for source in sources.dropFirst() {
+                    instances.add(source, named: name(source.service), to: instance)
+                }
+
                 markReady(instance)
                 register(instance, status: "passing")
                 added.append(instance)

@@ -29,29 +29,28 @@ extension Cluster {
     ///
     /// - Parameters:
     ///   - agent: the agent that registers it.
-    ///   - model: a copied instance whose registration the new one imitates; nil to use that of the settings.
+    ///   - model: a copied instance whose registrations the new one imitates; nil to use that of the settings.
     @discardableResult
     func addInstance(
         of settings: InstanceSettings,
         at agent: Int,
-        like model: SourceService? = nil,
+        like model: Instance? = nil,
         isRunning: Bool = false
     ) -> Instance {
-        // In a copy, a node or another instance can already have such a name.
-        var number = instances.of(settings.service).count + 1
-        while isTaken("\(settings.service)-\(number)", at: agent) {
-            number += 1
-        }
-
         var settings = settings
         if settings.usesNodeAddress {
             settings.address = instances.addressRange.address(ofNode: agent)
         }
 
-        let name = "\(settings.service)-\(number)"
+        let name = unusedName(for: settings.service, at: agent)
         let instance = instances.add(settings, name: name, serviceID: name, agent: agent, now: now)
         instance.tags = instances.deployedTags[group(of: instance)]
-        instance.source = model?.replica(id: name)
+        instance.source = model?.source?.replica(id: name)
+        for (_, source) in model?.otherSources ?? [] {
+            let name = unusedName(for: source.service.name, at: agent)
+            instances.add(source.replica(id: name), named: name, to: instance)
+        }
+
         links.place(instance.machine, on: MachineID(agent))
         links[instance.machine] = .dead
 
@@ -63,6 +62,15 @@ extension Cluster {
         }
 
         return instance
+    }
+
+    private func unusedName(for service: String, at agent: Int) -> String {
+        // In a copy, a node or another instance can already have such a name.
+        var number = instances.of(service).count + 1
+        while isTaken("\(service)-\(number)", at: agent) {
+            number += 1
+        }
+        return "\(service)-\(number)"
     }
 
     private func isTaken(_ name: String, at agent: Int) -> Bool {
@@ -123,7 +131,7 @@ extension Cluster {
         guard count > all.count else { return }
 
         let settings = settings(of: group)
-        let model = members(of: group).first?.source
+        let model = members(of: group).first
         let hosts = instanceHosts(in: group.datacenter)
         for _ in all.count..<count {
             addInstance(of: settings, at: hosts[instances.all.count % hosts.count], like: model)
@@ -264,10 +272,12 @@ extension Cluster {
     }
 
     private func register(_ instance: Instance, status: String, with agent: Agent) throws(ConsulError) {
-        if let source = instance.source {
+        if instance.source != nil {
             let token = registrationToken(configured: "", at: agent)
             return try withLocal(of: agent) { (local) throws(ConsulError) in
-                try local.add(source, as: instance, token: token, keepsStatus: !status.isEmpty, at: now)
+                for source in instance.sources {
+                    try local.add(source, as: instance, token: token, keepsStatus: !status.isEmpty, at: now)
+                }
             }
         }
 
@@ -324,7 +334,9 @@ extension Cluster {
         withAgent(of: instance) { cluster, agent in
             // While the agent was down, the instance may have started again.
             if !instance.isRegistered {
-                cluster.withLocal(of: agent) { $0.remove(service: instance.serviceID) }
+                for id in [instance.serviceID] + instance.otherSources.map(\.source.service.id) {
+                    cluster.withLocal(of: agent) { $0.remove(service: id) }
+                }
                 cluster.syncOnce(for: instance)
             }
             proceed(cluster)

@@ -78,7 +78,7 @@ final class InstanceDeployment {
             willReplace(cluster, instance)
             cluster.crash(instance)
             cluster.instances.move(instance)
-            instance.source = instance.source?.healthy
+            instance.healSources()
 
             if !plan.tags.isEmpty {
                 instance.tags = plan.tags

@@ -5,6 +5,8 @@ package struct ClusterInspector {
     package struct ServiceInstance: Sendable {
         package let name: String
         package let service: String
+        /// The further services that a copied process has registered.
+        package let otherServices: [String]
         package let agent: String
         package let datacenter: String
         package let address: String
@@ -128,6 +130,7 @@ package struct ClusterInspector {
             return ServiceInstance(
                 name: instance.name,
                 service: instance.settings.service,
+                otherServices: instance.otherSources.map(\.source.service.name),
                 agent: agent.name,
                 datacenter: agent.identity.datacenter,
                 address: instance.location,

@@ -51,6 +51,34 @@ struct UnusualDatacenterTests {
         expectEqual(try nodes("catalog/nodes?node-meta=example.test/zone:b"), ["app-2"])
     }
 
+    @Test func servicesAtOneEndpoint_areOneProcess() throws {
+        let services = ["shop", "stats"].map {
+            #"{"Service": "\#($0)", "Port": 80, "Checks": [{"CheckID": "\#($0)", "Status": "passing"}]}"#
+        }
+        let file = #"{"Nodes": [{"Node": "a", "Role": "server", "Services": [\#(services.joined(separator: ","))]}]}"#
+        let world = TestWorld(try DatacenterCopyTests.plan(DatacenterCopy(file: Array(file.utf8))))
+        func addresses() throws -> [String?] {
+            world.advance(by: .seconds(40))
+            let lists = try ["shop", "stats"].map { name in
+                try world.json("GET", "/v1/health/service/\(name)?passing", at: "a").elements
+                    .map { $0["Service"]?.text("Address") }
+            }
+            expectEqual(lists[0], lists[1])
+            return lists[0]
+        }
+
+        try expectEqual(addresses(), [""])
+        let crash = try world.inject(.crash("stats/a"))
+        try expectEqual(addresses(), [])
+        world.undo(crash)
+        try world.inject(.deploy("shop"))
+        try expectEqual(addresses().map { $0?.isEmpty }, [false])
+        for count in [2, 0] {
+            try world.inject(.scale("stats", to: count))
+            try expectEqual(addresses().count, count)
+        }
+    }
+
     @Test(arguments: ["snapshot", "responses"])
     func notes_listEveryChange(source: String) throws {
         expectEqual(

@@ -42,7 +42,7 @@ extension Cluster {
         }
 
         // While a copied instance responds, its checks have the results that they have in the source.
-        let sourceResult = instance.source?.checks.first { $0.id == checkID }.map {
+        let sourceResult = instance.sources.flatMap(\.checks).first { $0.id == checkID }.map {
             ProbeResult(status: $0.status, output: $0.output)
         }
 

@@ -21,6 +21,8 @@ final class Instance {
     /// The real instance that this one stands in for, if the simulation is a copy. It replaces the service definition
     /// of `settings`.
     var source: SourceService?
+    /// The further registrations of the copied process, such as one for its metrics, with their names in selectors.
+    fileprivate(set) var otherSources: [(name: String, source: SourceService)] = []
     var tags: [String]?
     /// The address on which the current process listens. A deployment changes it.
     var address: IPAddress
@@ -65,6 +67,15 @@ final class Instance {
 
     func externalNode(with variations: [DataVariation]) -> String? {
         variations.contains(.sharedNode) ? "k8s-sync" : variations.contains(.externalNode) ? "External_\(name).vm" : nil
+    }
+
+    /// All registrations of a copied process.
+    var sources: [SourceService] { source.map { [$0] + otherSources.map(\.source) } ?? [] }
+
+    /// Makes the checks pass that failed in the source, as after a deployment.
+    func healSources() {
+        source = source?.healthy
+        otherSources = otherSources.map { ($0.name, $0.source.healthy) }
     }
 
     func isReached(at location: String) -> Bool {
@@ -236,6 +247,17 @@ final class Instances {
 
         byLocation[instance.location] = instance
         return instance
+    }
+
+    /// Adds a further registration to a copied instance.
+    func add(_ source: SourceService, named name: String, to instance: Instance) {
+        if !instance.sources.contains(where: { $0.service.name == source.service.name }) {
+            byService[source.service.name, default: []].append(instance)
+        }
+
+        instance.otherSources.append((name, source))
+        byName[name] = instance
+        byRegistration[Registration(agent: instance.agent, serviceID: source.service.id)] = instance
     }
 
     /// Gives an instance a new address.

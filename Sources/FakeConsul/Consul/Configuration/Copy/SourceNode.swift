@@ -122,6 +122,23 @@ extension SourceNode {
         return CatalogRules.normalizeAndValidate(&service, release ?? .newest) ?? service.weights?.validationError
     }
 
+    /// The services, grouped by process. Those with the same address and port belong to one.
+    var processes: [[SourceService]] {
+        var groups: [[SourceService]] = []
+        var indexes: [String: Int] = [:]
+        for source in services {
+            let service = source.service
+            let location = (service.address.isEmpty ? node.address : service.address).withPort(service.defaultPort)
+            if service.defaultPort != 0, let index = indexes[location] {
+                groups[index].append(source)
+            } else {
+                indexes[location] = groups.count
+                groups.append([source])
+            }
+        }
+        return groups
+    }
+
     /// Returns the commands that put an external node into a catalog.
     func registrations(in datacenter: String) -> [RegisterCommand] {
         var node = node
