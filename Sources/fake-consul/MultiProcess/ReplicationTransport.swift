@@ -51,7 +51,9 @@ final class ReplicationTransport: HostReplication {
 
     private static let noLeader = Response.text("No cluster leader", .internalServerError)
     private static let noMajority = Response.text(
-        "No cluster leader: fake-consul accepts no changes without a majority of the server processes",
+        "No cluster leader: fake-consul accepts no changes without a majority of the server processes. "
+            + "To test outages, run all agents in one process (-sim-servers, -sim-clients or -sim-datacenters), "
+            + "and inject faults with `fake-consul sim`",
         .internalServerError
     )
 
