@@ -190,7 +190,7 @@ private struct Parser {
             let clauses = try matching()
             let right = try operation(level + 1)
             left = PromQL(
-                isBool ? .call("bool", [left, right]) : .binary(sign, left, right),
+                isBool ? .call("bool", [left, right]) : Self.folded(sign, left, right),
                 left.range.lowerBound..<right.range.upperBound,
                 lookback: max(left.lookback, right.lookback),
                 clauses
@@ -198,6 +198,17 @@ private struct Parser {
         }
 
         return left
+    }
+
+    /// Computes constants such as `86400 * 7`, so that they are checked like any other threshold.
+    private static func folded(_ sign: String, _ left: PromQL, _ right: PromQL) -> PromQL.Kind {
+        guard case .number(let a) = left.kind, case .number(let b) = right.kind else {
+            return .binary(sign, left, right)
+        }
+
+        let results: [String: Double] = ["+": a + b, "-": a - b, "*": a * b, "/": a / b]
+        guard let result = results[sign], result.isFinite else { return .binary(sign, left, right) }
+        return .number(result)
     }
 
     /// Parses vector matching clauses such as `on (…)` and `group_left (…)`.

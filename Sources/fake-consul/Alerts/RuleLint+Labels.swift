@@ -332,6 +332,33 @@ struct MetricCatalog: Sendable {
         return agent.keys.filter { Self.fits(name, $0) }.min().flatMap { agent[$0] }
     }
 
+    /// Like `agentMetric`, but also finds gauges with a host name, and the metrics of the Go process.
+    func metric(ofSeries name: String) -> Metric? {
+        guard name.hasPrefix("consul_") else {
+            return Metric.all.first { [$0.name, $0.name + "_sum", $0.name + "_count"].contains(name) && $0.isProcessMetric }
+        }
+        return agentMetric(name) ?? (exporter[name] == nil ? gauge(afterHostIn: name).flatMap(agentMetric) : nil)
+    }
+
+    /// Returns the type of a series. Only quantiles count as a summary, because its sum and count are counters.
+    func kind(ofSeries name: String) -> Metric.Kind? {
+        guard let metric = metric(ofSeries: name) else { return exporter[name] == nil ? nil : .gauge }
+        return metric.hasPart(name) ? .counter : metric.kind
+    }
+
+    /// Returns a gauge's name, or a regular expression for such names, without its host name; nil if it has none.
+    func gauge(afterHostIn pattern: String) -> String? {
+        guard pattern.hasPrefix("consul_") else { return nil }
+
+        let words = pattern.split(separator: "_", omittingEmptySubsequences: false)
+        let starts = words.indices.dropFirst(2).suffix(32).filter { words[$0].contains(where: \.isLetter) }
+        return starts.map { "consul_" + words[$0...].joined(separator: "_") }.first { rest in
+            guard !rest.allSatisfy(\.isLabelCharacter) else { return agent[rest]?.kind == .gauge }
+            let expression = RegularExpression.anchored(rest)
+            return agent.contains { $0.value.kind == .gauge && expression?.isMatch($0.key) == true }
+        }
+    }
+
     private static func fits(_ name: String, _ pattern: String) -> Bool {
         guard let star = pattern.firstIndex(of: "*") else { return false }
         let end = pattern[pattern.index(after: star)...]
@@ -347,11 +374,6 @@ struct MetricCatalog: Sendable {
         Metric.all.contains { metric in
             metric.prometheusNames().contains { [$0, $0 + "_sum", $0 + "_count"].contains(name) }
         }
-    }
-
-    /// True for a gauge with a host name in it: `consul_db1_server_isLeader`.
-    func isGaugeOfHost(_ name: String) -> Bool {
-        agent.contains { $0.value.kind == .gauge && name.hasSuffix($0.key.dropFirst("consul".count)) }
     }
 
     /// Returns a superset of the agent metrics whose series can have one of these names.

@@ -44,6 +44,12 @@ extension RuleLint {
     private func wrongThreshold(in query: PromQL) -> Finding? {
         if let threshold = Threshold(query), let name = Self.selector(in: threshold.series)?.metric {
             return outOfRange(threshold, of: name) ?? wrongUnit(threshold, of: name)
+                ?? wrongEquality(threshold, of: name)
+        }
+        if let threshold = Threshold(query), let name = nonnegativeValue(in: threshold.series),
+            let finding = Self.outOfRange(threshold, 0...Double.infinity, "\(name) is never negative")
+        {
+            return finding
         }
 
         guard case .binary(let sign, let left, let right) = query.kind else { return nil }
@@ -62,12 +68,12 @@ extension RuleLint {
     }
 
     /// Functions whose result is within the range of their argument.
-    private static let keepsRange: Set<String> = [
+    static let keepsRange: Set<String> = [
         "min", "max", "avg", "min_over_time", "max_over_time", "avg_over_time", "last_over_time",
     ]
 
     /// Returns the selector whose values an expression yields, looking through the given functions.
-    private static func selector(in query: PromQL, through names: Set<String> = keepsRange) -> PromQL.VectorSelector? {
+    static func selector(in query: PromQL, through names: Set<String> = keepsRange) -> PromQL.VectorSelector? {
         switch query.kind {
         case .selector(let selector): selector
         case .call(let name, let arguments) where names.contains(name):
@@ -82,8 +88,15 @@ extension RuleLint {
         if Self.isFlag(name) {
             return (0...1, "always 0 or 1")
         }
+        if catalog.exporterMetric(name) != nil, ["_info", "_tag", "_checks"].contains(where: name.hasSuffix) {
+            return (1...1, "always 1")
+        }
         if catalog.exporterMetric(name) != nil, name.hasSuffix("_member_status") {
             return (1...4, "1 (alive), 2 (leaving), 3 (left) or 4 (failed)")
+        }
+
+        if let exported = catalog.exporterMetric(name), exported != .value {
+            return (0...Double.infinity, "never negative")
         }
 
         guard let metric = catalog.agentMetric(name), !name.hasSuffix("_expiry") else { return nil }
@@ -99,14 +112,52 @@ extension RuleLint {
 
     private func outOfRange(_ threshold: Threshold, of name: String) -> Finding? {
         guard let (values, meaning) = range(of: name) else { return nil }
-
-        let candidates = [values.lowerBound, values.upperBound, threshold.number].filter { values.contains($0) }
-        let results = Set(candidates.map { Self.holds($0, threshold.sign, threshold.number) })
-        return results.count == 1 ? (results == [true] ? .alwaysFires : .neverFires, "\(name) is \(meaning)") : nil
+        // A series that is always 1 can still appear and vanish.
+        guard values != 1...1 || !Self.holds(1, threshold.sign, threshold.number) else { return nil }
+        return Self.outOfRange(threshold, values, "\(name) is \(meaning)")
     }
 
-    /// Returns a finding if a threshold looks like seconds, because a healthy cluster exceeds it in milliseconds.
+    private static func outOfRange(_ threshold: Threshold, _ values: ClosedRange<Double>, _ reason: String) -> Finding?
+    {
+        let candidates = [values.lowerBound, values.upperBound, threshold.number].filter { values.contains($0) }
+        let results = Set(candidates.map { Self.holds($0, threshold.sign, threshold.number) })
+        return results.count == 1 ? (results == [true] ? .alwaysFires : .neverFires, reason) : nil
+    }
+
+    /// Names the metric or the function because of which an expression can't be negative.
+    private func nonnegativeValue(in query: PromQL) -> String? {
+        switch query.kind {
+        case .selector(let selector):
+            return selector.metric.flatMap { range(of: $0) == nil ? nil : $0 }
+        case .call(let name, let arguments) where ["rate", "irate", "increase", "changes", "resets"].contains(name):
+            return arguments.first.flatMap(nonnegativeValue).map { "\(name) of \($0)" }
+        case .call(let name, let arguments) where Self.keepsRange.contains(name) || name.hasPrefix("sum"):
+            return arguments.first.flatMap(nonnegativeValue)
+        default:
+            return nil
+        }
+    }
+
+    /// Returns a finding if a comparison expects an idle summary to be 0.
+    private func wrongEquality(_ threshold: Threshold, of name: String) -> Finding? {
+        guard let metric = metricWithNaN(name), metric.typicalMilliseconds > 0 || metric.scope == .leader,
+            ["==", "!="].contains(threshold.sign)
+        else {
+            return nil
+        }
+
+        let advice = metric.kind == .summary ? "compare rate(\(name)_count[5m])" : "compare it with <"
+        return (.mayNotWork, "\(name) is NaN while an agent has no recent value, which equals no number; \(advice)")
+    }
+
+    /// Returns a finding if a threshold looks like days instead of seconds, or like seconds instead of milliseconds.
     private func wrongUnit(_ threshold: Threshold, of name: String) -> Finding? {
+        if catalog.agentMetric(name) != nil, name.hasSuffix("_expiry"), threshold.sign.hasPrefix("<"),
+            (2...365).contains(threshold.number)
+        {
+            return (.mayNotWork, "\(name) is in seconds, so this threshold leaves no time to react")
+        }
+
         guard let metric = catalog.agentMetric(name), !metric.hasPart(name), threshold.sign.hasPrefix(">"),
             threshold.number > 0, threshold.number <= 1,
             metric.typicalMilliseconds > 1 || metric.name == "raft.leader.lastContact"

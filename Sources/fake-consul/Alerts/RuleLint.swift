@@ -34,6 +34,7 @@ struct RuleLint {
     /// The properties that a recorded metric gets from its expression. Nothing is known if several rules record it.
     private struct RecordedMetric {
         var outcome = Outcome.unknown
+        var source: String?
         var counter: String?
         var emptySeries: String?
         var labels = SeriesLabels.any
@@ -61,6 +62,7 @@ struct RuleLint {
         for rule in rules where rulesByName[rule.name]?.count == 1 {
             var findings: [String] = []
             var recording = RecordedMetric(
+                source: source(of: rule.query),
                 counter: counter(in: rule.query),
                 emptySeries: emptySeries(in: rule.query)
             )
@@ -187,6 +189,7 @@ struct RuleLint {
                 findings.removeSubrange(known...)
             }
 
+            findings += wrongType(in: query).map { [$0] } ?? []
             return Self.call(name, outcomes)
         case .binary(let sign, let left, let right):
             if PromQL.comparisons.contains(sign), let finding = constantForCounter(left, right) {
@@ -338,7 +341,7 @@ struct RuleLint {
             ).map { .nothing($0) } ?? .unknown
         }
 
-        if !scraping.hidesHostname, catalog.isGaugeOfHost(name) {
+        if !scraping.hidesHostname, catalog.gauge(afterHostIn: name) != nil {
             return .unknown
         }
 
@@ -509,6 +512,10 @@ extension RuleLint {
         }
 
         return "\(name) is 0 on agents that have never been leader; compare max(\(name))"
+    }
+
+    func recordedSource(_ name: String) -> String? {
+        recorded[name]?.source
     }
 
     func recordedLabels(_ name: String) -> SeriesLabels? {

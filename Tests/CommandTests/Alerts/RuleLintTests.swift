@@ -24,6 +24,7 @@ struct RuleLintTests {
         ("consul:leaders:sum < 1", ""),
         ("consul:applied:rate1m > 1", ""),
         ("other:metric > 1", ""),
+        ("rate(consul:leaders:sum[5m]) > 0", "may not work: rate needs a counter"),
         ("consul:applies:max > 9", "may not work: consul_raft_apply is a counter"),
         ("increase(consul:applies:max[5m]) > 9", ""),
         ("consul:applied:rate5m > 9", ""),

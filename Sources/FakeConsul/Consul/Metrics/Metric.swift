@@ -83,7 +83,7 @@ package final class Metric: Sendable {
     }
 
     /// True for metrics of Prometheus' own library, false for Consul's.
-    var isProcessMetric: Bool { name.hasPrefix("go_") || name.hasPrefix("process_") }
+    package var isProcessMetric: Bool { name.hasPrefix("go_") || name.hasPrefix("process_") }
 
     func named(_ wildcardValue: String) -> String {
         guard let star = name.utf8.firstIndex(of: UInt8(ascii: "*")) else { return name }
