@@ -48,7 +48,7 @@ def test_published_rules():
 
     # The agents also expose the metrics of their Go runtime.
     files = ["-alert", "FilesOpen", *scenarios]
-    assert "was from" in run("test", rules / "everything-else.yml", *files, statuses=(2,))
+    assert "was from" in run("test", rules / "everything-else.yml", *files, statuses=(3,))
 
     documented = root / "docs/alerts/consul-alerts.yml"
     run("lint", documented, "-prometheus", root / "docs/alerts/prometheus.yml", "-disable-hostname")

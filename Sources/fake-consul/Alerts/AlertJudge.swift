@@ -16,6 +16,7 @@ struct AlertJudge {
     private let number: Int
     private let alert: AlertTest.Alert
     private let options: AlertTest.Options
+    private let catalog: MetricCatalog
     private let runs: [AlertRun]
     private let controls: [AlertRun]
 
@@ -26,6 +27,7 @@ struct AlertJudge {
         self.controls = controls
         alert = test.alerts[number]
         options = test.options
+        catalog = test.catalog
 
         // The clients stop when a scenario ends. An alert that reacts to that has not detected the fault.
         let reactsToEnd = controls.contains { run in run.alerts[number].firing.contains { $0.from >= run.end } }
@@ -43,6 +45,9 @@ struct AlertJudge {
             gaps += alert.inputs.simulationGaps + runGaps
             if violation != nil, let mismatch, mismatch.isAboutSite {
                 gaps.append(mismatch.reason)
+            }
+            if violation != nil, gaps.isEmpty, mismatch == nil, alert.warning == nil {
+                gaps += alert.inputs.selectors.indices.compactMap(metricGap).prefix(1)
             }
         }
 
@@ -165,6 +170,47 @@ struct AlertJudge {
             gaps.append("Prometheus does not scrape \(names), so it may have fired by chance; add -seeds 10")
         }
         return gaps
+    }
+
+    /// Returns why a violation may be due to the simulated values of a selector, and not to the rule.
+    private func metricGap(ofSelector index: Int) -> String? {
+        let activities = runs.map { $0.activities[number][index] }
+        let names = Set(activities.flatMap(\.names)).sorted()
+        guard let name = names.first, name != "up", !activities.allSatisfy(\.isFiltered) else { return nil }
+
+        let fidelity = MetricFidelity(ofSeries: name, catalog)
+        if fidelity == .estimate {
+            return explain("\(name) is only an estimate, so no scenario can test its threshold", [closest(in: runs)])
+        }
+
+        let sign = alert.rule.comparison?.sign ?? ""
+        if violation(of: .silentBeforeFault) != nil {
+            let isUnused = fidelity != .health && !activities.contains(where: \.hasNonzeroSamples)
+            let isSmall = (fidelity == .volume || name.hasSuffix("_index")) && ["<", "<=", "=="].contains(sign)
+            guard isUnused || isSmall else { return nil }
+            return "it fires in the healthy cluster, which may lack the data, traffic or feature that raises \(name) "
+                + "in production; add -from, or a -scenario that has it"
+        }
+
+        guard runs.allSatisfy({ $0.alerts[number].pending.isEmpty && $0.alerts[number].firing.isEmpty }) else {
+            return nil
+        }
+
+        if activities.contains(where: \.hasMoved) {
+            guard fidelity == .volume || name.hasSuffix("_count"), sign.hasPrefix(">") else { return nil }
+            let problem = "\(name) grows with data and traffic, so test it with -from, or a -scenario with more load"
+            return explain(problem, [closest(in: runs)])
+        }
+
+        // The alert has missed the outage that the user has chosen for it, or doesn't depend on the values.
+        let isBlind = fidelity == .health && options.checksEachScenario || alert.rule.comparison == nil
+        guard !isBlind || !activities.contains(where: \.hasSamples) else { return nil }
+
+        let matchers = alert.inputs.selectors[index].matchers.filter { $0.label != "__name__" }.map(\.text)
+        let series = name + (matchers.isEmpty ? "" : "{\(matchers.joined(separator: ","))}")
+        return options.checksEachScenario
+            ? "none of these scenarios moves \(series) on the scraped agents; omit -scenario to try the built-in ones"
+            : "no built-in scenario moves \(series) on the scraped agents; pass a -scenario file that does"
     }
 
     // MARK: Explanations

@@ -41,6 +41,7 @@ struct AlertTest: Sendable {
 
     let file: RuleFile
     let options: Options
+    let catalog: MetricCatalog
     /// The alerts under test.
     let alerts: [Alert]
     /// The names of the alerts that cannot fire here, because they monitor something other than Consul.
@@ -61,6 +62,7 @@ struct AlertTest: Sendable {
         self.options = options
         let scraping = options.scraping
         let lint = RuleLint([file], scraping)
+        catalog = lint.catalog
         let all = file.rules.enumerated().filter { $0.element.isAlert }.map { number, rule in
             Alert(
                 number: number,
@@ -122,10 +124,11 @@ struct AlertTest: Sendable {
             end: ended.at - start,
             length: length,
             alerts: histories.sorted { $0.number < $1.number }.map(\.history),
-            mismatches: alerts.map { $0.inputs.mismatch(in: log.labelSets) },
+            mismatches: alerts.map { $0.inputs.mismatch(in: log.labelSets, options.scraping, catalog) },
             coverage: log.coverage
         )
         result.healthCheckGap = testbed.healthCheckGaps.first
+        result.activities = alerts.map { $0.inputs.selectors.map { SelectorActivity(of: $0, in: log, catalog) } }
         return result
     }
 
@@ -299,6 +302,8 @@ struct AlertRun: Sendable {
     let hasFault: Bool
     /// The reason why the exporter may report a wrong status for some health check.
     var healthCheckGap: String?
+    /// For each alert, the activity of each of its selectors.
+    var activities: [[SelectorActivity]] = []
     /// The time from the last step until all faults had ended.
     let finalOutage: Range<Duration>?
 

@@ -111,22 +111,57 @@ struct RuleInputs: Sendable {
     }
 
     /// Returns the first matcher that none of the stored series of its metric match.
-    func mismatch(in stored: Set<LabelSet>) -> Mismatch? {
+    func mismatch(in stored: [String: Set<LabelSet>], _ scraping: Scraping, _ catalog: MetricCatalog) -> Mismatch? {
         for selector in selectors {
-            let series = stored.filter { $0["__name__"] == selector.metric }
+            let names = stored.keys.filter(selector.matches(name:))
+            if names.isEmpty, !scraping.hidesHostname, let reason = Self.unknownHost(in: selector, catalog) {
+                return Mismatch(reason: reason, isAboutSite: true)
+            }
+
+            let series = names.flatMap { stored[$0] ?? [] }
+            let ownLabels = names.flatMap { catalog.metric(ofSeries: $0)?.labels ?? [] }
             for matcher in selector.matchers {
                 let values = Set(series.map { $0[matcher.label] ?? "" })
-                let flags = values == [""] ? nil : Self.flags(toSet: matcher)
+                let isOwn = ownLabels.contains(matcher.label)
+                var flags = values == [""] ? nil : Self.flags(toSet: matcher)
+                if flags == nil, scraping.otherJobs == nil, !isOwn, !values.isEmpty,
+                    matcher.label == "instance" || values == [""]
+                {
+                    flags = "-prometheus"
+                }
                 guard !values.isEmpty || flags != nil, !values.contains(where: matcher.matches) else { continue }
 
                 let found = values.subtracting([""]).sorted().prefix(5).joined(separator: ", ")
                 var reason = "no series of \(selector.metric ?? "Consul") has \(matcher.text)"
                 reason += found.isEmpty ? "" : " (found: \(found))"
+                // Consul replaces the slashes of a path.
+                let isMisspelled =
+                    matcher.value.contains("/")
+                    || values.contains { $0.lowercased() == matcher.value.lowercased() && !$0.isEmpty }
+                if flags == nil, isOwn, !isMisspelled {
+                    flags = "a -scenario that produces it"
+                }
                 return Mismatch(reason: reason + (flags.map { "; add \($0)" } ?? ""), isAboutSite: flags != nil)
             }
         }
 
         return nil
+    }
+
+    /// Explains that a selector names the gauge of a production host; nil if it doesn't.
+    private static func unknownHost(in selector: PromQL.VectorSelector, _ catalog: MetricCatalog) -> String? {
+        let expression = selector.matchers.first { $0.label == "__name__" && $0.sign == "=~" }?.value
+        guard let pattern = selector.metric ?? expression, catalog.exporterMetric(pattern) == nil,
+            let gauge = catalog.gauge(afterHostIn: String(pattern.drop { $0 == "^" })),
+            !catalog.seriesNames.contains(where: selector.matches(name:))
+        else {
+            return nil
+        }
+
+        let suffix = gauge.dropFirst("consul".count)
+        guard !selector.matches(name: "consul_s1" + suffix) else { return nil }
+        return "the simulated agents have other host names than those in \(pattern); "
+            + "test {__name__=~\"consul_.+\(suffix)\"}, or add -from"
     }
 
     private static func flags(toSet matcher: PromQL.Matcher) -> String? {

@@ -335,7 +335,9 @@ struct MetricCatalog: Sendable {
     /// Like `agentMetric`, but also finds gauges with a host name, and the metrics of the Go process.
     func metric(ofSeries name: String) -> Metric? {
         guard name.hasPrefix("consul_") else {
-            return Metric.all.first { [$0.name, $0.name + "_sum", $0.name + "_count"].contains(name) && $0.isProcessMetric }
+            return Metric.all.first {
+                [$0.name, $0.name + "_sum", $0.name + "_count"].contains(name) && $0.isProcessMetric
+            }
         }
         return agentMetric(name) ?? (exporter[name] == nil ? gauge(afterHostIn: name).flatMap(agentMetric) : nil)
     }
@@ -363,6 +365,11 @@ struct MetricCatalog: Sendable {
         guard let star = pattern.firstIndex(of: "*") else { return false }
         let end = pattern[pattern.index(after: star)...]
         return name.count >= pattern.count && name.hasPrefix(pattern[..<star]) && name.hasSuffix(end)
+    }
+
+    /// The names of all series that the agents can have, without host names.
+    var seriesNames: [String] {
+        agent.flatMap { $1.kind == .summary ? [$0, $0 + "_sum", $0 + "_count"] : [$0] }.sorted()
     }
 
     func exporterMetric(_ name: String) -> ExporterMetric? {

@@ -38,6 +38,12 @@ final class ScrapeLog {
         var leader: String?
     }
 
+    struct Sample {
+        let value: Double
+        /// True if it was scraped before the scenario began.
+        let isHealthy: Bool
+    }
+
     /// The state of one target.
     private final class Scraper {
         let target: Scraping.Target
@@ -80,14 +86,18 @@ final class ScrapeLog {
     /// The time between two positions in a series. It divides the intervals of all jobs.
     let step: Duration
     private(set) var coverage = Coverage()
-    /// The labels of all stored series.
-    private(set) var labelSets: Set<LabelSet> = []
+    /// The labels of all stored series, by the name of their metric.
+    private(set) var labelSets: [String: Set<LabelSet>] = [:]
     private let testbed: Testbed
     private let plan: Plan
     private let map: TargetMap
     private let pools: [Pool]
     /// The values of each series, by position. A series ends with `stale`.
     private var series: [String: [Int: String]] = [:]
+    private var lastPosition = 0
+    private var lastHealthyPosition = 0
+    /// The metrics of which relabelling has dropped or renamed a series.
+    private var droppedMetrics: Set<String> = []
 
     /// Starts the discovery of targets.
     init(_ testbed: Testbed, _ plan: Plan) throws(FakeConsulError) {
@@ -130,6 +140,20 @@ final class ScrapeLog {
         )
     }
 
+    /// Returns the values of a series in order, without NaN.
+    func samples(of labels: LabelSet) -> [Sample] {
+        guard let values = series[Self.name(of: labels)] else { return [] }
+        return (0...lastPosition).compactMap { position in
+            guard let value = values[position].flatMap({ Double($0) }), value.isFinite else { return nil }
+            return Sample(value: value, isHealthy: position <= lastHealthyPosition)
+        }
+    }
+
+    /// Returns true if the settings of Prometheus or of the agents keep series of this name from being stored.
+    func isFiltered(_ name: String, _ metric: Metric?) -> Bool {
+        droppedMetrics.contains(name) || name.hasPrefix("consul_") && metric.map(testbed.hides) == true
+    }
+
     // MARK: Targets
 
     private func currentScrapers(of pool: Pool) -> [Scraper] {
@@ -164,6 +188,7 @@ final class ScrapeLog {
 
     /// Records what is scraped in the healthy cluster.
     func recordBaseline() {
+        lastHealthyPosition = lastPosition
         coverage.allServers = map.agents([.servers]).map { testbed.agents[$0].name }
         coverage.leader = testbed.state.leader(of: testbed.agents[0].datacenter).map { testbed.agents[$0].name }
         for pool in pools {
@@ -310,6 +335,7 @@ final class ScrapeLog {
         }
 
         let position = position(of: time)
+        lastPosition = max(lastPosition, position)
         for name in scraper.latest.union(samples.keys) {
             series[name, default: [:]][position] = samples[name] ?? "stale"
         }
@@ -335,13 +361,22 @@ final class ScrapeLog {
             labels[name] = matcher.value
         }
 
-        guard let stored = job.metricRelabeling.apply(to: labels), let name = stored["__name__"] else { return nil }
+        let stored = job.metricRelabeling.apply(to: labels)
+        if stored?["__name__"] != metric {
+            droppedMetrics.insert(metric)
+        }
+
+        guard let stored, let name = stored["__name__"] else { return nil }
         return plan.metrics?.contains(name) == false ? nil : register(stored)
     }
 
     /// Returns the name of the series with these labels.
     private func register(_ labels: LabelSet) -> String {
-        labelSets.insert(labels)
+        labelSets[labels["__name__"] ?? "", default: []].insert(labels)
+        return Self.name(of: labels)
+    }
+
+    private static func name(of labels: LabelSet) -> String {
         let pairs = labels.filter { $0.key != "__name__" }.map { "\($0.key)=\(GoQuote.quote($0.value))" }
         return "\(labels["__name__"] ?? ""){\(pairs.sorted().joined(separator: ","))}"
     }

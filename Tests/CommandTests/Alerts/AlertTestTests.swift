@@ -240,6 +240,35 @@ struct AlertTestTests {
         expect(report.description, contains: "s1:8500 = server s1")
     }
 
+    @Test(.enabled(if: hasPromtool, "needs promtool"))
+    func silentAlert_fails_onlyIfTheRunCanProduceItsInput() throws {
+        let rows = [
+            ("increase(consul_rpc_rate_limit_exceeded[1m]) > 0", "none of these scenarios moves"),
+            (#"consul_dns_domain_query{quantile="0.99"} > 100"#, "none of these scenarios moves"),
+            ("rate(consul_kvs_apply_count[1m]) > 100", "none of these scenarios moves"),
+            ("consul_s1_mesh_active_root_ca_expiry < 86400", "none of these scenarios moves"),
+            ("consul_s1_runtime_alloc_bytes > 4e9", "only an estimate"),
+            ("rate(consul_client_rpc[1m]) > 5000", "INCONCLUSIVE"),
+            ("absent(consul_dns_domain_query_count)", "may lack the data"),
+            (#"consul_api_http{path="v1_txn"} > 100"#, "a -scenario that produces it"),
+            (#"up{instance="db1:8500"} == 0"#, "add -prometheus"),
+            ("consul_consul_server_0_autopilot_healthy < 1", "other host names"),
+            (#"{__name__=~"consul_consul_server_[0-9]+_autopilot_failure_tolerance"} < 1"#, "other host names"),
+            (#"{__name__=~"consul_.+_autopilot_failure_tolerance"} < 1"#, "PASS"),
+            (#"{__name__=~"consul_.+_autopilot_failure_tolerance"} > 5"#, "FAIL"),
+            (#"{__name__=~"consul_.+_autopilot_tolerance"} < 1"#, "FAIL"),
+            (#"consul_api_http{path="/v1/txn"} > 100"#, "FAIL"),
+            ("rate(consul_session_ttl_invalidate[1m]) > 0.1", "FAIL"),
+        ]
+        let file = RuleFile(merging: try rows.map { try Self.rules(("A", $0.0, "0s")) })
+        var scraping = Scraping()
+        scraping.jobs[0].interval = .seconds(30)
+        let report = try Self.run(file, in: "leader-loss", seeds: 1, outage: .seconds(60), scraping)
+        for (alert, row) in zip(report.alerts, rows) {
+            expect(alert.verdict.description, contains: row.1, "\(row.0): \(alert.verdict)")
+        }
+    }
+
     /// The counter is 0 only on servers that have never led, so it depends on the seed which one survives.
     @Test(.enabled(if: hasPromtool, "needs promtool"))
     func silentSeeds_failTheAlert() throws {
