@@ -82,6 +82,7 @@
     EACH(dns_during_election_hcl, "Library/dns-during-election.hcl") \
     EACH(eager_check_hcl, "Library/eager-check.hcl") \
     EACH(early_response_hcl, "Library/early-response.hcl") \
+    EACH(expiring_certificates_hcl, "Library/expiring-certificates.hcl") \
     EACH(flapping_service_hcl, "Library/flapping-service.hcl") \
     EACH(full_disk_hcl, "Library/full-disk.hcl") \
     EACH(gossip_storm_hcl, "Library/gossip-storm.hcl") \

@@ -88,7 +88,7 @@ struct AlertJudge {
             if runs.contains(where: { run in run.alerts[number].firing.contains { $0.from >= run.end } }) {
                 return "fires only after the scenario has ended, as it does without faults"
             }
-            let cause = warning?.reason ?? mismatch?.reason ?? runs.first.flatMap(blindSpot)
+            let cause = warning?.reason ?? mismatch?.reason ?? filteredMetric ?? runs.first.flatMap(blindSpot)
             return explain("never fires", [closest(in: runs), cause])
         case .firesReliably:
             let firing = summaries.filter { $0.fired > 0 }
@@ -197,7 +197,9 @@ struct AlertJudge {
         }
 
         if activities.contains(where: \.hasMoved) {
-            guard fidelity == .volume || name.hasSuffix("_count"), sign.hasPrefix(">") else { return nil }
+            let grows = fidelity == .volume || name.hasSuffix("_count") || name.hasSuffix("_index")
+            guard grows, sign.hasPrefix(">"), alert.rule.comparison?.number ?? 0 > 0 else { return nil }
+
             let problem = "\(name) grows with data and traffic, so test it with -from, or a -scenario with more load"
             return explain(problem, [closest(in: runs)])
         }
@@ -205,6 +207,11 @@ struct AlertJudge {
         // The alert has missed the outage that the user has chosen for it, or doesn't depend on the values.
         let isBlind = fidelity == .health && options.checksEachScenario || alert.rule.comparison == nil
         guard !isBlind || !activities.contains(where: \.hasSamples) else { return nil }
+
+        if name.hasSuffix("_agent_tls_cert_expiry"), options.scraping.hasCertificates == false {
+            return
+                "agents with these configuration files have no certificate; pass the file with tls.defaults.cert_file"
+        }
 
         let matchers = alert.inputs.selectors[index].matchers.filter { $0.label != "__name__" }.map(\.text)
         let series = name + (matchers.isEmpty ? "" : "{\(matchers.joined(separator: ","))}")
@@ -218,6 +225,11 @@ struct AlertJudge {
     private func explain(_ problem: String, _ reasons: [String?]) -> String {
         let reasons = reasons.compactMap { $0 }
         return reasons.isEmpty ? problem : "\(problem): \(reasons.joined(separator: "; "))"
+    }
+
+    private var filteredMetric: String? {
+        let name = runs.first?.activities[number].first(where: \.isFiltered)?.names.first
+        return name.map { "telemetry.prefix_filter, metrics_prefix or metric_relabel_configs remove \($0)" }
     }
 
     /// Explains the first silent run of a scenario in which the alert fires with other seeds.

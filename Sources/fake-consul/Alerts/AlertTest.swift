@@ -38,6 +38,8 @@ struct AlertTest: Sendable {
     static let maxPeriod = Duration.seconds(7_200)
     /// The time for the first health checks and for discovery, between a scenario's setup and the first scrape.
     private static let settlingTime = Duration.seconds(20)
+    /// The agents' certificates expire just before the mesh's root, so that one scenario covers both.
+    private static let certificateLifetime = Duration.seconds(87_600 * 3_600 - 600)
 
     let file: RuleFile
     let options: Options
@@ -79,6 +81,7 @@ struct AlertTest: Sendable {
     /// - Parameter controlTime: if set, the scenario runs for this long without its steps.
     func run(_ scenario: Scenario, seed: UInt64, withoutFaultsFor controlTime: Duration? = nil) throws -> AlertRun {
         var scenario = prepared(scenario)
+        let hasCertificates = options.scraping.hasCertificates ?? scenario.agesCertificates
         if let controlTime {
             scenario.steps = []
             scenario.expectations = []
@@ -88,6 +91,11 @@ struct AlertTest: Sendable {
 
         let testbed = try scenario.makeTestbed(seed: seed)
         defer { testbed.cancelTimers() }
+        if hasCertificates {
+            let ofClients = options.scraping.usesAutoEncrypt ? .seconds(72 * 3_600) : Self.certificateLifetime
+            testbed.assumeCertificates(ofServers: Self.certificateLifetime, ofClients: ofClients)
+        }
+
         let plan = plan(for: scenario, on: testbed)
         scenario.token = plan.token
         // Real faults are not aligned with scrapes, so each seed has its own offset.
@@ -260,6 +268,16 @@ struct AlertTest: Sendable {
         }
 
         return scenario
+    }
+}
+
+extension Scenario {
+    /// True if a step sets clocks ahead by more than a day.
+    fileprivate var agesCertificates: Bool {
+        steps.contains { step in
+            guard case .fault(.skewClock(_, let offset, _)) = step.action else { return false }
+            return offset > .seconds(86_400)
+        }
     }
 }
 

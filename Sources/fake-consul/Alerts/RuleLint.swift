@@ -500,7 +500,7 @@ extension RuleLint {
     ) -> String? {
         guard !selector.matchers.contains(where: { $0.label == "instance" }) else { return nil }
 
-        if metric.name == "agent.tls.cert.expiry" {
+        if metric.name == "agent.tls.cert.expiry", scraping.hasCertificates != true {
             return "\(name) is 0 on agents without a TLS certificate; compare (\(name) > 0)"
         }
 

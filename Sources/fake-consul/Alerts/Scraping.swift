@@ -88,6 +88,10 @@ struct Scraping: Sendable {
     var targetLabels = TargetLabels()
     /// True if the agents leave their host name out of the names of gauges (`telemetry.disable_hostname`).
     var hidesHostname = false
+    /// True if the agents have TLS certificates; nil if their settings are not known.
+    var hasCertificates: Bool?
+    /// True if client agents get their certificates from the Connect CA.
+    var usesAutoEncrypt = false
     /// The port of the agents' API for each scheme.
     var ports = ["http": "8500", "https": "8501"]
 

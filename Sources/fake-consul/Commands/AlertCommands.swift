@@ -173,6 +173,12 @@ extension Subcommand {
             }
         }
 
+        if hasAgentFiles {
+            let files = ["defaults", "internal_rpc"].compactMap { cluster.serverSetting("tls", $0)?["cert_file"] }
+            scraping.hasCertificates = files.contains { !$0.text.isEmpty }
+            scraping.usesAutoEncrypt = cluster.serverSetting("auto_encrypt", "allow_tls") == .bool(true)
+        }
+
         for scheme in ["http", "https"] {
             scraping.ports[scheme] = cluster.serverSetting("ports", scheme)?.text ?? scraping.ports[scheme]
         }

@@ -257,6 +257,7 @@ struct AlertTestTests {
             (#"{__name__=~"consul_.+_autopilot_failure_tolerance"} < 1"#, "PASS"),
             (#"{__name__=~"consul_.+_autopilot_failure_tolerance"} > 5"#, "FAIL"),
             (#"{__name__=~"consul_.+_autopilot_tolerance"} < 1"#, "FAIL"),
+            ("consul_rpc_server_call > 100", "telemetry.prefix_filter"),
             (#"consul_api_http{path="/v1/txn"} > 100"#, "FAIL"),
             ("rate(consul_session_ttl_invalidate[1m]) > 0.1", "FAIL"),
         ]
@@ -267,6 +268,18 @@ struct AlertTestTests {
         for (alert, row) in zip(report.alerts, rows) {
             expect(alert.verdict.description, contains: row.1, "\(row.0): \(alert.verdict)")
         }
+    }
+
+    @Test(.enabled(if: hasPromtool, "needs promtool"))
+    func expiringCertificates_raiseTheirAlerts() throws {
+        let file = try Self.rules(
+            ("Agent", "(consul_agent_tls_cert_expiry > 0) < 604800", "0s"),
+            ("Root", "consul_mesh_active_root_ca_expiry < 86400 * 30", "0s"),
+            ("Signing", "consul_mesh_active_signing_ca_expiry < 86400", "0s"),
+            ("Inverted", "consul_agent_tls_cert_expiry > 604800", "0s")
+        )
+        let report = try Self.run(file, in: "expiring-certificates", seeds: 1, outage: .seconds(30))
+        expectEqual(report.alerts.map(\.verdict.name), ["passed", "passed", "passed", "failed"], "\(report)")
     }
 
     /// The counter is 0 only on servers that have never led, so it depends on the seed which one survives.

@@ -21,6 +21,16 @@ struct DocumentedAlertsTests {
         expect(RuleLint.check(file, Self.scraping).isEmpty)
     }
 
+    @Test func recommendedExpressions_passLint() throws {
+        let page = String(decoding: try Fixtures.file("docs/reference/alerts.md"), as: UTF8.self)
+        let rows = page.split(separator: "\n").drop { !$0.contains("Write instead") }.dropFirst(2)
+        let expressions = rows.compactMap { $0.split(separator: "`").dropLast().last }.filter { !$0.hasSuffix("*") }
+        expectAtLeast(expressions.count, 4)
+        for expression in expressions {
+            try expectEqual(AlertSubject(expression: String(expression)).lint().map(\.verdict.name), ["passed"])
+        }
+    }
+
     @Test func dashboard_showsMetricsThatExist() throws {
         let dashboard = try require(JSONValue.reading(try Fixtures.file("docs/alerts/grafana-dashboard.json")))
         let queries =

@@ -61,6 +61,7 @@ struct Mutation: Sendable {
             in: "early-response",
             with: #"service = "web"  misbehavior = "no back-off" }"#
         ),
+        .adding(#"step { at = "20s"  crash = "servers"  for = "30s" }"#, to: "expiring-certificates"),
         .adding(
             #"step { at = "0s"  wire = { match = { path = "/v1/health/*" }  action = { delay = { fixed = "3s" } } } }"#,
             to: "flapping-service"

@@ -144,7 +144,8 @@ struct GaugeSource {
     var secondsLeftOfCertificate: [Gauge.Reading] {
         // A server gets its certificate for peering only after it has decided whether to report the gauge.
         let issued = agent.identity.isServer ? nil : agent.autoTLSCertificate
-        let end = agent.configuration.tls.certificateExpiry ?? issued.flatMap { try? Certificate(pem: $0.chain) }?.notAfter
+        let end =
+            agent.configuration.tls.certificateExpiry ?? issued.flatMap { try? Certificate(pem: $0.chain) }?.notAfter
         guard watchesCertificates, let end else { return [] }
         return [secondsLeft(until: end, checkedSince: agent.startedAt, agent.certificateLabels)]
     }
@@ -194,7 +195,8 @@ struct GaugeSource {
         _ labels: [String]
     ) -> Gauge.Reading {
         let checked = lastCheck(every: .seconds(3600), since: start)
-        return Gauge.Reading(values: labels, value: Double(end - checked.seconds), updated: checked)
+        let clock = checked + (cluster.clock(of: agent) - now)
+        return Gauge.Reading(values: labels, value: Double(end - clock.seconds), updated: checked)
     }
 
     private func lastCheck(every interval: Duration, since start: Instant) -> Instant {

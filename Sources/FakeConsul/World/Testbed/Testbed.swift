@@ -113,11 +113,19 @@ package class Testbed {
         cluster.exposedMetrics = metrics
     }
 
+    /// Makes the agents report TLS certificates that expire after these times.
+    package func assumeCertificates(ofServers servers: Duration, ofClients clients: Duration) {
+        for agent in cluster.agents {
+            agent.configuration.tls.certificateExpiry = (now + (agent.identity.isServer ? servers : clients)).seconds
+        }
+    }
+
     /// Returns true if the agents' `telemetry` settings block or rename a metric.
     package func hides(_ metric: Metric) -> Bool {
         !metric.isProcessMetric
             && cluster.agents.allSatisfy { agent in
-                agent.configuration.telemetry.metricsPrefix != "consul" || !metric.names.contains(where: agent.metrics.allows)
+                agent.configuration.telemetry.metricsPrefix != "consul"
+                    || !metric.names.contains(where: agent.metrics.allows)
             }
     }
 
