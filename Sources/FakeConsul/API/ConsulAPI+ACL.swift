@@ -6,10 +6,20 @@ extension ConsulAPI {
 }
 
 extension FakeConsul {
-    /// Typed access to ACL policies and tokens. It needs a token that may manage ACLs.
+    /// Returns the secret of an ACL token with these rules, in HCL or JSON. Equal rules share one token.
+    ///
+    /// Unlike a token from ``ACL/createToken(policies:description:ttl:)``, it works at once at every agent, and comes
+    /// back if the servers lose their data.
+    ///
+    /// - Throws: ``FakeConsulError`` if the rules are invalid, or ACLs are disabled.
+    public func token(for rules: String) throws(FakeConsulError) -> String {
+        try runningHost().perform(.addToken(rules: rules)).token
+    }
+
+    /// Typed access to ACL policies and tokens.
     ///
     /// ```swift
-    /// let acl = consul.withToken(FakeConsul.managementToken).acl
+    /// let acl = consul.acl
     /// try await acl.createPolicy("app", rules: #"key_prefix "app/" { policy = "write" }"#)
     /// let token = try await acl.createToken(policies: ["app"])
     /// try await consul.withToken(token.secretID).kv.put("app/color", "blue")

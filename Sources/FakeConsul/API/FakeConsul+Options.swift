@@ -135,7 +135,8 @@ extension FakeConsul {
         case denyByDefault
     }
 
-    /// The secret of the management token if ``Options/acl`` enables ACLs. The agents use it for their own requests.
+    /// The secret of the management token if ``Options/acl`` enables ACLs. The agents use it for their own requests
+    /// and for DNS.
     public static let managementToken = ACLToken.simulationSecret
 
     /// How virtual time passes.
@@ -162,6 +163,7 @@ extension FakeConsul.Options {
         simulation["from"] = copyOf.map { .string($0) }
         simulation["instance_counts"] = instances.isEmpty ? nil : .string(instanceCounts)
         simulation["consul_version"] = consulVersion.map { .string($0.description) }
+        simulation["acl"] = acl == .disabled ? nil : .string(acl == .denyByDefault ? "deny" : "allow")
         simulation["cold_start"] = startsCold ? .bool(true) : nil
         simulation["paused"] = clock == .manual ? .bool(true) : nil
         simulation["record"] = recordingFile.map { .string($0) }
@@ -169,7 +171,7 @@ extension FakeConsul.Options {
         do throws(FormatError) {
             return try .development(
                 configuration,
-                defaults: [aclConfiguration, baseConfiguration],
+                defaults: [baseConfiguration],
                 simulation: simulation,
                 readDatacenter: DatacenterSource.readPrintingNotes,
                 onSite: { Machine.printOnce($0.summary) }
@@ -177,23 +179,6 @@ extension FakeConsul.Options {
         } catch {
             throw FakeConsulError(error.message)
         }
-    }
-
-    private var aclConfiguration: String {
-        guard acl != .disabled else { return "" }
-
-        let token = FakeConsul.managementToken
-        // Otherwise every datacenter would be its own primary, and reject the tokens of the others.
-        let primary = datacenters.count > 1 ? "primary_datacenter = " + GoQuote.quote(datacenters[0].key) : ""
-        return """
-            \(primary)
-            acl {
-              enabled = true
-              enable_token_replication = \(datacenters.count > 1)
-              default_policy = "\(acl == .denyByDefault ? "deny" : "allow")"
-              tokens { initial_management = "\(token)"  agent = "\(token)"  replication = "\(token)" }
-            }
-            """
     }
 
     /// Returns the options for a test, with a new file in the recording directory if there is one.

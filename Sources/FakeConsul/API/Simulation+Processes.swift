@@ -4,7 +4,8 @@ extension FakeConsul.Simulation {
     /// A process of your application, which faults can freeze, kill and restart.
     ///
     /// The value that the process's closure receives stands for one incarnation, from a start until its death. The
-    /// value that ``FakeConsul/Simulation/process(_:on:restart:fileID:line:_:)`` returns stands for the latest one.
+    /// value that ``FakeConsul/Simulation/process(_:on:restart:tokenRules:fileID:line:_:)`` returns stands for the
+    /// latest one.
     public struct Process: ConsulAPI {
         /// A connection to the agent on the process's machine.
         public fileprivate(set) var transport: FakeConsul.Transport
@@ -77,12 +78,14 @@ extension FakeConsul.Simulation {
     /// With a restart policy, the process exits when `main` ends: with status 0 if it returns, and 1 if it throws. A
     /// failed expectation still fails the simulation.
     ///
-    /// The simulation fails if `main` throws without such a policy, or if the name is invalid or taken.
+    /// The simulation fails if `main` throws without such a policy, if the name is invalid or taken, or if the token
+    /// can't be created.
     ///
     /// - Parameters:
     ///   - name: the name for faults and reports. No other process, agent or service may have it.
     ///   - agent: the agent on the same machine.
     ///   - restart: when to start the process again after it has exited by itself; nil if it must not exit.
+    ///   - tokenRules: the ACL rules of the token that its transport sends, in HCL or JSON; nil for no token.
     ///   - fileID: the caller's file, for error messages.
     ///   - line: the caller's line, for error messages.
     ///   - main: the process's code. It runs again after each restart, so create the process's state inside it.
@@ -92,12 +95,13 @@ extension FakeConsul.Simulation {
         _ name: String,
         on agent: FakeConsul.Agent,
         restart: RestartPolicy? = nil,
+        tokenRules: String? = nil,
         fileID: StaticString = #fileID,
         line: UInt = #line,
         _ main: @escaping (Process) async throws -> Void
     ) -> Process {
         let callSite = CallSite(fileID, line)
-        let handle = Process(
+        var handle = Process(
             transport: agent.transport,
             process: SimulatedProcess(name),
             run: run,
@@ -105,7 +109,16 @@ extension FakeConsul.Simulation {
         )
         guard run.admitsCurrentTask("declared a process", at: callSite), run.isRunning else { return handle }
 
-        handle.process.supervise(in: run) { incarnation in
+        do throws(FakeConsulError) {
+            if let tokenRules {
+                handle.transport.token = try run.host.perform(.addToken(rules: tokenRules)).token
+            }
+        } catch {
+            run.fail(.check(error.reason, at: callSite.description))
+            return handle
+        }
+
+        handle.process.supervise(in: run) { [handle] incarnation in
             var process = handle
             process.transport.process = incarnation
             guard process.mayExit else { return try await main(process) }

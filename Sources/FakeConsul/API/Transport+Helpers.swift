@@ -39,7 +39,7 @@ extension FakeConsul.Transport {
         let response = try await call("GET", target, isOptional: isOptional)
 
         var isIncomplete = response.header(HTTPHeader.consulResultsFilteredByACLs.name) == "true"
-        if !isIncomplete {
+        if !isIncomplete, token != nil || !isUsedByTest {
             isIncomplete = await consul.run { isFilteredForAnonymous(in: $0.host.world.cluster, isFiltered) }
         }
 
@@ -55,7 +55,7 @@ extension FakeConsul.Transport {
     /// This reads the servers' state, because more requests would show up in the journal and trigger wire rules.
     private func isFilteredForAnonymous(in cluster: Cluster, _ isFiltered: ACLCheck) -> Bool {
         let number = agent ?? cluster.agents.firstIndex { cluster.links[$0.machine] == .running } ?? 0
-        return cluster.isFilteredForAnonymous(token: token, at: cluster.agents[number], isFiltered)
+        return cluster.isFilteredForAnonymous(token: token ?? "", at: cluster.agents[number], isFiltered)
     }
 
     /// Returns a transport to the only agent whose local state has something, unless this one already names an agent.

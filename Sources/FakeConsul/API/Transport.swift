@@ -14,8 +14,8 @@ extension FakeConsul {
         let consul: FakeConsul
         /// The agent's number; nil for any agent that is alive.
         var agent: Int?
-        /// The ACL token for requests that don't set their own; empty for none.
-        var token = ""
+        /// The ACL token for requests that don't set their own. If nil, a test's helper has all permissions.
+        var token: String?
         /// The process that was given this transport, if any.
         var process: ProcessIncarnation?
 
@@ -40,6 +40,12 @@ extension FakeConsul {
                 }
                 return try exchange.start()
             }
+        }
+
+        /// True if the caller is the test, and not a task of the code under test.
+        var isUsedByTest: Bool {
+            let role = consul.loop.isCurrent ? consul.loop.simulation?.scheduler.currentOrigin?.role : nil
+            return role == nil || role == .body || role == .invariant
         }
 
         /// Sends a request for a typed helper. A manual clock advances for as long as the request needs.
@@ -93,8 +99,9 @@ extension FakeConsul {
 /// a ``FakeConsulError``: `errorResponse` with Consul's status and message, `invalidResponse` for a malformed body, or
 /// `connectionRefused` or `connectionReset`.
 ///
+/// With ACLs, your test's helpers have all permissions, unless you choose a token with ``withToken(_:)``.
 /// Consul removes the elements that a token may not read from a list, and reports success. The helpers throw the status
-/// 403 instead of returning such a list. Without a token, they also do so if anonymous callers may read nothing at all.
+/// 403 instead of returning such a list. Anonymous helpers also do so if they may read nothing at all.
 ///
 /// Reads use Consul's `consistent` mode, so they see every acknowledged write, even right after an election. The
 /// helpers don't wait for you to advance a manual clock. If there is no leader, the clock advances until one is
@@ -105,10 +112,11 @@ public protocol ConsulAPI: Sendable {
 }
 
 extension ConsulAPI {
-    /// Returns a connection that sends an ACL token with every request to an agent.
+    /// Returns a connection that sends an ACL token with every request to an agent. An empty one is anonymous.
     ///
     /// ```swift
-    /// try await consul.withToken(FakeConsul.managementToken).kv.put("config/color", "blue")
+    /// let token = try await consul.token(for: #"key_prefix "config/" { policy = "write" }"#)
+    /// try await consul.withToken(token).kv.put("config/color", "blue")
     /// ```
     public func withToken(_ token: String) -> FakeConsul.Transport {
         var transport = transport

@@ -20,6 +20,8 @@ package indirect enum ControlOperation: Sendable {
     case exitApplication(String, status: Int, reason: String)
     /// Destroys the machines of the agents with these numbers, with their instances. Nothing can undo that.
     case destroyMachines([Int])
+    /// Creates the ACL token for these rules, unless it exists.
+    case addToken(rules: String)
     case clearJournal
     /// Declares that a simulation test uses the world, so that no client has a real socket.
     case beginRun
@@ -35,6 +37,8 @@ package struct ControlResult {
     var candidates: [String] = []
     /// The number of entries that were removed from the journal.
     var deletedEntries = 0
+    /// The secret of the token that was added.
+    var token = ""
 }
 
 extension World {
@@ -115,6 +119,8 @@ extension World {
             try cluster.exitApplication(name, status: status, reason: reason)
         case .destroyMachines(let agents):
             destroyMachines(of: Set(agents))
+        case .addToken(let rules):
+            result.token = try addToken(for: rules)
         case .beginRun:
             cluster.faults.isPartOfRun = true
         case .clearJournal:
@@ -123,6 +129,16 @@ extension World {
         }
 
         return result
+    }
+
+    private func addToken(for rules: String) throws(FakeConsulError) -> String {
+        guard cluster.serverAgents.contains(where: \.requests.acl.isEnabled) else {
+            throw FakeConsulError("a token needs ACLs: set the cluster's option acl to deny by default")
+        }
+        guard cluster.providedTokens.count < ProvidedToken.maxCount else {
+            throw FakeConsulError("a simulation can have at most \(ProvidedToken.maxCount) such tokens")
+        }
+        return cluster.provideToken(for: rules)
     }
 
     // MARK: Faults
@@ -301,7 +317,16 @@ extension ControlOperation: BinaryCodable {
         case .inject(let injection), .injectSchedule(let injection, _): try injection.validate()
         case .elect(let selector): _ = try AgentSelector(selector.description)
         case .addApplication(_, _, let restart): try restart.validate()
+        case .addToken(let rules): try Self.validate(tokenRules: rules, field: "rules")
         case .undo, .heal, .addInstances, .exitApplication, .destroyMachines, .clearJournal, .beginRun: break
+        }
+    }
+
+    package static func validate(tokenRules rules: String, field: String) throws(FakeConsulError) {
+        do {
+            _ = try ACLRules(parsing: rules)
+        } catch {
+            throw FakeConsulError(error.message, field: field)
         }
     }
 
@@ -320,6 +345,7 @@ extension ControlOperation: BinaryCodable {
             writer.enumCase(8, injection.body, schedule.seed, entries.map(\.at), entries.map(\.injection.body))
         case .exitApplication(let name, let status, let reason): writer.enumCase(9, name, status, reason)
         case .beginRun: writer.enumCase(11)
+        case .addToken(let rules): writer.enumCase(12, rules)
         }
     }
 
@@ -372,6 +398,8 @@ extension ControlOperation: BinaryCodable {
             self = .exitApplication(try reader.value(), status: try reader.value(), reason: try reader.value())
         case 11:
             self = .beginRun
+        case 12:
+            self = .addToken(rules: try reader.value())
         case let kind:
             throw reader.decodingError("unknown operation \(kind)")
         }

@@ -10,6 +10,8 @@ extension World {
     private static let nextInstant = Duration.nanoseconds(1)
     /// The time for a new holder to check its lock and start work. After an earlier pause, it would notice the loss.
     private static let lockCheckTime = Duration.milliseconds(100)
+    /// The duration of a reload with 20 services on a busy machine (Consul 1.22.7).
+    private static let reloadTime = Duration.milliseconds(50)
     private static let rpcError = WireAction.respond(status: 500, body: "rpc error making call: EOF")
 
     /// Lets a trigger act on a new request. Returns true if Consul must not get the request.
@@ -76,7 +78,7 @@ extension World {
                 case .trigger(let action, let moment, _, let lasting, _, _) = armed.fault,
                 action.actsOnArrival == isArriving, moment.matches(request),
                 armed.agents.isEmpty || armed.affects(agent), armed.requestClass?.contains(request) != false,
-                applies(action, to: request, of: armed)
+                applies(action, to: request, at: cluster.agents[agent], of: armed)
             else {
                 continue
             }
@@ -97,7 +99,12 @@ extension World {
         return nil
     }
 
-    private func applies(_ action: Fault.TriggerAction, to request: Request, of trigger: ActiveFault) -> Bool {
+    private func applies(
+        _ action: Fault.TriggerAction,
+        to request: Request,
+        at agent: Agent,
+        of trigger: ActiveFault
+    ) -> Bool {
         switch action {
         case .lateWrite:
             return request.method != .get && (request.rawPath.hasPrefix("/v1/kv/") || request.rawPath == "/v1/txn")
@@ -105,6 +112,10 @@ extension World {
             // Only a simulation test can wait for the client's timeout after its faults.
             let endsInTime = trigger.until.map { request.query.longestWait <= $0 - cluster.now } ?? true
             return request.blockingIndex != nil && (endsInTime || cluster.faults.isPartOfRun)
+        case .reload:
+            // A single `-dev` agent would lose its registrations, which no production agent does.
+            return request.rawPath.hasPrefix("/v1/agent/") && cluster.links[agent.machine] == .running
+                && (agent.local.settings.persists || !trigger.id.hasOwner)
         case .pause where trigger.id.hasOwner, .crash where trigger.id.hasOwner:
             // In a schedule, the other processes get the chance to overtake a frozen one.
             return !cluster.faults.active.contains {
@@ -127,7 +138,7 @@ extension World {
     ) -> [WireAction] {
         let id = armed.id
         let process = request.sender.flatMap { cluster.applications.named($0.process) }
-        let target = action == .partition ? agent : process?.number ?? agent
+        let target = action == .partition || action == .reload ? agent : process?.number ?? agent
         let lifetime = action.takesTime ? duration : nil
 
         let holders = action == .lateWrite ? serverProcesses(near: agent) : []
@@ -149,6 +160,10 @@ extension World {
         case .halfOpen: return [.delay(.fixed(Self.halfOpenTimeout)), .reset()]
         case .loseResponse: return [.reset()]
         case .delayResponse: return [.delay(.fixed(duration))]
+        case .reload:
+            cluster.reloadDefinitions(of: cluster.agents[agent], takingAtLeast: Self.reloadTime)
+            cluster.journal.recordFaultEffect(on: requestID, .lostState)
+            return []
         case .lag: part = .lag(.followers, by: .time(duration))
         case .pause: part = .pause(selector)
         case .crash: part = .crash(selector)

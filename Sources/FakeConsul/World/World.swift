@@ -53,6 +53,7 @@ package final class World {
 
     /// How often a waiting request calls `isReadyForRequest`.
     private static let readinessInterval = Duration.milliseconds(2)
+    private static let tokenPollInterval = Duration.milliseconds(20)
 
     static var routes: [Route] { (API.endpoints + ServiceMesh.endpoints).flatMap { $0.routes } }
     private static let router = Router(routes)
@@ -363,6 +364,15 @@ package final class World {
             }
         }
 
+        if !cluster.providedTokens.isEmpty, cluster.isSpreading(request.sentToken) {
+            cluster.requests.await(id, at: agent.number)
+            return cluster.machines.resumeRequest(after: Self.tokenPollInterval, at: agent) { [weak self] cluster in
+                if cluster.requests.endWait(of: id) {
+                    self?.handle(request, id: id, at: agent)
+                }
+            }
+        }
+
         guard let gray = agent.faults.gray else { return api.received(request, id: id, at: agent) }
         cluster.received(id, at: agent, gray) { [weak self] in
             self?.api.received(request, id: id, at: agent)
@@ -522,7 +532,7 @@ package final class World {
             return false
         }
 
-        return response.headers[.consulResultsFilteredByACLs] == "true"
+        return record.missingPermission != nil || response.headers[.consulResultsFilteredByACLs] == "true"
             || record.token.isNone && cluster.isFilteredForAnonymous(token: "", at: cluster.agents[record.agent])
     }
 

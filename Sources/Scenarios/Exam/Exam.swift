@@ -38,6 +38,8 @@ public struct Exam: Sendable {
     public var setupCommand = ""
     /// A shell command that prints the program's current state. The exam runs it every second.
     public var stateCommand = ""
+    /// The ACL rules of a command's `CONSUL_HTTP_TOKEN`, in HCL or JSON. Nil for the management token.
+    package var tokenRules: String?
     /// False if the program controls the clock, so that a busy machine has no effect on the results.
     package var detectsOverload = true
     /// The files for the agents' HTTPS port. With them and one job, an agent in real time gets Consul's usual ports.
@@ -160,6 +162,7 @@ public struct Exam: Sendable {
         options.configuration = configuration
         options.consulVersion = consulVersion ?? options.consulVersion
         options.seed = seed
+
         return options
     }
 
@@ -312,6 +315,7 @@ extension ExamCaseRun.Subject {
 
         var scenario = Scenario("", duration: .seconds(7_200)) { load }
         scenario.given = given
+        scenario.token = testbed.state.managementToken
         var running: RunningScenario?
         start = { ended in
             do throws(FakeConsulError) {

@@ -51,7 +51,8 @@ struct ExamMachine: Sendable {
         onExit: @escaping (Int32, String) -> Void
     ) -> any ProgramHandle {
         var launch = ProgramLaunch(exam.command, as: .program, agent: agent(in: host.testbed), onExit: onExit)
-        launch.variables = variables
+        launch.variables =
+            variables + (exam.tokenRules.map { ["CONSUL_HTTP_TOKEN=" + host.testbed.state.token(for: $0)] } ?? [])
         launch.sender = sender
         if notesOutput {
             var previous = ""
@@ -64,6 +65,18 @@ struct ExamMachine: Sendable {
             }
         }
         return host.start(launch)
+    }
+
+    /// Creates the program's token, and runs the setup command. `done` gets the error, or nil.
+    func setUp(on host: any ProgramHost, done: @escaping (String?) -> Void) {
+        do throws(FakeConsulError) {
+            if let rules = exam.tokenRules {
+                try host.testbed.perform(.addToken(rules: rules))
+            }
+            run(exam.setupCommand, named: "setup command", on: host, done: done)
+        } catch {
+            done(error.reason)
+        }
     }
 
     /// Runs a command that prepares or changes the simulation. `done` gets the error, or nil.
@@ -102,7 +115,7 @@ struct ExamMachine: Sendable {
         var subject = ExamCaseRun.Subject(baselineDuration: exam.baselineDuration)
         subject.disabledRules = exam.disabledRuleSet
         subject.secondValues = exam.secondValues
-        subject.setUp = { run(exam.setupCommand, named: "setup command", on: host, done: $0) }
+        subject.setUp = { setUp(on: host, done: $0) }
         subject.start = { startProgram(on: host, notesOutput: notesOutput, onExit: $0) }
         subject.end = host.terminateAll
         if !exam.stateCommand.isEmpty {

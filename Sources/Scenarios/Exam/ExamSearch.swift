@@ -12,11 +12,12 @@ package final class ExamSearch: Sendable {
     let runs: SharedSearch
 
     private let replicas: Int
-    /// The first warning of each rule.
+    /// The first warning of each rule, and those about further permissions.
     private let warnings = Locked<[RuleFinding]>([])
 
     /// Each run starts the program again, so shrinking gets fewer than in a simulation test.
     private static let shrinkBudget = 30
+    private static let maxPermissions = 10
 
     /// Returns its cluster, which has a client agent for each replica.
     package static func testCase(replicas: Int) -> Scenario {
@@ -56,7 +57,9 @@ package final class ExamSearch: Sendable {
     func record(_ outcome: SimulationOutcome, of run: SeedSearch.Run) {
         warnings { warnings in
             for finding in outcome.warnings where !run.settings.isRerun {
-                if !warnings.contains(where: { $0.rule == finding.rule && $0.severity == finding.severity }) {
+                let same = warnings.filter { $0.rule == finding.rule && $0.severity == finding.severity }
+                let limit = finding.rule == .lacksPermission ? Self.maxPermissions : 1
+                if same.count < limit, !same.contains(where: { $0.message == finding.message }) {
                     warnings.append(finding)
                 }
             }

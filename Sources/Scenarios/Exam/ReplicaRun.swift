@@ -107,7 +107,7 @@ final class ReplicaRun {
             )
         }
 
-        replicas[0].machine.run(exam.setupCommand, named: "setup command", on: host) { [self] error in
+        replicas[0].machine.setUp(on: host) { [self] error in
             error == nil && phase == .setup ? startReplicas() : end(because: error)
         }
         tick()

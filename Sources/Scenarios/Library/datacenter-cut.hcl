@@ -1,10 +1,15 @@
-summary     = "The link between two datacenters is cut. dc2 gets its ACL tokens from dc1, and keeps working with the cached ones."
+summary     = "The link between two datacenters is cut. dc2 gets its ACL tokens from dc1, and keeps working with the cached ones. With the default down_policy, its requests would wait for dc1."
 datacenters = "dc1=3+1,dc2=3+1"
 token       = "root"
 
 config {
   primary_datacenter = "dc1"
-  acl { enabled = true  default_policy = "deny"  down_policy = "extend-cache"  tokens { initial_management = "root" } }
+  acl {
+    enabled        = true
+    default_policy = "deny"
+    down_policy    = "async-cache"
+    tokens { initial_management = "root"  replication = "root" }
+  }
 }
 
 load "east"    { writers = 3  rate = "1/s"  keys = "east/"  via = "clients@dc1" }

@@ -308,7 +308,7 @@ private struct RecordedSteps {
             add(.heal(Action.everything), at: time)
         case .elect(let candidate):
             unsupported.append("elect \(candidate)")
-        case .addInstances, .addApplication, .exitApplication, .destroyMachines, .clearJournal, .beginRun:
+        case .addInstances, .addApplication, .exitApplication, .destroyMachines, .addToken, .clearJournal, .beginRun:
             break
         }
     }

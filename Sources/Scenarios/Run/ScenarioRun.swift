@@ -214,9 +214,9 @@ extension Scenario {
             throw FakeConsulError(error)
         }
 
-        // A scenario that was written for a cluster without ACLs must also work on a copy or a site that has them.
+        // A scenario that was written for a cluster without ACLs must also work on one that has them.
         var scenario = self
-        if token.isEmpty, testbed.state.copy != nil || testbed.state.isSite {
+        if token.isEmpty, testbed.state.hasImplicitACLs {
             scenario.token = testbed.state.managementToken
         }
 

@@ -32,7 +32,7 @@ private enum ExamRunner {
         }
 
         var exam = Exam(command: call.command ?? [])
-        let cluster = try ClusterOptions(call)
+        let cluster = try cluster(for: call)
         let cases = try testCases(call)
         // The exam of a program lists the test cases that can't run on a copy as skipped.
         exam.testCases = try knownClient == nil ? cases.map { try cluster.applied(to: $0) } : cluster.applied(to: cases)
@@ -103,7 +103,7 @@ private enum ExamRunner {
     }
 
     /// The flags that apply only to a real program, not to a simulated client.
-    private static let programFlags = ["setup", "state", "jobs", "baseline-duration", "replicas"]
+    private static let programFlags = ["setup", "state", "jobs", "baseline-duration", "replicas", "token-rules"]
 
     /// Returns the flags that describe the cluster and the program.
     private static func flags(
@@ -124,6 +124,18 @@ private enum ExamRunner {
         String(decoding: try Subcommand.read(file), as: UTF8.self)
     }
 
+    /// The exam's own requests need a management token, also if the user's settings only enable ACLs.
+    private static func cluster(for call: CommandCall) throws -> ClusterOptions {
+        let cluster = try ClusterOptions(call, acl: call.values["token-rules"] == nil ? nil : "deny")
+        guard let acl = cluster.settings["acl"], acl["enabled"] == .bool(true),
+            acl["tokens"]?["initial_management"] == nil,
+            cluster.source == nil, cluster.settings["simulation"]?["acl"] == nil
+        else {
+            return cluster
+        }
+        return try ClusterOptions(call, acl: acl["default_policy"]?.text ?? "allow")
+    }
+
     private static func list() throws {
         let rows = try Scenario.examCaseNames.map { [$0, try Scenario(examCase: $0).summary] }
         let search = [ExamSearch.name, "With -virtual-time: " + ExamSearch.testCase(replicas: 1).summary]
@@ -140,6 +152,15 @@ private enum ExamRunner {
     private static func configure(_ exam: inout Exam, from call: CommandCall) throws {
         exam.setupCommand = call.values["setup"] ?? ""
         exam.stateCommand = call.values["state"] ?? ""
+        exam.tokenRules = try call.values["token-rules"].map {
+            $0.hasPrefix("@") ? try read(String($0.dropFirst())) : $0
+        }
+        if let path = call.values["token-rules"], !path.hasPrefix("@"),
+            path.hasSuffix(".hcl") || path.hasSuffix(".json")
+        {
+            throw CommandError("-token-rules: to read the rules from a file, pass @\(path)")
+        }
+        try exam.tokenRules.map { try ControlOperation.validate(tokenRules: $0, field: "-token-rules") }
         exam.disabledRules = call.list("disable-rule")
         _ = try ClientRule.named(exam.disabledRules, field: "-disable-rule")
         for pair in call.list("value") {

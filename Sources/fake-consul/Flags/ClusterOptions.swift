@@ -28,10 +28,12 @@ struct ClusterOptions {
         Environment[ConsulRelease.environmentVariable].flatMap { ConsulRelease($0) }
     }
 
-    init(_ call: CommandCall) throws {
+    /// - Parameter acl: the value of `-acl` if the call has none.
+    init(_ call: CommandCall, acl: String? = nil) throws {
         var flags = AgentFlags()
         var arguments: [String] = []
-        for (name, value) in call.all where name != "record" && CommonFlags.contains(name) {
+        let implied = call.values["acl"] == nil ? acl.map { [("acl", $0)] } : nil
+        for (name, value) in call.all + (implied ?? []) where name != "record" && CommonFlags.contains(name) {
             let entry = AgentFlags.table.first { $0.flag.name == name || $0.flag.name == CommonFlags.prefix + name }
             guard let entry else { continue }
 

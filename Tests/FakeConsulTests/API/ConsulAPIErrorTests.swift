@@ -129,14 +129,14 @@ struct ConsulAPIErrorTests {
 
     @Test func everyHelper_throws403_withoutAToken() async throws {
         try await simulate(.init(acl: .denyByDefault)) { sim in
-            let admin = sim.withToken(FakeConsul.managementToken)
-            await expectEqual(errorStatus { try await sim.kv.list() }, 403)
-            try await admin.kv.put("a", "b")
+            let anonymous = sim.withToken("")
+            await expectEqual(errorStatus { try await anonymous.kv.list() }, 403)
+            try await sim.kv.put("a", "b")
 
             for call in Self.calls {
-                await expectEqual(errorStatus { try await call.run(sim.transport) }, 403, call.name)
+                await expectEqual(errorStatus { try await call.run(anonymous) }, 403, call.name)
             }
-            expectEqual(try await admin.kv.list().map(\.text), ["b"])
+            expectEqual(try await sim.kv.list().map(\.text), ["b"])
         }
     }
 
@@ -157,7 +157,7 @@ struct ConsulAPIErrorTests {
                 """
             try await admin.acl.createPolicy("app", rules: rules)
 
-            var client = sim.clients[0].transport
+            var client = sim.clients[0].withToken("")
             if isAnonymous {
                 let body = Array(#"{"Policies":[{"Name":"app"}]}"#.utf8)
                 let target = "/v1/acl/token/00000000-0000-0000-0000-000000000002"
@@ -186,7 +186,7 @@ struct ConsulAPIErrorTests {
         let configuration = "acl { tokens { default = \"\(FakeConsul.managementToken)\" } }"
         try await simulate(.init(acl: .denyByDefault, configuration: configuration)) { sim in
             try await sim.kv.put("a", "b")
-            expectEqual(try await sim.kv.keys(), ["a"])
+            expectEqual(try await sim.withToken("").kv.keys(), ["a"])
         }
     }
 

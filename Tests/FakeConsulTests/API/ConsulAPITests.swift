@@ -226,8 +226,9 @@ struct ConsulAPITests {
                 sim in
                 for agent in sim.servers + sim.clients {
                     let admin = agent.withToken(FakeConsul.managementToken)
-                    await expectEqual(errorStatus { try await agent.kv.put("a", "b") }, 403, agent.name)
-                    await expectEqual(errorStatus { try await agent.kv.list() }, 403, agent.name)
+                    let anonymous = agent.withToken("")
+                    await expectEqual(errorStatus { try await anonymous.kv.put("a", "b") }, 403, agent.name)
+                    await expectEqual(errorStatus { try await anonymous.kv.list() }, 403, agent.name)
                     try await admin.kv.put("a", "b")
                     expectEqual(try await admin.catalog.nodes().count, 4, agent.name)
                 }

@@ -73,7 +73,7 @@ struct FakeConsulAgentsTests {
         )
 
         let bearer = consul.withToken(secret)
-        let error = await expectError(.errorResponse) { try await consul.kv.put("k", "v") }
+        let error = await expectError(.errorResponse) { try await consul.withToken("").kv.put("k", "v") }
         expectEqual(error?.status, 403)
 
         try await bearer.kv.put("k", "v")

@@ -60,7 +60,7 @@ struct FakeConsulResourceTests {
     @Sendable private static func watchThroughFaults(_ sim: FakeConsul.Simulation) async throws {
         sim.spawn { _ = try? await sim.send("GET", "/v1/kv/a?index=999") }
         sim.always("the clock runs") { sim.clock.now > Instant(nanoseconds: 0) }
-        try await sim.randomFaults(for: .seconds(30))
+        try await sim.randomFaults(without: [.halfOpen], for: .seconds(30))
     }
 
     @Test(arguments: Use.allCases, [true, false])

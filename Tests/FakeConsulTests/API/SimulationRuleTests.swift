@@ -10,10 +10,11 @@ import Testing
 struct SimulationRuleTests {
     private func report(
         disabling rules: [String] = [],
+        acl: FakeConsul.ACLMode = .disabled,
         _ body: @escaping @Sendable (FakeConsul.Simulation) async throws -> Void
     ) async -> String {
         do {
-            return try await FakeConsul.search(.init(servers: 1, clients: 1), seeds: 1...6, parallel: false) {
+            return try await FakeConsul.search(.init(servers: 1, clients: 1, acl: acl), seeds: 1...6, parallel: false) {
                 try await $0.simulate(disabledRules: rules, body)
             }
         } catch {
@@ -110,6 +111,40 @@ struct SimulationRuleTests {
             try await sim.eventually(within: .seconds(20)) { false }
         }
         expect(report, contains: "Note: a health check failed because nothing in the simulation ever listened")
+    }
+
+    @Test(arguments: [
+        ("/v1/kv/a", "6 runs"),
+        ("/v1/kv/?keys", #"found that the process app lacks 'key:read' on "b", so GET /v1/kv/ silently omits results"#),
+        ("/v1/agent/self", #"Note: the process app lacks 'agent:read' on "c1", so GET /v1/agent/self is denied"#),
+    ])
+    func report_namesAPermission_thatOnlyTheRecoveryNeeds(recovery: String, text: String) async {
+        let report = await report(acl: .denyByDefault) { sim in
+            try await sim.kv.put("a", "1")
+            try await sim.kv.put("b", "2")
+            sim.process("app", on: sim.clients[0], tokenRules: #"key "a" { policy = "read" }"#) { process in
+                var path = "/v1/kv/a"
+                while true {
+                    path = (try? await process.send("GET", path).status) == 200 ? "/v1/kv/a" : recovery
+                    try await process.clock.sleep(for: .seconds(2))
+                }
+            }
+            try await sim.randomFaults([.error], for: .seconds(30))
+        }
+        expect(report, contains: text)
+    }
+
+    @Test func report_namesEachKeyThatIsDenied_butNotWhatAFilterExcludes() async {
+        let report = await report(acl: .denyByDefault) { sim in
+            sim.process("app", on: sim.clients[0], tokenRules: #"node "c1" { policy = "read" }"#) { process in
+                for path in ["catalog/nodes?filter=Node==c1", "kv/optional", "kv/required"] {
+                    _ = try await process.send("GET", "/v1/" + path)
+                }
+            }
+            try await sim.eventually("it is ready", within: .seconds(1)) { false }
+        }
+        expect(report, contains: #"Note: the process app lacks 'key:read' on "required""#)
+        expect(!report.contains("silently"), report)
     }
 
     @Test func processThatNeverStarts_isInconclusive() async {

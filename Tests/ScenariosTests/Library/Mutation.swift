@@ -48,7 +48,7 @@ struct Mutation: Sendable {
         .replacing(#"drain = "5s""#, in: "careful-deployment", with: "deregister = false"),
         .replacing("deregister = false", in: "careless-deployment", with: "deregister = true"),
         .replacing(#"rate = 1.3"#, in: "clock-skew", with: #"rate = 10"#),
-        .replacing(#"extend-cache"#, in: "datacenter-cut", with: #"deny"#),
+        .replacing(#"async-cache"#, in: "datacenter-cut", with: #"deny"#),
         .replacing(
             #"deregisters_after = "1m" }"#,
             in: "deregister-critical",

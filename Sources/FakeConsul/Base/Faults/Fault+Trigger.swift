@@ -42,8 +42,8 @@ extension Fault {
 
     /// The effect of a trigger on a request or its client.
     ///
-    /// `reject`, `lateWrite`, `halfOpen` and `lag` act when the request arrives. The others wait for a request that
-    /// succeeds, and act before its response is sent.
+    /// `reject`, `lateWrite`, `halfOpen`, `lag` and `reload` act when the request arrives. The others wait for a
+    /// request that succeeds, and act before its response is sent.
     public enum TriggerAction: String, Hashable, Sendable, CaseIterable {
         /// Responds with 500 without executing the request.
         case reject
@@ -55,6 +55,8 @@ extension Fault {
         /// Makes the followers lag for the duration, so that stale reads miss the write. Client agents then pick a
         /// server for each call, so a read can return older data than the one before.
         case lag
+        /// Reloads the agent's configuration, so that a request to `/v1/agent/` finds its services and checks missing.
+        case reload
         /// Resets the connection.
         case loseResponse = "lose_response"
         /// Replaces the response with a 500.
@@ -68,8 +70,10 @@ extension Fault {
         /// Cuts the client's agent off from all others for the duration.
         case partition
 
-        var actsOnArrival: Bool { self == .reject || self == .lateWrite || self == .halfOpen || self == .lag }
-        var takesTime: Bool { ![.reject, .halfOpen, .loseResponse, .failResponse].contains(self) }
+        var actsOnArrival: Bool {
+            self == .reject || self == .lateWrite || self == .halfOpen || self == .lag || self == .reload
+        }
+        var takesTime: Bool { ![.reject, .halfOpen, .reload, .loseResponse, .failResponse].contains(self) }
     }
 
     static let triggerCodec = Codec<Fault>(

@@ -14,7 +14,7 @@ extension RandomFault {
             .agents
         case .processPause, .processCrash: directory.applications.isEmpty ? .clients : .processes
         case .isolation, .sessionLoss, .overload: .clients
-        case .error, .lostResponse, .slowResponse, .lateWrite, .staleRead, .earlyResponse, .halfOpen: .requests
+        case .error, .lostResponse, .slowResponse, .lateWrite, .staleRead, .earlyResponse, .halfOpen, .reload: .requests
         case .instance: .instances
         }
     }
@@ -189,6 +189,8 @@ struct FaultGenerator {
             return .wire(WireRule("", queries, action, count: pick(1, 3, 30), includesInFlight: true))
         case .halfOpen:
             return trigger(.halfOpen, on: .read)
+        case .reload:
+            return trigger(.reload, on: pick(.request, .renewal, .release))
         case .instance:
             return instanceFault(lasting: lifetime)
         }

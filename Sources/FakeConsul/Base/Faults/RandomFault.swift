@@ -19,7 +19,7 @@ public struct RandomFault: Hashable, Sendable {
         case staleRead = "stale_read"
         case earlyResponse = "early_response"
         case halfOpen = "half_open"
-        case replacement
+        case replacement, reload
     }
 
     enum Kind: Hashable {
@@ -93,6 +93,8 @@ public struct RandomFault: Hashable, Sendable {
     public static let earlyResponse = RandomFault(kind: .drawn(.earlyResponse))
     /// Silently breaks the connection of a blocking query, so that the client needs a timeout.
     public static let halfOpen = RandomFault(kind: .drawn(.halfOpen))
+    /// Reloads an agent just as a request arrives, so that a heartbeat or a deregistration gets 404.
+    public static let reload = RandomFault(kind: .drawn(.reload))
 
     // MARK: Service instances
 
@@ -118,12 +120,14 @@ public struct RandomFault: Hashable, Sendable {
     /// skipped.
     ///
     /// Any request can fail, a failed write can still take effect, and a session can end at any time. Any read without
-    /// `?consistent` can return the past, and so can the renewal of a session. But:
+    /// `?consistent` can return the past, and so can the renewal of a session. An agent can briefly deny that it has a
+    /// service or a check, and reject a valid token. But:
     ///
-    /// - A `?consistent` read is never old, and no write is applied twice.
+    /// - A `?consistent` read never has old data, and no write is applied twice.
     /// - No acknowledged write or registration is lost, except by Consul's own rules, such as those of sessions.
     /// - A replaced client agent loses only what the code under test has registered with it.
     /// - The body of a successful response is Consul's own.
+    /// - No agent or server stays in a state that only an operator can cure.
     /// - Clocks are correct, and no fault shortens a lock-delay on purpose.
     /// - All faults end with their schedule. The cluster then needs time to recover, and a half-open connection stays
     ///   silent until its client gives up.

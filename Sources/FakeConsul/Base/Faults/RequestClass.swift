@@ -53,6 +53,12 @@ struct RequestClass: Hashable, Sendable {
     var writesKeys: Bool { !isRead && (path.hasPrefix("/v1/kv/") || path == "/v1/txn") }
     var registersWithAgent: Bool { path.hasPrefix("/v1/agent/") && path.hasSuffix("/register") }
 
+    /// True if the response depends on the agent having a service or a check, unlike that to a service's registration.
+    var needsRegistration: Bool {
+        ["service", "check", "health"].contains { path.hasPrefix("/v1/agent/" + $0) }
+            && path != "/v1/agent/service/register"
+    }
+
     var moment: Fault.Moment {
         if isRead {
             return .read

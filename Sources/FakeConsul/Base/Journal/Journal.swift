@@ -279,6 +279,8 @@ final class Journal {
 
             if record.isError, isComplete {
                 record.message = String(decoding: response.body.prefix(200), as: UTF8.self)
+                record.missingPermission =
+                    record.rule.isEmpty ? response.deniedPermission ?? record.missingPermission : nil
             }
 
             record.responseIndex = response.headers[.consulIndex].flatMap { UInt64($0) } ?? 0
@@ -345,6 +347,12 @@ final class Journal {
             if let parkedAt = record.parkedAt {
                 record.blockedFor = now - parkedAt
             }
+        }
+    }
+
+    func recordMissingPermission(_ permission: String?, of id: RequestID) {
+        if let permission {
+            update(id) { $0.missingPermission = permission }
         }
     }
 
@@ -489,6 +497,21 @@ final class Journal {
         }
 
         return lastToken.fingerprint
+    }
+}
+
+extension Response {
+    /// The permission that one of Consul's errors names, unless the agent could not resolve the token.
+    fileprivate var deniedPermission: String? {
+        guard status == .forbidden || status == .conflict else { return nil }
+        // The errors of a transaction are strings in JSON.
+        let error = JSONValue.reading(body)?["Errors"]?.elements.first?.text("What")
+        let message = error ?? String(decoding: body.prefix(1_000), as: UTF8.self)
+        guard let (subject, rest) = message.cut(at: " lacks permission "), !subject.hasSuffix("'primary-dc-down'")
+        else {
+            return nil
+        }
+        return rest.cut(at: ". The anonymous token")?.0 ?? rest
     }
 }
 

@@ -64,6 +64,8 @@ struct JournalRecord {
     var isAffected = false
     /// True if ACLs have removed all elements of the response.
     var isFiltered = false
+    /// The permission for whose lack the request was denied or its results were filtered: `'node:read' on "c1"`.
+    var missingPermission: String?
     /// True if the port was closed, so that the request never arrived.
     var isRefused = false
     /// The reason why the request has not reached its receiver, or the response has not reached the client.
@@ -114,6 +116,9 @@ extension JournalRecord {
         var reasons = message.isEmpty ? [] : [message]
         if !rule.isEmpty {
             reasons.append("wire rule \(rule)")
+        }
+        if let missingPermission, !isError {
+            reasons.append("results are hidden without \(missingPermission)")
         }
         if heldFor > .zero {
             reasons.append("waited \(GoDuration.format(heldFor.rounded)) for a leader")

@@ -47,6 +47,7 @@ extension Fault {
         let outage: Symptoms = .error + .delay + .staleData + .lostState + (onlyOnServers ? .none : .changedCatalog)
         return switch self {
         case .wire(let rule): rule.match.agent == nil ? .interception : .interception + .changedCatalog
+        case .trigger(.reload, _, _, _, _, _): .lostState
         case .trigger, .dns: .interception
         case .randomFaults, .resume: .none
         case .vary: .changedCatalog + .changedData
@@ -95,6 +96,10 @@ extension JournalRecord {
 
         var symptoms = isOutdated ? Symptoms.staleData : .none
         if isError && (status < 400 || status >= 500 || status == 429) || heldFor > .zero || wakeReason == .abandoned {
+            symptoms = symptoms + .error
+        }
+        // A valid token is unknown during a log replay, and has no permissions while its agent finds no server.
+        if status == 403, missingPermission == nil {
             symptoms = symptoms + .error
         }
         if status == 404, method == .put, path.hasPrefix("/v1/session/renew/") || path.hasPrefix("/v1/agent/check/") {

@@ -18,6 +18,11 @@ extension LocalAgent {
             throw .internal("ServiceID \(GoQuote.quote(check.serviceID)) does not exist")
         }
 
+        if let old = reload?.checks[check.id] {
+            check.status = old.status
+            check.output = old.output
+        }
+
         let known = state.check(check.id)
         defer {
             if let known {

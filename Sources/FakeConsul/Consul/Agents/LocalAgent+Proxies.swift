@@ -12,6 +12,11 @@ struct CentralConfigWatch: Sendable {
     var config: CentralConfig?
 }
 
+struct CentralConfigRequest: Hashable, Sendable {
+    let query: ServiceConfig.Query
+    let token: String
+}
+
 struct CentralConfig: Sendable {
     var config: ServiceConfig
     var index: UInt64
@@ -50,15 +55,18 @@ extension LocalAgent {
         requestServiceConfig(for: watch)
     }
 
-    private mutating func requestServiceConfig(for watch: CentralConfigWatch) {
-        emit(
-            .readServiceConfig(
-                watch.run,
-                ServiceConfig.Query(for: watch.service),
-                token: watch.token.isEmpty ? tokens.agentOrUser : watch.token,
-                minIndex: watch.config.map { max(1, $0.index) } ?? 0
-            )
+    /// Returns the request for a service's central configuration, or nil if it has none.
+    func centralConfigRequest(for service: NodeService, token: String) -> CentralConfigRequest? {
+        guard settings.usesCentralConfig, service.takesCentralConfig else { return nil }
+        return CentralConfigRequest(
+            query: ServiceConfig.Query(for: service),
+            token: token.isEmpty ? tokens.agentOrUser : token
         )
+    }
+
+    private mutating func requestServiceConfig(for watch: CentralConfigWatch) {
+        guard let request = centralConfigRequest(for: watch.service, token: watch.token) else { return }
+        emit(.readServiceConfig(watch.run, request, minIndex: watch.config.map { max(1, $0.index) } ?? 0))
     }
 
     mutating func readServiceConfig(

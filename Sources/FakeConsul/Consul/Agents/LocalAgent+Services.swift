@@ -215,7 +215,7 @@ extension LocalAgent {
             check.serviceTags = service.tags
             check.type = type.probe.type
 
-            if let known = state.check(check.id) {
+            if let known = state.check(check.id) ?? reload?.checks[check.id] {
                 check.output = known.output
                 check.status = known.status
             }

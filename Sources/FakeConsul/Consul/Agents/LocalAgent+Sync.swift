@@ -9,7 +9,7 @@ extension LocalAgent {
             evaluateAliases(of: id, at: now)
         }
         let ticket = syncs.appendForRequest()
-        beginSync(at: now)
+        resume(at: now)
         return ticket
     }
 
@@ -18,11 +18,13 @@ extension LocalAgent {
             switch action {
             case .schedule(let timer, let delay):
                 emit(.schedule(.antiEntropy(timer), at: now + delay))
+            case _ where reload != nil:
+                reload?.pausedSyncs.append(action)
             case .syncInFull:
                 emit(.readCatalog(token: tokens.agentOrUser))
             case .syncChanges:
                 syncs.append(.antiEntropy(inFull: false))
-                beginSync(at: now)
+                resume(at: now)
             }
         }
     }
@@ -32,36 +34,32 @@ extension LocalAgent {
         case .success(let view):
             state.compare(with: view, node: node)
             syncs.append(.antiEntropy(inFull: true))
-            beginSync(at: now)
+            resume(at: now)
         case .failure(let error):
             finishedFullSync(failingWith: error.message, at: now)
         }
     }
 
-    private mutating func beginSync(at now: Instant) {
-        if !syncs.isWriting && !syncs.isAdvancing {
+    /// Handles the inputs that have waited for a sync. Then runs the waiting syncs, until one has something to write.
+    mutating func resume(at now: Instant) {
+        guard !syncs.isWriting, !syncs.isAdvancing else { return }
+        syncs.isAdvancing = true
+        processQueuedInputs(at: now)
+        while beginNextSync() {
             advanceSync(at: now)
         }
+        syncs.isAdvancing = false
     }
 
-    /// Continues the current sync, or starts the next one, until there is something to write or no sync is left.
+    /// Sends the next write of the current sync, or ends it.
     private mutating func advanceSync(at now: Instant) {
-        syncs.isAdvancing = true
-        while syncs.isWriting || beginNextSync() {
-            if var write = syncs.run?.next(in: &state, tokens: tokens) {
-                write.service = write.service?.transmitted(settings.release)
-                emit(.write(write))
-                break
-            }
+        guard var write = syncs.run?.next(in: &state, tokens: tokens) else {
             finishSync(at: now)
+            return drainSignals(at: now)
         }
 
-        syncs.isAdvancing = false
-        if !isLocked {
-            drainSignals(at: now)
-        }
-
-        processQueuedInputs(at: now)
+        write.service = write.service?.transmitted(settings.release)
+        emit(.write(write))
     }
 
     private mutating func beginNextSync() -> Bool {
@@ -92,11 +90,15 @@ extension LocalAgent {
         emit(.touch(service: nil))
     }
 
+    /// Continues the current sync. If that ends, the next one waits for `resume`, so that requests can go first.
     mutating func writeCompleted(_ write: LocalWrite, _ outcome: LocalWrite.Outcome, at now: Instant) {
         state.receive(outcome, of: write)
         syncs.run?.receive(outcome, of: write)
         report(write, outcome)
+
+        syncs.isAdvancing = true
         advanceSync(at: now)
+        syncs.isAdvancing = false
     }
 
     private mutating func finishedFullSync(failingWith error: String?, at now: Instant) {

@@ -35,12 +35,15 @@ package struct LocalAgent: Sendable {
     /// The last reported states of TTL checks, which survive restarts.
     var persistedStates = SortedMap<PersistedCheckState>()
     var isDiskFull = false
+    /// True between the steps of a change, such as a reload. Other changes wait, but reads and syncs don't.
+    var isChanging = false
+    /// Nil unless a reload has removed the services and checks, and is loading them again.
+    var reload: LocalReload?
     /// The reason why a service or check of the configuration is invalid; nil if all are valid.
     package var definitionError: String?
     private var runCount: UInt64 = 0
     private var effects: [LocalEffect] = []
     private var queuedInputs: [Input] = []
-    private var isProcessingQueue = false
 
     init(node: Node, settings: LocalSettings, random: SeededRandom) {
         state = LocalState(nodeName: node.name)
@@ -55,7 +58,10 @@ package struct LocalAgent: Sendable {
     }
 
     /// True while a sync is writing. Nothing may read or change the local state until it ends.
-    var isLocked: Bool { syncs.isWriting }
+    var isSyncing: Bool { syncs.isWriting }
+
+    /// True if a new change has to wait.
+    var isLocked: Bool { isSyncing || isChanging }
 
     mutating func emit(_ effect: LocalEffect) {
         effects.append(effect)
@@ -93,7 +99,7 @@ package struct LocalAgent: Sendable {
         if case .timer(.antiEntropy(let timer)) = input {
             return perform(antiEntropy.fired(timer), at: now)
         }
-        guard !isLocked else { return queuedInputs.append(input) }
+        guard !isSyncing else { return queuedInputs.append(input) }
         handle(input, at: now)
         drainSignals(at: now)
     }
@@ -181,15 +187,10 @@ package struct LocalAgent: Sendable {
     }
 
     mutating func processQueuedInputs(at now: Instant) {
-        guard !isProcessingQueue else { return }
-
-        isProcessingQueue = true
-        while !isLocked, !queuedInputs.isEmpty {
-            handle(queuedInputs.removeFirst(), at: now)
+        for input in queuedInputs.takeAll() {
+            handle(input, at: now)
             drainSignals(at: now)
         }
-
-        isProcessingQueue = false
     }
 }
 
@@ -205,7 +206,7 @@ indirect enum LocalEffect: Sendable {
     case readAlias(check: CheckRun, node: String, token: String, minIndex: UInt64)
     /// Read a proxy's settings from the configuration entries, and pass them to `readServiceConfig`. Blocks like
     /// `readAlias`.
-    case readServiceConfig(CheckRun, ServiceConfig.Query, token: String, minIndex: UInt64)
+    case readServiceConfig(CheckRun, CentralConfigRequest, minIndex: UInt64)
     case probe(CheckRun, CheckType)
     case cancelProbe(CheckRun)
     /// Wake the blocking queries on the agent's services, and those on this service if there is one.

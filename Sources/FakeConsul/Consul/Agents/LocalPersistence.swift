@@ -115,26 +115,12 @@ extension LocalAgent {
 
     /// Registrations from configuration files take precedence. Files that cannot be decoded are logged and kept.
     mutating func load(_ files: LocalFiles, at now: Instant) {
-        loadCheckStates(files)
-        loadServices(files, at: now)
-        loadChecks(files, at: now)
+        registerDefinitions(of: nil, and: files, at: now)
     }
 
     mutating func loadCheckStates(_ files: LocalFiles) {
         for (name, file) in files[.checkState].pairs {
             loadState(file, path(.checkState, name))
-        }
-    }
-
-    mutating func loadServices(_ files: LocalFiles, at now: Instant) {
-        for (name, file) in files[.services].pairs {
-            loadService(file, path(.services, name), at: now)
-        }
-    }
-
-    mutating func loadChecks(_ files: LocalFiles, at now: Instant) {
-        for (name, file) in files[.checks].pairs {
-            loadCheck(file, path(.checks, name), at: now)
         }
     }
 
@@ -193,7 +179,8 @@ extension LocalAgent {
         }
     }
 
-    private mutating func loadService(_ file: [UInt8], _ path: String, at now: Instant) {
+    mutating func loadService(_ file: [UInt8], named name: String, at now: Instant) {
+        let path = path(.services, name)
         let found = decode(
             file,
             path,
@@ -230,7 +217,8 @@ extension LocalAgent {
         }
     }
 
-    private mutating func loadCheck(_ file: [UInt8], _ path: String, at now: Instant) {
+    mutating func loadCheck(_ file: [UInt8], named name: String, at now: Instant) {
+        let path = path(.checks, name)
         let found = decode(
             file,
             path,

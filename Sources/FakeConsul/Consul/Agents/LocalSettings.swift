@@ -34,50 +34,59 @@ extension LocalSettings {
     }
 }
 
+/// A service or a check that an agent loads when it starts or reloads.
+enum LocalDefinition: Sendable {
+    case service(JSONValue)
+    case storedService(name: String, [UInt8])
+    case check(JSONValue)
+    /// A copied node's check. It never runs, so it keeps the status that it has in the source.
+    case copiedCheck(HealthCheck)
+    case storedCheck(name: String, [UInt8])
+
+    /// Returns the definitions in the order in which Consul loads them.
+    static func all(of configuration: AgentConfiguration?, and files: LocalFiles) -> [LocalDefinition] {
+        var all = configuration?.services.map(service) ?? []
+        all += files[.services].pairs.map { storedService(name: $0.key, $0.value) }
+        all += configuration?.nodeChecks.map(check) ?? []
+        all += configuration?.sourceNode?.checks.filter { !$0.isMaintenance }.map(copiedCheck) ?? []
+        return all + files[.checks].pairs.map { storedCheck(name: $0.key, $0.value) }
+    }
+}
+
 extension LocalAgent {
-    /// Registers the configured and the stored services, then the configured and the stored checks. The first error is
-    /// recorded in `definitionError`.
-    ///
-    /// - Parameter stopsAtError: true to register nothing more after an error.
+    /// Registers the configured and the stored services and checks. The first error is recorded in `definitionError`.
     mutating func registerDefinitions(
-        of configuration: AgentConfiguration,
+        of configuration: AgentConfiguration?,
         and files: LocalFiles = LocalFiles(),
-        stopsAtError: Bool = false,
         at now: Instant
     ) {
-        definitionError = nil
         loadCheckStates(files)
-        for document in configuration.services {
-            do throws(ConsulError) {
+        for definition in LocalDefinition.all(of: configuration, and: files) {
+            load(definition, at: now)
+        }
+    }
+
+    mutating func load(_ definition: LocalDefinition, at now: Instant) {
+        var subject = ""
+        do throws(ConsulError) {
+            switch definition {
+            case .service(let document):
+                subject = "service \(GoQuote.quote(document.text("name")))"
                 try register(service: document, at: now)
-            } catch {
-                recordDefinitionError(
-                    "Failed to register service \(GoQuote.quote(document.text("name"))): \(error.message)"
-                )
-                guard !stopsAtError else { return }
-            }
-        }
-
-        loadServices(files, at: now)
-        for document in configuration.nodeChecks {
-            do throws(ConsulError) {
+            case .check(let document):
+                subject = "check '\(document.text("name"))'"
                 try register(check: document, at: now)
-            } catch {
-                recordDefinitionError("Failed to register check '\(document.text("name"))': \(error.message)")
-                guard !stopsAtError else { return }
-            }
-        }
-
-        // A copied node's checks never run, so they keep the status that they have in the source.
-        for check in configuration.sourceNode?.checks ?? [] where !check.isMaintenance {
-            do throws(ConsulError) {
+            case .copiedCheck(let check):
+                subject = "check '\(check.name)'"
                 try add(CheckRegistration(check: check, isLocallyDefined: true, isPersistent: false), at: now)
-            } catch {
-                recordDefinitionError("Failed to register check '\(check.name)': \(error.message)")
+            case .storedService(let name, let file):
+                loadService(file, named: name, at: now)
+            case .storedCheck(let name, let file):
+                loadCheck(file, named: name, at: now)
             }
+        } catch {
+            recordDefinitionError("Failed to register \(subject): \(error.message)")
         }
-
-        loadChecks(files, at: now)
     }
 
     private mutating func recordDefinitionError(_ reason: String) {

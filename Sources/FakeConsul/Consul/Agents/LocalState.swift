@@ -189,18 +189,6 @@ struct LocalState: Sendable {
         return nil
     }
 
-    /// Gives a reloaded check the status and output that it had before. It needs no sync unless it has changed.
-    mutating func restoreResult(of old: HealthCheck) {
-        guard var entry = checks[old.id], !entry.isDeleted, var check = entry.check else { return }
-
-        check.status = old.status
-        check.output = old.output
-        entry.check = check
-        entry.isInSync = check.isSame(as: old) && !entry.hasDeferredSync
-        entry.criticalSince = nil
-        set(check: old.id, to: entry)
-    }
-
     /// Sets the status and output of a check. If only the output changes, it is synced later.
     mutating func update(check id: String, status: HealthStatus, output: String, at now: Instant) {
         guard var entry = checks[id], !entry.isDeleted, var check = entry.check else { return }

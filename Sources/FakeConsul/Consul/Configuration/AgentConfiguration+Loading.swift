@@ -72,6 +72,7 @@ extension AgentConfiguration {
         _ report: ConfigurationReport
     ) throws(FormatError) -> AgentConfiguration {
         var tree = settings
+        tree.completeACLs(for: shape, isSite: isSite)
         if let copy = inputs.copy {
             try tree.complete(for: copy, report)
         }

@@ -62,8 +62,8 @@ enum AgentCheckEndpoint: Endpoint {
             }
 
             try view.agent.local.state.vet(registering: check, by: authorizer)
-            try view.changeLocal { (local) throws(ConsulError) in
-                try local.add(CheckRegistration(check: check, type: type, token: token), at: view.now)
+            return .update { [check] (local, now) throws(ConsulError) in
+                try local.add(CheckRegistration(check: check, type: type, token: token), at: now)
             }
         }
     }
@@ -73,7 +73,7 @@ enum AgentCheckEndpoint: Endpoint {
         let id = call.tailText
         return .changingLocal(as: call.token) { (view, authorizer) throws(ConsulError) in
             try view.agent.local.state.vet(updatingCheck: id, by: authorizer)
-            view.changeLocal { $0.remove(check: id) }
+            return .update { local, _ in local.remove(check: id) }
         }
     }
 
@@ -101,8 +101,8 @@ enum AgentCheckEndpoint: Endpoint {
         let id = call.tailText
         return .changingLocal(as: call.token) { (view, authorizer) throws(ConsulError) in
             try view.agent.local.state.vet(updatingCheck: id, by: authorizer)
-            try view.changeLocal { (local) throws(ConsulError) in
-                try local.updateTTL(check: id, status: status, output: output, at: view.now)
+            return .update { (local, now) throws(ConsulError) in
+                try local.updateTTL(check: id, status: status, output: output, at: now)
             }
         }
     }

@@ -99,8 +99,8 @@ enum AgentMaintenanceEndpoint: Endpoint {
         let reason = call.query["reason"] ?? ""
         let token = call.token
         let need = RequiredPermission(.write, .node(call.agent.identity.nodeName))
-        return .changingLocal(as: token, requiring: need) { view, _ in
-            view.changeLocal { $0.setMaintenance(enable, reason: reason, token: token, at: view.now) }
+        return .changingLocal(as: token, requiring: need) { _, _ in
+            .update { local, now in local.setMaintenance(enable, reason: reason, token: token, at: now) }
         }
     }
 
@@ -108,8 +108,12 @@ enum AgentMaintenanceEndpoint: Endpoint {
     @Sendable static func reload(_ call: Call) -> Operation {
         .work(as: call.token) { (view, done) throws(ConsulError) in
             _ = try view.authorizer(with: .agent(.write, of: call))
-            let number = view.cluster.requests.awaitEffectResult(at: view.agent.number) { _, failure in
-                done(failure.map { .failure(.internal($0)) } ?? .success(.empty))
+            let number = view.cluster.requests.awaitEffectResult(at: view.agent.number) {
+                [agent = view.agent] cluster, failure in
+                // The reload holds the mutex until it has loaded all services and checks.
+                cluster.wait(for: .change, at: agent) { _ in
+                    done(failure.map { .failure(.internal($0)) } ?? .success(.empty))
+                }
             }
             view.cluster.effects.append(.reload(number, agent: view.agent.number))
         }

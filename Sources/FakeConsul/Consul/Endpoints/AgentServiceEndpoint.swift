@@ -39,8 +39,20 @@ enum AgentServiceEndpoint: Endpoint {
         try call.rejectNamespaces()
         let hash = call.query["hash"] ?? ""
         let blockingWait: Duration? = hash.isEmpty ? nil : call.agent.configuration.queries.waitTime(wait.maxWait)
-        return .agent(as: call.token, maxWait: blockingWait) { (view) throws(ConsulError) in
-            let authorizer = try view.authorizer()
+        return .local(as: call.token) { (view: AgentView) throws(ConsulError) -> LocalRead in
+            let query = query(id, unlike: hash, upTo: blockingWait, as: view.token, try view.authorizer())
+            return { _ in .perform(query) }
+        }
+    }
+
+    private static func query(
+        _ id: String,
+        unlike hash: String,
+        upTo wait: Duration?,
+        as token: String,
+        _ authorizer: Authorizer
+    ) -> Operation {
+        .agent(as: token, maxWait: wait) { (view) throws(ConsulError) in
             view.watch.insert(.local(agent: view.agent.number, service: id))
             guard let service = view.agent.local.state.service(id) else {
                 throw .notFound("unknown service ID: \(id)")
@@ -67,7 +79,7 @@ enum AgentServiceEndpoint: Endpoint {
         let id = call.tailText
         return .changingLocal(as: call.token) { (view, authorizer) throws(ConsulError) in
             try view.agent.local.state.vet(updatingService: id, by: authorizer)
-            view.changeLocal { $0.remove(service: id) }
+            return .update { local, _ in local.remove(service: id) }
         }
     }
 
@@ -83,8 +95,11 @@ enum AgentServiceEndpoint: Endpoint {
         let token = call.token
         return .changingLocal(as: token) { (view, authorizer) throws(ConsulError) in
             try view.agent.local.state.vet(updatingService: id, by: authorizer)
-            view.changeLocal {
-                $0.setMaintenance(enable, ofService: id, reason: reason, token: token, at: view.now)
+            return .update { (local, now) throws(ConsulError) in
+                guard local.state.service(id) != nil else {
+                    throw .notFound("No service registered with ID \(GoQuote.quote(id))")
+                }
+                local.setMaintenance(enable, ofService: id, reason: reason, token: token, at: now)
             }
         }
     }
@@ -109,17 +124,7 @@ enum AgentServiceEndpoint: Endpoint {
                 registrations.append(registration(of: sidecar, replacing: replaces))
             }
 
-            let configured = registrations.map { registration in
-                var registration = registration
-                registration.centralConfig = view.cluster.centralConfig(for: registration.service, at: view.agent)
-                return registration
-            }
-
-            try view.cluster.withLocal(of: view.agent) { (local) throws(ConsulError) in
-                for registration in configured {
-                    try local.add(registration, at: view.now)
-                }
-            }
+            return .register(registrations)
         }
     }
 

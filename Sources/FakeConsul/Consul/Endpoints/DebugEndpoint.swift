@@ -10,14 +10,23 @@ enum DebugEndpoint: Endpoint {
         Route("/debug/pprof/trace", any: { call in reply(to: call) { file("trace", trace) } }),
     ]
 
+    private static func isAllowed(_ view: AgentView) throws(ConsulError) -> Bool {
+        do {
+            return try view.authorizer().allows(.read, .operator)
+        } catch {
+            guard error == .tokenLookupPending else { return false }
+            throw error
+        }
+    }
+
     /// Requires the permission `operator:read`, and either `enable_debug` or ACLs. Error responses have no body.
     private static func reply(to call: Call, with content: @escaping () -> Reply) -> Operation {
-        .agent(as: call.token) { view in
+        .agent(as: call.token) { (view) throws(ConsulError) in
             let configuration = view.agent.configuration
             var reply: Reply
             if !configuration.agent.enableDebug && !configuration.acl.isEnabled {
                 reply = Reply(.notFound)
-            } else if (try? view.authorizer())?.allows(.read, .operator) == true {
+            } else if try isAllowed(view) {
                 reply = content()
                 reply.headers[HTTPHeader("X-Content-Type-Options")] = "nosniff"
             } else {

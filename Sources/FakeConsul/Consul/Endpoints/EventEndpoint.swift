@@ -58,7 +58,9 @@ enum EventEndpoint: Endpoint {
     /// token.
     private static func reworded(_ error: ConsulError) -> ConsulError {
         if error.message.contains(ConsulError.permissionDenied.message) {
-            return .permissionDenied
+            var short = ConsulError.permissionDenied
+            short.missingPermission = error.missingPermission
+            return short
         }
         return .internal(error.message)
     }
@@ -80,7 +82,7 @@ enum EventEndpoint: Endpoint {
             }
             let seen = view.visible(events, to: authorizer)
             let index = seen.elements.last?.index ?? 1
-            var reply = Reply.json(seen)
+            var reply = Reply.json(seen).filtered(by: authorizer)
             reply.headers.add(.consulIndex, String(max(1, index)))
 
             if index == options.minIndex {

@@ -115,7 +115,7 @@ enum HealthEndpoint: Endpoint {
             // token may read that service.
             let authorizer = try view.initialAuthorizer()
             guard kind == .instances || view.isStreamed || authorizer.mayRead(service: name, ofPeer: peer) else {
-                throw .permissionDenied
+                throw authorizer.terseDenial(.read, .service(name))
             }
 
             let filters = try filters(options, meta, isStreamed: view.isStreamed)

@@ -7,32 +7,29 @@ extension Operation {
         requiring permission: RequiredPermission? = nil,
         _ run: @escaping (AgentView, Authorizer) throws(ConsulError) -> Reply
     ) -> Operation {
-        .local(as: token, isRead: true) { (view) throws(ConsulError) in
+        .local(as: token) { (view: AgentView) throws(ConsulError) -> LocalRead in
             let authorizer = try view.authorizer(with: permission)
-            return { (view) throws(ConsulError) in (try run(view, authorizer), nil) }
+            return { (view) throws(ConsulError) in
+                .perform(.reply(try run(view, authorizer).filtered(by: authorizer)))
+            }
         }
     }
 
     /// Changes the agent's services and checks. Responds after the sync with the catalog, even if the sync failed.
+    ///
+    /// - Parameter vet: checks the request against the state, which may have changed again when the change is applied.
     static func changingLocal(
         as token: String,
         requiring permission: RequiredPermission? = nil,
         validating validate: @escaping () throws(ConsulError) -> Void = {},
-        _ change: @escaping (AgentView, Authorizer) throws(ConsulError) -> Void
+        _ vet: @escaping (AgentView, Authorizer) throws(ConsulError) -> LocalChange
     ) -> Operation {
-        .local(as: token, isRead: false) { (view) throws(ConsulError) in
+        .local(as: token) { (view: AgentView) throws(ConsulError) -> LocalRead in
             let authorizer = try view.authorizer(with: permission)
             try validate()
             return { (view) throws(ConsulError) in
-                do throws(ConsulError) {
-                    try change(view, authorizer)
-                } catch {
-                    // A change that could not be saved is still in memory, and anti-entropy syncs it.
-                    view.cluster.withLocal(of: view.agent) { $0.drainSignals(at: view.now) }
-                    throw error
-                }
-
-                return (.empty, view.cluster.withLocal(of: view.agent) { $0.syncForRequest(at: view.now) })
+                let change = try vet(view, authorizer)
+                return .change { cluster, caller in cluster.apply(change, for: caller) }
             }
         }
     }
@@ -59,9 +56,5 @@ extension AgentView {
             try authorizer.require(permission.access, permission.resource)
         }
         return authorizer
-    }
-
-    func changeLocal<Failure>(_ change: (inout LocalAgent) throws(Failure) -> Void) throws(Failure) {
-        try cluster.withLocal(of: agent, change)
     }
 }

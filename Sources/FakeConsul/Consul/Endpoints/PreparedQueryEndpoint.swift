@@ -79,7 +79,7 @@ enum PreparedQueryEndpoint: Endpoint {
 
             let seen = PreparedQueryRules.visible([query], by: authorizer).queries
             if seen.isEmpty {
-                throw .permissionDenied
+                throw authorizer.terseDenial(.read, .query(query.name))
             }
 
             return .json(seen, index: index)
@@ -101,8 +101,9 @@ enum PreparedQueryEndpoint: Endpoint {
             )
         ) { [options] (view) throws(ConsulError) in
             let query = try view.query(name, requestedBy: agent)
-            guard let seen = PreparedQueryRules.visible([query], by: try view.authorizer()).queries.first else {
-                throw .permissionDenied
+            let authorizer = try view.authorizer()
+            guard let seen = PreparedQueryRules.visible([query], by: authorizer).queries.first else {
+                throw authorizer.terseDenial(.read, .query(query.name))
             }
 
             let meta = queryMeta(view.contact, consistency: options.consistency.name)

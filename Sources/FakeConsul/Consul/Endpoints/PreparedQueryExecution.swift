@@ -23,6 +23,9 @@ struct PreparedQueryResult {
     var peer: String
     var failovers = 0
     var filteredByACLs = false
+    var missingPermission: String?
+    /// The leader contact of the last server that has responded to a failover; nil if none has.
+    var remoteContact: Reply.Contact?
 }
 
 extension Agent {
@@ -54,7 +57,12 @@ extension Read {
         read.agesInCache = true
         read.cacheKey = "prepared-query \(execution.limit) \(execution.connect) \(execution.query)"
         read.perform = { (view, done) throws(ConsulError) in
-            try view.execute(execution, options) { done(.success(render($0, view))) }
+            try view.execute(execution, options) { result in
+                var reply = render(result, view)
+                reply.remoteContact = result.remoteContact
+                reply.missingPermission = result.missingPermission
+                done(.success(reply))
+            }
         }
         return read
     }
@@ -74,7 +82,7 @@ extension ReadView {
         then proceed: @escaping (PreparedQueryResult) -> Void
     ) throws(ConsulError) {
         let query = try query(execution.query, requestedBy: execution.agent)
-        var result = try instances(of: query, connect: execution.connect, token: options.token)
+        var result = try instances(of: query, connect: execution.connect)
         let source = source(for: query, execution)
         result.instances = nearestFirst(result, source)
 
@@ -89,10 +97,10 @@ extension ReadView {
     /// Executes a query as a step of its failover. The query is passed in, because other datacenters do not store it.
     func executeForFailover(
         _ query: PreparedQuery,
-        _ execution: PreparedQueryExecution,
-        token: String
+        _ execution: PreparedQueryExecution
     ) throws(ConsulError) -> PreparedQueryResult {
-        var result = try instances(of: query, connect: execution.connect, token: token)
+        var result = try instances(of: query, connect: execution.connect)
+        result.remoteContact = server.contact(at: now)
         if execution.limit > 0 {
             result.instances = Array(result.instances.prefix(execution.limit))
         }
@@ -116,7 +124,7 @@ extension ReadView {
             query.service.peer = target.peer
             let requested = QueryOptions(
                 datacenter: target.peer.isEmpty ? target.datacenter : agent.identity.datacenter,
-                token: options.token,
+                token: token,
                 consistency: options.consistency
             )
 
@@ -124,7 +132,7 @@ extension ReadView {
             let metric = MetricsKey(.preparedQuery, ["execute_remote"])
             let read = Read(options: requested, omitsIndexHeaders: true, metric: metric) {
                 [query] (view) throws(ConsulError) in
-                found = try view.executeForFailover(query, execution, token: options.token)
+                found = try view.executeForFailover(query, execution)
                 return .empty
             }
 
@@ -142,14 +150,10 @@ extension ReadView {
 
     // MARK: Instances
 
-    private func instances(
-        of query: PreparedQuery,
-        connect: Bool,
-        token: String
-    ) throws(ConsulError) -> PreparedQueryResult {
+    private func instances(of query: PreparedQuery, connect: Bool) throws(ConsulError) -> PreparedQueryResult {
         let service = query.service
         let token = query.token.isEmpty ? token : query.token
-        let authorizer = try cluster.authorizer(for: token, on: agent, store)
+        let authorizer = try cluster.authorizer(for: token, on: agent, store).recordingDenials()
         let passing = lookUp(service, connect: connect).filter { service.matches($0) }
         let visible = authorizer.visible(passing)
         var seen = visible.elements
@@ -161,7 +165,8 @@ extension ReadView {
             dnsTTL: query.dnsTTL,
             datacenter: service.peer.isEmpty ? agent.identity.datacenter : "",
             peer: service.peer,
-            filteredByACLs: isFiltered
+            filteredByACLs: isFiltered,
+            missingPermission: authorizer.missingPermission
         )
     }
 

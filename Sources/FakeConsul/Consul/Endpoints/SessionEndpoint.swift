@@ -56,7 +56,13 @@ enum SessionEndpoint: Endpoint {
         _ = try call.queryOptions()
         try call.rejectNamespaces()
         let id = try call.name(orReject: "Missing session")
-        return call.write(.sessionRenew) { (view) throws(ConsulError) in
+        let renewal = Write(
+            datacenter: call.datacenter,
+            token: call.token,
+            metric: MetricsKey(.sessionRenew),
+            isRetriedLikeRead: true
+        )
+        return .write(renewal) { (view) throws(ConsulError) in
             let authorizer = try view.authorizer()
             guard let session = view.store.sessions[id] else {
                 return .reply(Reply(.notFound, body: .text("Session id '\(id)' not found")))

@@ -229,14 +229,15 @@ extension Server {
     /// The state of each kind of replication in a secondary datacenter. A former leader keeps that of the ACLs.
     var replications: [(kind: String, index: UInt64, isHealthy: Bool)] {
         var all: [(kind: String, index: UInt64, isHealthy: Bool)] = []
-        if let acls = leadership?.aclReplicator?.status ?? lastACLReplication, let success = acls.lastSuccess {
-            let isHealthy = success > acls.lastError ?? Instant(nanoseconds: .min)
-            all += [("acl-policies", acls.policyIndex, isHealthy), ("acl-roles", max(1, acls.roleIndex), isHealthy)]
-            all += acls.includesTokens ? [("acl-tokens", acls.tokenIndex, isHealthy)] : []
+        let acls = leadership?.aclReplicator?.status ?? lastACLReplication
+        for records in ReplicatedACLs.allCases {
+            if let loop = acls?.loops[records], loop.index > 0 || !loop.isHealthy {
+                all.append(("acl-" + records.rawValue, loop.index, loop.isHealthy))
+            }
         }
 
         // Federation states have no blocking query of their own here. It would fail together with this one.
-        if let entries: ConfigReplicator = leadership?.routine(), entries.index > 0 {
+        if let entries = (leadership?.routine() as ConfigReplicator?)?.loop, entries.index > 0 {
             let states = store.federationStates.all.map(\.primaryModifyIndex).max() ?? 1
             all.append(("config-entries", entries.index, entries.isHealthy))
             all.append(("federation-state", states, entries.isHealthy))

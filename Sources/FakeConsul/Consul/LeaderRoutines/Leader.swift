@@ -29,6 +29,17 @@ extension LeaderRoutine {
 
 typealias Completion<Value> = (Result<Value, ConsulError>) -> Void
 
+extension Result<CommandResult, ConsulError> {
+    /// The reason why a write failed; nil if it succeeded.
+    var errorMessage: String? {
+        switch self {
+        case .success(.rejected(let message)): message
+        case .success: nil
+        case .failure(let error): error.message
+        }
+    }
+}
+
 /// The interface through which leader routines access their leader and its datacenter.
 protocol Leader: AnyObject {
     var now: Instant { get }
@@ -115,13 +126,17 @@ protocol PrimaryDatacenter {
         _ completed: @escaping Completion<(entries: [ConfigEntry], index: UInt64)>
     )
 
-    /// The policies, roles and tokens of a reachable server; nil if no server is reachable.
-    var accessControl: PrimaryACLs? { get }
-    var replicationDelay: Duration { get }
+    func read(_ records: ReplicatedACLs, _ request: PrimaryACLs.Request, _ completed: @escaping Completion<PrimaryACLs>)
 }
 
 struct PrimaryACLs {
+    enum Request {
+        /// Waits until the index of the records is greater than this one.
+        case list(beyond: UInt64)
+        case batch
+    }
+
     let tables: ACLTables
-    /// True if another server in that datacenter has newer ACL data.
-    let isBehind: Bool
+    /// True if the replication token may not see the secrets of tokens.
+    var isRedacted = false
 }

@@ -1,168 +1,212 @@
 // SPDX-License-Identifier: MIT
 
-/// Replicates policies, roles and, if configured, global tokens from the primary datacenter to a secondary one
-/// (`consul agent/consul/acl_replication.go`).
-///
-/// Replication runs after each change, and is retried while the primary datacenter is unreachable.
-final class ACLReplicator: LeaderRoutine {
-    private static let retryDelay = Duration.seconds(10)
-    /// The delay before a retry if the responding server lags behind the others.
-    private static let blockingDelay = Duration.milliseconds(100)
+/// The pace of a loop that replicates one kind of data from the primary datacenter: one round a second with a burst of
+/// five, and an exponential backoff after errors (`consul agent/consul/replication.go`, `leader.go runACLReplicator`).
+struct ReplicationLoop {
+    /// The primary datacenter's index in the last successful round.
+    private(set) var index: UInt64 = 0
+    private var failures = 0
+    private var limiter = TokenBucket(rate: .perSecond(1), burst: 5)
+    private let backoff: ClosedRange<Duration>
 
+    init(backoff: ClosedRange<Duration>) {
+        self.backoff = backoff
+    }
+
+    /// True unless the last round has failed.
+    var isHealthy: Bool { failures == 0 }
+
+    /// The index for the next round's blocking query. After an error, the round compares all data at once.
+    var minIndex: UInt64 { isHealthy ? index : 0 }
+
+    /// Records a round's index, or nil for an error. Returns the delay before the next round.
+    mutating func endRound(at index: UInt64?, now: Instant) -> Duration {
+        let delay = index == nil ? min(backoff.lowerBound * (1 << min(failures, 16)), backoff.upperBound) : .zero
+        failures = index == nil ? failures + 1 : 0
+        self.index = index.map { max(1, $0) } ?? self.index
+        return delay + limiter.reserve(at: now + delay)
+    }
+}
+
+/// The ACL records that a secondary datacenter replicates. The raw value is the plural in Consul's messages.
+enum ReplicatedACLs: String, CaseIterable {
+    case policies, roles, tokens
+
+    var kind: ACLCommand.Kind {
+        switch self {
+        case .policies: .policy
+        case .roles: .role
+        case .tokens: .token
+        }
+    }
+
+    var table: WatchKey.Table {
+        switch self {
+        case .policies: .aclPolicies
+        case .roles: .aclRoles
+        case .tokens: .aclTokens
+        }
+    }
+
+    func index(in tables: ACLTables) -> UInt64 {
+        switch self {
+        case .policies: tables.policies.index
+        case .roles: tables.roles.index
+        case .tokens: tables.tokens.index
+        }
+    }
+}
+
+/// Replicates policies, roles and, if configured, global tokens from the primary datacenter to a secondary one
+/// (`consul agent/consul/acl_replication.go`). Each has its own loop, so a token can arrive before its policy.
+final class ACLReplicator: LeaderRoutine {
     private unowned let leader: any Leader
-    private var next: EventID?
+    /// The loops that wait for the leader to get a replication token.
+    private var waitingForToken: [ReplicatedACLs] = []
     private(set) var status = ACLReplicationStatus()
 
     init(of leader: any Leader) {
         self.leader = leader
     }
 
-    private var isNeeded: Bool { leader.acl.isEnabled && !leader.acl.isPrimary }
-
     func begin() {
-        if isNeeded {
-            replicate()
-        }
-    }
-
-    func primaryApplied(_ command: Command) {
-        if isNeeded, case .acl = command {
-            replicate(after: leader.primary.replicationDelay)
-        }
-    }
-
-    /// Checks the primary datacenter after a failed call. In Consul, the replicator's own blocking queries fail too.
-    func primaryFailed() {
-        if isNeeded, next == nil {
-            replicate()
-        }
-    }
-
-    func end() {
-        if let next {
-            leader.cancel(next)
-        }
-    }
-
-    private func replicate(after delay: Duration) {
-        if let next {
-            leader.cancel(next)
-        }
-
-        next = leader.runAfter(delay, owner: self) { routine in
-            routine.next = nil
-            routine.replicate()
-        }
-    }
-
-    private func replicate() {
         let settings = leader.acl
-        status.isRunning = true
+        guard settings.isEnabled, !settings.isPrimary else { return }
         status.sourceDatacenter = settings.primaryDatacenter
-        status.includesTokens = settings.replicatesTokens
-        guard let source = leader.primary.accessControl else {
-            status.lastError = leader.clock
-            status.lastErrorMessage =
-                "failed to retrieve remote ACL policies: \(ConsulError.noPathToDatacenter.message)"
-            return replicate(after: Self.retryDelay)
+        for records in ReplicatedACLs.allCases where records != .tokens || settings.replicatesTokens {
+            status.loops[records] = ReplicationLoop(backoff: .seconds(2) ... .seconds(64))
+            replicate(records)
+        }
+    }
+
+    /// Called when the leader's own tokens may have changed. Consul checks for that once a second.
+    func tokensChanged() {
+        for records in waitingForToken.takeAll() {
+            leader.runAfter(leader.random.duration(upTo: .seconds(1)), owner: self) { $0.replicate(records) }
+        }
+    }
+
+    private func replicate(_ records: ReplicatedACLs) {
+        guard !leader.tokens.replication.isEmpty else { return waitingForToken.append(records) }
+        leader.primary.read(records, .list(beyond: status.loops[records]?.minIndex ?? 0)) { [weak self] outcome in
+            switch outcome {
+            case .success(let remote): self?.copy(records, from: remote.tables)
+            case .failure(let error):
+                self?.fail(records, "failed to retrieve remote ACL \(records.rawValue): \(error.message)")
+            }
+        }
+    }
+
+    private func copy(_ records: ReplicatedACLs, from remote: ACLTables) {
+        let commands = leader.store.acl.commands(toMatch: records, of: remote, at: leader.now)
+        let index = records.index(in: remote)
+        guard records != .roles, commands.contains(where: \.deleted.isEmpty) else {
+            return propose(commands[...], for: records, upTo: index)
         }
 
-        let withTokens = settings.replicatesTokens && !leader.tokens.replication.isEmpty
-        for command in leader.store.acl.commands(toMatch: source.tables, withTokens: withTokens) {
-            leader.propose(.acl(command))
+        // The lists of policies and tokens lack the rules and secrets, so these take a second call.
+        leader.primary.read(records, .batch) { [weak self] outcome in
+            switch outcome {
+            case .success(let batch) where records == .tokens && batch.isRedacted:
+                self?.fail(
+                    records,
+                    "failed to retrieve unredacted tokens - replication token in use does not grant acl:write"
+                )
+            case .success:
+                self?.propose(commands[...], for: records, upTo: index)
+            case .failure(let error):
+                self?.fail(records, "failed to retrieve ACL \(records.kind.rawValue) updates: \(error.message)")
+            }
+        }
+    }
+
+    private func propose(_ commands: ArraySlice<ACLCommand>, for records: ReplicatedACLs, upTo index: UInt64) {
+        guard let command = commands.first else {
+            status.lastSuccess = leader.clock
+            return endRound(of: records, at: index)
         }
 
-        status.policyIndex = source.tables.policies.index
-        status.roleIndex = source.tables.roles.index
+        leader.propose(.acl(command), owner: self) { routine, outcome in
+            guard let error = outcome.errorMessage else {
+                return routine.propose(commands.dropFirst(), for: records, upTo: index)
+            }
 
-        if settings.replicatesTokens {
-            status.tokenIndex = source.tables.tokens.index
+            let (verb, noun) = command.deleted.isEmpty ? ("update", "upserts") : ("delete", "deletions")
+            let cause = "Failed to apply \(records.kind.rawValue) \(noun): \(error)"
+            routine.fail(records, "failed to \(verb) local ACL \(records.rawValue): \(cause)")
         }
+    }
 
-        status.lastSuccess = leader.clock
-        if source.isBehind {
-            replicate(after: Self.blockingDelay)
-        }
+    private func fail(_ records: ReplicatedACLs, _ error: String) {
+        status.lastError = leader.clock
+        status.lastErrorMessage = error
+        let logger = "agent.server.replication.acl.\(records.kind.rawValue)"
+        leader.log(.warn, AgentLog.Line(logger, "ACL replication error (will retry if still leader)", ["error": error]))
+        endRound(of: records, at: nil)
+    }
+
+    private func endRound(of records: ReplicatedACLs, at index: UInt64?) {
+        guard let delay = status.loops[records]?.endRound(at: index, now: leader.now) else { return }
+        leader.runAfter(delay, owner: self) { $0.replicate(records) }
     }
 }
 
 extension ACLTables {
-    /// Returns the commands that make these tables match the primary datacenter's. New policies come first, because
-    /// roles and tokens refer to them.
-    func commands(toMatch remote: ACLTables, withTokens: Bool) -> [ACLCommand] {
-        var commands: [ACLCommand] = []
-        let policies = changes(self.policies.all, remote.policies.all, by: \.hash)
-        if !policies.new.isEmpty {
-            commands.append(ACLCommand(kind: .policy, policies: policies.new))
+    /// Returns the commands that make one of these tables match the primary datacenter's. Deletions come first, because
+    /// a new record may have the name of a deleted one.
+    func commands(toMatch records: ReplicatedACLs, of remote: ACLTables, at now: Instant) -> [ACLCommand] {
+        var deletion = ACLCommand(kind: records.kind)
+        var update = ACLCommand(kind: records.kind, options: .replication)
+        switch records {
+        case .policies:
+            (update.policies, deletion.deleted) = changes(policies.all, remote.policies.all) { ($0.id, $0.hash) }
+        case .roles:
+            (update.roles, deletion.deleted) = changes(roles.all, remote.roles.all) { ($0.id, $0.hash) }
+        case .tokens:
+            let own = tokens.all.filter { !$0.isLocal }
+            let wanted = remote.tokens.all.filter { !$0.isLocal && !$0.isExpired(at: now) }
+            (update.tokens, deletion.deleted) = changes(own, wanted) { ($0.accessorID, $0.hash) }
         }
 
-        let roles = changes(self.roles.all, remote.roles.all, by: \.hash)
-        if !roles.new.isEmpty {
-            commands.append(ACLCommand(kind: .role, roles: roles.new, options: .replication))
+        return [deletion, update].filter {
+            !($0.deleted.isEmpty && $0.policies.isEmpty && $0.roles.isEmpty && $0.tokens.isEmpty)
         }
-
-        if withTokens {
-            let tokens = changes(
-                self.tokens.all.filter { !$0.isLocal },
-                remote.tokens.all.filter { !$0.isLocal },
-                by: \.hash
-            )
-
-            if !tokens.gone.isEmpty {
-                commands.append(ACLCommand(deleted: tokens.gone.map(\.accessorID)))
-            }
-            if !tokens.new.isEmpty {
-                commands.append(ACLCommand(tokens: tokens.new, options: .replication))
-            }
-        }
-
-        if !roles.gone.isEmpty {
-            commands.append(ACLCommand(kind: .role, deleted: roles.gone.map(\.id)))
-        }
-        if !policies.gone.isEmpty {
-            commands.append(ACLCommand(kind: .policy, deleted: policies.gone.map(\.id)))
-        }
-
-        return commands
     }
 
-    private func changes<Record: ACLRecord>(
+    private func changes<Record>(
         _ local: [Record],
         _ remote: [Record],
-        by hash: (Record) -> [UInt8]?
-    ) -> (new: [Record], gone: [Record]) {
-        let known = Dictionary(local.map { ($0.secondaryKey, $0) }, uniquingKeysWith: { $1 })
-        let wanted = Set(remote.map(\.secondaryKey))
-        let new = remote.filter { record in
-            guard let old = known[record.secondaryKey] else { return true }
-            return hash(old) != hash(record)
-        }
-
-        return (new, local.filter { !wanted.contains($0.secondaryKey) })
+        by stub: (Record) -> (id: String, hash: [UInt8]?)
+    ) -> (new: [Record], gone: [String]) {
+        let known = Dictionary(local.map(stub), uniquingKeysWith: { $1 })
+        let wanted = Set(remote.map { stub($0).id })
+        return (
+            remote.filter { known[stub($0).id] != .some(stub($0).hash) },
+            local.map { stub($0).id }.filter { !wanted.contains($0) }
+        )
     }
 }
 
 /// The state of ACL replication (`structs.ACLReplicationStatus`). Only leaders of secondary datacenters know it.
 struct ACLReplicationStatus: Sendable, JSONWritable {
-    var isRunning = false
     var sourceDatacenter = ""
-    var includesTokens = false
-    var policyIndex: UInt64 = 0
-    var roleIndex: UInt64 = 0
-    var tokenIndex: UInt64 = 0
+    /// Empty unless replication is running.
+    var loops: [ReplicatedACLs: ReplicationLoop] = [:]
     var lastSuccess: Instant?
     var lastError: Instant?
     var lastErrorMessage = ""
 
     func write(to json: inout JSONWriter) {
+        let isRunning = !loops.isEmpty
+        let index = { (records: ReplicatedACLs) -> UInt64 in loops[records]?.index ?? 0 }
         json.members([
             "Enabled": isRunning,
             "Running": isRunning,
             "SourceDatacenter": sourceDatacenter,
-            "ReplicationType": isRunning ? (includesTokens ? "tokens" : "policies") : "",
-            "ReplicatedIndex": policyIndex,
-            "ReplicatedRoleIndex": roleIndex,
-            "ReplicatedTokenIndex": tokenIndex,
+            "ReplicationType": isRunning ? (loops[.tokens] != nil ? "tokens" : "policies") : "",
+            "ReplicatedIndex": index(.policies),
+            "ReplicatedRoleIndex": index(.roles),
+            "ReplicatedTokenIndex": index(.tokens),
             "LastSuccess": Self.text(lastSuccess),
             "LastError": Self.text(lastError),
             "LastErrorMessage": lastErrorMessage,
@@ -178,29 +222,18 @@ struct ACLReplicationStatus: Sendable, JSONWritable {
 /// Writes the configured bootstrap entries in the primary datacenter, and replicates all entries from there to a
 /// secondary one (`consul agent/consul/config_replication.go`).
 final class ConfigReplicator: LeaderRoutine {
-    /// The delays before the next read of the primary datacenter, after many failures and after a success.
-    private static let maxRetryDelay = Duration.seconds(120)
-    private static let pause = Duration.seconds(1)
-
     private unowned let leader: any Leader
-    private let acls: ACLReplicator?
-    /// The index of the last successful read.
-    private(set) var index: UInt64 = 0
-    private var failures = 0
+    private(set) var loop = ReplicationLoop(backoff: .seconds(1) ... .seconds(120))
 
-    /// True unless the last read has failed.
-    var isHealthy: Bool { failures == 0 }
-
-    init(of leader: any Leader, _ acls: ACLReplicator? = nil) {
+    init(of leader: any Leader) {
         self.leader = leader
-        self.acls = acls
     }
 
     func begin() {
         if leader.isInPrimaryDatacenter {
             writeBootstrapEntries()
         } else {
-            replicate(beyond: 0)
+            replicate()
         }
     }
 
@@ -218,22 +251,15 @@ final class ConfigReplicator: LeaderRoutine {
         }
     }
 
-    private func replicate(beyond index: UInt64) {
-        leader.primary.readConfigEntries(beyond: index) { [weak self] outcome in
+    private func replicate() {
+        leader.primary.readConfigEntries(beyond: loop.minIndex) { [weak self] outcome in
             guard let self else { return }
-
-            guard case .success(let result) = outcome else {
-                let delay = min(.seconds(1 << min(failures, 7)), Self.maxRetryDelay)
-                failures += 1
-                acls?.primaryFailed()
-                leader.runAfter(delay, owner: self) { $0.replicate(beyond: 0) }
-                return
+            let result = try? outcome.get()
+            if let result {
+                // After a restore in the primary datacenter, the indexes no longer tell what has changed.
+                copy(result.entries, beyond: result.index < loop.minIndex ? 0 : loop.minIndex)
             }
-
-            copy(result.entries, beyond: index)
-            failures = 0
-            self.index = max(1, result.index)
-            leader.runAfter(Self.pause, owner: self) { $0.replicate(beyond: $0.index) }
+            leader.runAfter(loop.endRound(at: result?.index, now: leader.now), owner: self) { $0.replicate() }
         }
     }
 

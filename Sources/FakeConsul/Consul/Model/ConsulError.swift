@@ -7,6 +7,8 @@
 struct ConsulError: Error, Equatable, Sendable {
     var status: HTTPStatus
     var message: String
+    /// The permission that a token lacks, for the journal. Not all messages name it.
+    var missingPermission: String?
 
     init(_ status: HTTPStatus, _ message: String) {
         self.status = status

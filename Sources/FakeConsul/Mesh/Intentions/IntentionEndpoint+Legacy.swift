@@ -63,7 +63,7 @@ extension IntentionEndpoint {
             let authorizer = try view.authorizer()
             let existing = try find(id, action: "modify", in: view)
             guard authorizer.allows(.write, .intention(existing.destinationName)) else {
-                throw .permissionDenied
+                throw authorizer.terseDenial(.write, .intention(existing.destinationName))
             }
 
             var updated = intention
@@ -90,7 +90,7 @@ extension IntentionEndpoint {
 
             let existing = try find(id, action: "delete", in: view)
             guard authorizer.allows(.write, .intention(existing.destinationName)) else {
-                throw .permissionDenied
+                throw authorizer.terseDenial(.write, .intention(existing.destinationName))
             }
 
             return propose(

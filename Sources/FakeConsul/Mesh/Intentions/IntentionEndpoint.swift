@@ -100,7 +100,7 @@ enum IntentionEndpoint: Endpoint {
             let found = try find(&view)
             guard let intention = found.value else { throw .internal(notFound) }
             guard authorizer.isUnrestricted || intention.isVisible(to: authorizer) else {
-                throw .permissionDenied
+                throw authorizer.terseDenial(.read, .intention(intention.destinationName))
             }
 
             return .json(intention, index: found.index)
@@ -203,7 +203,9 @@ enum IntentionEndpoint: Endpoint {
     static func requireWritable(_ intention: Intention, in view: LeaderView) throws(ConsulError) {
         let authorizer = try view.authorizer()
         let name = intention.destinationName
-        guard !name.isEmpty, authorizer.allows(.write, .intention(name)) else { throw .permissionDenied }
+        guard !name.isEmpty, authorizer.allows(.write, .intention(name)) else {
+            throw authorizer.terseDenial(.write, .intention(name))
+        }
     }
 
     static func propose(_ command: IntentionCommand, _ reply: Reply) -> Prepared {

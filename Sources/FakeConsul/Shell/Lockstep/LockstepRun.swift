@@ -74,6 +74,7 @@ final class LockstepRun {
             "start": Instant.simulationStart,
             "final": assignment.settings.recordsTimeline,
             "token": acl.isEnabled ? acl.tokens.initialManagement : "",
+            "helper_token": acl.isEnabled ? cluster.simulationToken : "",
             "default_agent": cluster.agents[network.defaultAgent].name,
             "dns_domains": [dns.domain, dns.alternateDomain].filter { $0.count > 1 },
             "agents": agents,
@@ -360,7 +361,7 @@ final class LockstepRun {
     }
 
     private static let controlPaths = [
-        "cluster", "elections", "failures", "faults", "instances", "journal", "schedules", "trace",
+        "cluster", "elections", "failures", "faults", "instances", "journal", "schedules", "tokens", "trace",
     ].map { "/sim/v1/" + $0 }
 
     /// Returns the data that a datacenter has committed.

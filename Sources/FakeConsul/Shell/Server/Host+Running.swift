@@ -247,10 +247,18 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
         case .openPort(let agent):
             listeners.reopen(agent, clearing: .wire)
         case .reload(let number, let agent):
-            let failure = onReload.map { $0(agent) } ?? reload(agent)
-            world.report(.effectCompleted(number, failure))
+            reload(agent, forEffect: number)
         case .stop(let agent, let status):
             stop(agent, status)
+        }
+    }
+
+    private func reload(_ agent: Int, forEffect number: UInt64) {
+        let failure = onReload.map { $0(agent) } ?? reload(agent)
+        world.report(.effectCompleted(number, failure))
+        // A reload takes time, and no further input may come to move a paused clock.
+        if isClockPaused, completesRequestsEarly, replication?.usesReplicatedLog != true {
+            settleRequests(at: loop.clock.now)
         }
     }
 

@@ -9,8 +9,9 @@ struct ClientRequest: Sendable {
     let body: [UInt8]
     /// The agent that the client is connected to; nil for any that is alive.
     var agent: Int?
-    /// The ACL token for agents, unless the headers have one; empty for none.
-    var token = ""
+    /// The ACL token for agents, unless the headers have one; empty for none. If it is nil, the test's own requests
+    /// have all permissions.
+    var token: String?
     /// True if a manual clock advances while the request waits for a retry or a timeout.
     var advancesClock = false
     /// True if the request sets up or inspects data for the test, and doesn't come from the code under test.
@@ -46,10 +47,13 @@ final class ClientExchange {
         let isForAgent = network.isAgent(target)
         var headers = request.headers
         let tokenHeader = HTTPHeader.consulToken.name
-        if isForAgent, !request.token.isEmpty,
+        let cluster = host.world.cluster
+        let token =
+            request.token ?? (request.isOwn && cluster.agents[0].requests.acl.isEnabled ? cluster.simulationToken : "")
+        if isForAgent, !token.isEmpty,
             !headers.contains(where: { $0.name.equalsIgnoringASCIICase(tokenHeader) })
         {
-            headers.append((tokenHeader, request.token))
+            headers.append((tokenHeader, token))
         }
 
         guard var parsed = Request(method: request.method, target: path, headers: headers, body: request.body) else {

@@ -166,6 +166,7 @@ const defaultKinds = [
   "early_response",
   "half_open",
   "replacement",
+  "reload",
   "quiet",
 ];
 const variations = [

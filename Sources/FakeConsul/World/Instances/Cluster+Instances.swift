@@ -320,7 +320,6 @@ extension Cluster {
         }
 
         applyVariations(of: instance, to: &registration)
-        registration.centralConfig = centralConfig(for: registration.service, at: agent)
         return registration
     }
 

@@ -224,7 +224,9 @@ final class Recorder {
 
         // Set this after masking the origin, because the servers already know its tokens.
         mask?.isGenerated = { [weak self] secret in
-            self?.cluster.serverAgents.contains { $0.server?.store.acl.token(secret: secret) != nil } ?? false
+            guard let cluster = self?.cluster else { return false }
+            return secret == cluster.simulationToken || cluster.providedTokens[secret] != nil
+                || cluster.serverAgents.contains { $0.server?.store.acl.token(secret: secret) != nil }
         }
         write(masked.binaryEncoding, after: Recording.magic)
     }

@@ -59,13 +59,18 @@ extension ClientRule {
     static let ofEveryRun: [Self] = [
         .neverStarts, .exits, .noBackOff, .noTimeout, .timesOutEarly, .ignoresLowerIndex, .missesRenewals,
         .doesNotReacquire, .leaksSessions, .registersOnce, .leaksRegistrations, .doesNotRestoreChecks,
-        .missesHeartbeats, .recoversSlowly, .sendsFailingRequests, .sendsTooManyRequests,
+        .missesHeartbeats, .recoversSlowly, .sendsFailingRequests, .sendsTooManyRequests, .lacksPermission,
     ]
 
     package static let neverStarts = Self(
         name: "never starts",
         reason: "The test shows nothing about a process that does not run.",
         advice: "Fix its start. For code that needs no network, use a plain task instead of a process."
+    )
+    package static let lacksPermission = Self(
+        name: "lacks a permission",
+        reason: "Consul rejects the request, or leaves results out of a list and reports success.",
+        advice: "Add the permission to the rules of the program's token, unless the program can do without it."
     )
     package static let exits = Self(
         name: "exits",

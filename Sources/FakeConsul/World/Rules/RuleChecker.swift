@@ -33,6 +33,7 @@ package final class RuleChecker {
     private var clientsByName: [String: ObservedClient] = [:]
     private var inFlight: [UInt64: ObservedRequest] = [:]
     private var reported: [RuleFinding] = []
+    private var permissions = PermissionObserver()
     private var lastOutage: Instant
     private var recoveryStart: Instant?
 
@@ -110,6 +111,7 @@ package final class RuleChecker {
         request.record = record
         request.client.ended(request)
         locks.ended(request)
+        permissions.ended(request)
     }
 
     private func observe(_ observation: Observation) {
@@ -266,7 +268,7 @@ package final class RuleChecker {
             return finding
         }
 
-        let all = reported + clients.flatMap { $0.rates.findings + $0.timeouts.findings } + open
+        let all = reported + permissions.findings + clients.flatMap { $0.rates.findings + $0.timeouts.findings } + open
         return all.isEmpty
             ? []
             : ClientRule.all.filter { !disabledRules.contains($0) }.flatMap { rule in all.filter { $0.rule == rule } }

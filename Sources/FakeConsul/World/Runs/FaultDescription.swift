@@ -101,6 +101,7 @@ struct FaultDescription: Sendable {
         case .reject: "\(call) fails with 500"
         case .lateWrite: "\(call) fails with 500, but takes effect \(length ?? "") later"
         case .halfOpen: "\(call) never gets a response, because its connection breaks silently"
+        case .reload: "\(name(agent)) reloads its configuration during \(request)"
         case .lag: "the followers lag\(time), starting with \(call)"
         case .loseResponse: "\(call) succeeds, but its response is lost"
         case .failResponse: "\(call) succeeds, but gets a 500"

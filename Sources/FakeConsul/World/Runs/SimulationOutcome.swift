@@ -64,14 +64,14 @@ extension SimulationOutcome {
         keepViolations { _ in false }
     }
 
-    /// The lines for a report about the run's other violations, and what it has not simulated.
+    /// The lines for a report about the run's other violations, its missing permissions, and what it has not simulated.
     var remarks: [String] {
         let others = violations.map(\.rule).unique.filter { failure?.kind != .rule($0) }
         return others.compactMap { rule in
             violations.first { $0.rule == rule }.map {
                 "It also violates the rule \(GoQuote.quote(rule.name)): \($0.message)"
             }
-        } + limitations.map { "Note: " + $0 }
+        } + (limitations + warnings.filter { $0.rule == .lacksPermission }.map(\.message)).map { "Note: " + $0 }
     }
 
     /// - Parameters:

@@ -140,6 +140,9 @@ struct RecoveryFaults {
             let outage = Fault.overload(kind.match(at: client.agent), .noLeader)
             additions.append((.normal, .overload, Injection(outage, lifetime: SingleFaults.minOutage), first))
         }
+        if count == 0, kind.needsRegistration {
+            additions.append((.high, .reload, Injection(kind.trigger(.reload, at: client.agent)), first))
+        }
         if count == 0, !kind.isRead, requests.successes.contains(where: time.contains) {
             additions.append((.high, .lostResponse, Injection(kind.trigger(.loseResponse, at: client.agent)), first))
         }

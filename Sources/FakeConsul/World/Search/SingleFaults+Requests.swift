@@ -138,6 +138,9 @@ extension SingleFaults {
             // The client acts on data that another one has changed since, but doesn't time out.
             add(.high, .slowResponse, kind.trigger(.delayResponse, lasting: .seconds(4)), at: success)
         }
+        if kind.needsRegistration {
+            add(.high, .reload, kind.trigger(.reload), at: start)
+        }
         if kind.writesKeys {
             add(.normal, .lateWrite, kind.trigger(.lateWrite, lasting: .seconds(20)), at: start)
         }

@@ -87,6 +87,7 @@ enum SimAPI {
             case .heal, .beginRun, .injectSchedule, .addInstances, .addApplication, .exitApplication,
                 .destroyMachines:
                 .json(result.faults)
+            case .addToken: .json(["token": result.token] as JSONMembers)
             case .elect: .json(["agents": result.candidates] as JSONMembers)
             case .clearJournal: .json(["deleted": result.deletedEntries] as JSONMembers)
             }

@@ -26,7 +26,15 @@ enum SimWorldEndpoint {
         (.put, "/sim/v1/agents/", forward),
         (.post, "/sim/v1/agents/", forward),
         (.delete, "/sim/v1/agents/", forward),
+        (.post, "/sim/v1/tokens", addToken),
     ]
+
+    private static func addToken(_ call: SimCall) throws -> SimResult {
+        var fields = try call.fields()
+        let rules = try fields.text("rules", upTo: 1 << 16)
+        try fields.finish()
+        return .operation(.addToken(rules: try fields.required("rules", rules)))
+    }
 
     static let recordings = "/sim/v1/recordings"
 

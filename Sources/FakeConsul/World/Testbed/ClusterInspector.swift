@@ -25,10 +25,20 @@ package struct ClusterInspector {
     package var isSite: Bool { cluster.agents[0].configuration.isSite }
     package var raftMultiplier: Int { cluster.agents[0].configuration.performance.raftMultiplier }
 
+    /// True if any ACLs come from a copy, from production files or from `simulation.acl`, and not from a scenario.
+    package var hasImplicitACLs: Bool {
+        copy != nil || isSite || !cluster.agents[0].configuration.simulation.defaultACLPolicy.isEmpty
+    }
+
     /// The token that programs get in `CONSUL_HTTP_TOKEN`; empty without ACLs.
     package var managementToken: String {
         let acl = cluster.agents[0].configuration.acl
         return acl.isEnabled ? acl.tokens.initialManagement : ""
+    }
+
+    /// Returns the secret that `ControlOperation.addToken` gives the token for these rules.
+    package func token(for rules: String) -> String {
+        ProvidedToken(rules: rules, driver.world.cluster.random, at: driver.world.cluster.now).secret
     }
 
     package var instanceCount: Int { cluster.instances.all.count }

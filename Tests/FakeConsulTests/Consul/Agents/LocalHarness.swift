@@ -123,6 +123,7 @@ final class LocalHarness {
 
     private func finish(_ write: LocalWrite) {
         agent.writeCompleted(write, failure.map { .failed($0) } ?? .done, at: now)
+        agent.resume(at: now)
         applyEffects()
     }
 }

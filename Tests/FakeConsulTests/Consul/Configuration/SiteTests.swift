@@ -96,10 +96,18 @@ struct SiteTests {
         expect(summary ?? "", contains: "servers use consul.hcl; client agents use app.hcl. Replaced")
     }
 
+    @Test(arguments: [#"enabled = true  tokens { default = "a" }"#, #"default_policy = "allow""#, "enabled = false"])
+    func aclSetting_deniesAnonymousRequests_whateverTheFilesSay(acl: String) throws {
+        let file = Self.samples["single", default: ""] + "  acl { \(acl) }"
+        let world = TestWorld(try load([("a.hcl", file)], hcl: #"simulation { acl = "deny" }"#).plan)
+        expectEqual(world.text("PUT", "/v1/kv/a").status, 403)
+    }
+
     @Test func loneServer_isNoDevAgent() throws {
         let world = TestWorld(try load([("a.hcl", Self.samples["single", default: ""])]).plan)
         world.write("/v1/agent/service/register", #"{"Name":"web"}"#)
         world.change { $0.reload(0, with: nil) }
+        world.advance(by: .seconds(1))
 
         expectEqual(world.text("GET", "/v1/agent/service/web").status, 200)
         expect(world.text("GET", "/v1/agent/self").text, contains: #""DevMode":false,"#)

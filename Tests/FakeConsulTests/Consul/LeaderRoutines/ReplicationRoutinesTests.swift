@@ -33,30 +33,34 @@ struct ReplicationRoutinesTests {
 
     private var policies: [String] { leader.store.acl.policies.all.map(\.name).sorted() }
 
-    @Test func policies_areCopied_onceThePrimaryCanBeReached() {
+    @Test func policies_areCopied_afterAnExponentialBackoff() {
         let routine = ACLReplicator(of: leader)
+        leader.tokens.replication = "secret"
         leader.begin(routine)
+        for delay in [2, 4, 8, 16, 32, 64] {
+            leader.advance(by: .seconds(delay))
+        }
         expect(routine.status.lastErrorMessage, contains: "No path to datacenter")
 
-        leader.primaryDatacenter.accessControl = PrimaryACLs(tables: tables(policy("a", 1)), isBehind: false)
-        leader.advance(by: .seconds(9))
+        leader.primaryDatacenter.acls = .success(PrimaryACLs(tables: tables(policy("a", 1))))
+        leader.advance(by: .seconds(63))
         expect(policies.isEmpty)
-
         leader.advance(by: .seconds(1))
         expectEqual(policies, ["a"])
-        expectEqual(routine.status.policyIndex, 7)
+        expectEqual(routine.status.loops[.policies]?.index, 7)
     }
 
-    @Test func changeInThePrimary_isCopiedSoon() {
-        leader.primaryDatacenter.accessControl = PrimaryACLs(tables: tables(policy("a", 1)), isBehind: false)
+    @Test func policy_replacesADeletedOne_withTheSameName() {
+        leader.propose(.acl(ACLCommand(kind: .policy, policies: [policy("a", 1)])))
+        leader.tokens.replication = "secret"
+        leader.primaryDatacenter.acls = .success(PrimaryACLs(tables: tables(policy("a", 2))))
         leader.begin(ACLReplicator(of: leader))
-        leader.primaryDatacenter.accessControl = PrimaryACLs(tables: tables(policy("b", 2)), isBehind: false)
-        leader.advance(by: .seconds(3600))
-        expectEqual(policies, ["a"])
+        expectEqual(leader.store.acl.policies.all.map(\.id), [policy("a", 2).id])
+    }
 
-        leader.primaryApplies(.acl(ACLCommand(kind: .policy)))
-        leader.advance(by: .seconds(1))
-        expectEqual(policies, ["b"])
+    @Test func loop_hasABurstOfFiveRounds() {
+        var loop = ReplicationLoop(backoff: .seconds(1) ... .seconds(2))
+        expectEqual((1...6).map { loop.endRound(at: $0, now: leader.now).milliseconds }, [0, 0, 0, 0, 0, 1_000])
     }
 
     private func entry(_ kind: ConfigKind, _ name: String, modify: UInt64) -> ConfigEntry {

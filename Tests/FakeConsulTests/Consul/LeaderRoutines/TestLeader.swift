@@ -127,8 +127,12 @@ final class TestLeader: MeshLeader {
 /// A primary datacenter whose responses the test supplies.
 final class TestPrimary: PrimaryDatacenter {
     var configEntries: Result<(entries: [ConfigEntry], index: UInt64), ConsulError> = .failure(.noPathToDatacenter)
-    var accessControl: PrimaryACLs?
-    let replicationDelay = Duration.milliseconds(100)
+    var acls: Result<PrimaryACLs, ConsulError> = .failure(.noPathToDatacenter)
+
+    func read(_ records: ReplicatedACLs, _ request: PrimaryACLs.Request, _ completed: @escaping Completion<PrimaryACLs>)
+    {
+        completed(acls)
+    }
 
     func readConfigEntries(
         beyond index: UInt64,

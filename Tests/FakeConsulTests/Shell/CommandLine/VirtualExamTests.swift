@@ -61,6 +61,18 @@ struct VirtualExamTests {
         expect(again.output, contains: "1 test case")
     }
 
+    @Test(arguments: ["a", "b"])
+    func tokenRules_limitTheProgram(key: String) async throws {
+        let flags = #"-only baseline,search -seeds 3 -token-rules key"a"{policy="read"}"#
+        let script = """
+            get() { curl -sm5 "localhost:8500/v1/kv/$1?token=$CONSUL_HTTP_TOKEN"; }
+            get \(key); while :; do get a; sleep 5; done
+            """
+        let (status, report) = try await exam(flags, script)
+        expectEqual(status, 0, reasons(in: report))
+        expectEqual(report.compact.contains("lacks 'key:read'"), key == "b")
+    }
+
     @Test(arguments: [("echo leader=true", 2), ("[ $EXAM_REPLICA = 1 ] && echo leader=true || echo leader=false", 0)])
     func search_allowsOneLeader(state: String, status: Int) async throws {
         let result = try await exam("-only search -seeds 3 -replicas 2", state: state, Self.poller)

@@ -16,7 +16,6 @@ extension Cluster {
         _ body: (inout LocalAgent) throws(Failure) -> Result
     ) throws(Failure) -> Result {
         defer { perform(agent.local.takeEffects(), of: agent) }
-        requests.localStateChanged(at: agent)
         if agents.count > LocalAntiEntropy.scaleThreshold {
             agent.local.antiEntropy.clusterSize = membership.memberCount(seenBy: agent)
         }
@@ -49,6 +48,9 @@ extension Cluster {
             withLocal(of: agent) { $0.receive(input, at: now) }
         case .wrote(let write, let outcome):
             withLocal(of: agent) { $0.writeCompleted(write, outcome, at: now) }
+            if !agent.local.isSyncing {
+                syncEnded(at: agent)
+            }
         case .userEvent(let event):
             receive(event, at: agent)
         }
@@ -76,8 +78,10 @@ extension Cluster {
                 readCatalog(from: agent, as: token)
             case .readAlias(let run, let node, let token, let minIndex):
                 readAlias(run, node: node, as: token, minIndex: minIndex, of: agent)
-            case .readServiceConfig(let run, let configQuery, let token, let minIndex):
-                readServiceConfig(run, configQuery, as: token, minIndex: minIndex, of: agent)
+            case .readServiceConfig(let run, let request, let minIndex):
+                readCentralConfig(request, from: agent, minIndex: minIndex) { cluster, result in
+                    cluster.schedule(.input(.readServiceConfig(run, result)), to: agent)
+                }
             case .probe(let run, let type):
                 probe(run, type, of: agent)
             case .cancelProbe(let run):
@@ -114,16 +118,21 @@ extension Cluster {
             from: agent,
             as: token(for: write, of: agent)
         ) { cluster, result in
-            let outcome = cluster.outcome(result, of: write, from: agent)
-            if case .service(let id) = write.target,
-                let instance = cluster.instances.instance(withServiceID: id, at: agent.number)
-            {
-                instance.registrationError = result.errorMessage
-                instance.isRegistrationDenied = if case .denied = outcome { true } else { false }
-            }
-
-            cluster.schedule(.wrote(write, outcome), to: agent)
+            cluster.complete(write, with: result, at: agent)
         }
+    }
+
+    private func complete(_ write: LocalWrite, with result: Result<CommandResult, ConsulError>, at agent: Agent) {
+        guard let outcome = outcome(result, of: write, from: agent) else {
+            return afterTokenLookup(at: agent) { $0.complete(write, with: result, at: agent) }
+        }
+
+        if case .service(let id) = write.target, let instance = instances.instance(withServiceID: id, at: agent.number)
+        {
+            instance.registrationError = result.errorMessage
+            instance.isRegistrationDenied = if case .denied = outcome { true } else { false }
+        }
+        schedule(.wrote(write, outcome), to: agent)
     }
 
     /// Returns the token for a write. Consul deregisters with the agent's token, which may lack the permission, so the
@@ -139,12 +148,13 @@ extension Cluster {
         return original == simulationToken ? simulationToken : write.token
     }
 
-    /// Converts the result of a write to the outcome that `LocalAgent` expects.
+    /// Converts the result of a write to the outcome that `LocalAgent` expects. Returns nil if the agent has to look up
+    /// the token first, to name it in the log.
     private func outcome(
         _ result: Result<CommandResult, ConsulError>,
         of write: LocalWrite,
         from agent: Agent
-    ) -> LocalWrite.Outcome {
+    ) -> LocalWrite.Outcome? {
         switch result {
         case .success(.rejected(let message)):
             return .failed(message)
@@ -153,9 +163,15 @@ extension Cluster {
         case .failure(let error) where write.target.isGone(after: error):
             return .done
         case .failure(let error) where error.status == .forbidden:
+            var accessor = ""
+            do throws(ConsulError) {
+                accessor = try authorizer(for: write.token, at: agent).accessorID
+            } catch {
+                guard error != .tokenLookupPending else { return nil }
+            }
+
             let (metric, label) = write.target.blocked
             agent.metrics.count(metric, [label], at: now)
-            let accessor = (try? authorizer(for: write.token, at: agent))?.accessorID ?? ""
             return .denied(accessor: accessor == Authorizer.anonymousID ? "anonymous token" : accessor)
         case .failure(let error):
             return .failed(error.message)
@@ -177,17 +193,6 @@ extension Cluster {
                     checks: write.checks
                 )
             )
-        }
-    }
-}
-
-extension Result<CommandResult, ConsulError> {
-    /// The reason why a write failed; nil if it succeeded.
-    fileprivate var errorMessage: String? {
-        switch self {
-        case .success(.rejected(let message)): message
-        case .success: nil
-        case .failure(let error): error.message
         }
     }
 }
@@ -251,7 +256,7 @@ extension Cluster {
     /// Reads a node's checks for an alias check. Waits for a change if there is none since `minIndex`.
     func readAlias(_ run: CheckRun, node: String, as token: String, minIndex: UInt64, of agent: Agent) {
         let serviceID = agent.local.runners[run]?.type.aliasService ?? ""
-        let purpose = "Health.NodeChecks \(run.checkID) \(run.number)"
+        let purpose = "Health.NodeChecks"
         read(from: agent, as: token, purpose, minIndex: minIndex, maxWait: Self.aliasMaxWait) {
             (read) throws(ConsulError) in
             let catalog = read.store.catalog
@@ -295,44 +300,27 @@ extension Cluster {
         return service.id.hasSameBytes(as: id) && service.isVisible(to: authorizer)
     }
 
-    /// Returns the central configuration for a new service instance, or nil if no server is available.
-    func centralConfig(for service: NodeService, at agent: Agent) -> CentralConfig? {
-        guard agent.local.settings.usesCentralConfig,
-            service.takesCentralConfig,
-            let server = agent.server ?? nextServer(of: agent)?.server
-        else {
-            return nil
-        }
-
-        var watch = WatchSet(isRecording: false)
-        let result = try? server.store.serviceConfig(ServiceConfig.Query(for: service), watch: &watch)
-        return result.map { CentralConfig(config: $0.config, index: $0.index) }
-    }
-
-    /// Reads a service's central configuration with a blocking query, and passes the result to the `LocalAgent`.
-    func readServiceConfig(
-        _ run: CheckRun,
-        _ configQuery: ServiceConfig.Query,
-        as token: String,
-        minIndex: UInt64,
-        of agent: Agent
+    /// Reads a service's central configuration, and caches it.
+    func readCentralConfig(
+        _ request: CentralConfigRequest,
+        from agent: Agent,
+        minIndex: UInt64 = 0,
+        completed: @escaping ClusterCompletion<CentralConfig>
     ) {
-        read(
-            from: agent,
-            as: token,
-            "ConfigEntry.ResolveServiceConfig \(run.checkID) \(run.number)",
-            minIndex: minIndex
-        ) {
-            (read) throws(ConsulError) in
-            try read.authorizer().require(.read, .service(configQuery.service))
+        let purpose = "ConfigEntry.ResolveServiceConfig"
+        read(from: agent, as: request.token, purpose, minIndex: minIndex) { (read) throws(ConsulError) in
+            try read.authorizer().require(.read, .service(request.query.service))
             do throws(FormatError) {
-                let (config, index) = try read.store.serviceConfig(configQuery, watch: &read.watch)
+                let (config, index) = try read.store.serviceConfig(request.query, watch: &read.watch)
                 return (CentralConfig(config: config, index: index), index)
             } catch {
                 throw .internal(error.message)
             }
         } completed: { cluster, outcome in
-            cluster.schedule(.input(.readServiceConfig(run, outcome.map { $0.0 })), to: agent)
+            if case .success(let (config, _)) = outcome {
+                agent.centralConfigs.insert(config, for: request)
+            }
+            completed(cluster, outcome.map { $0.0 })
         }
     }
 
@@ -387,6 +375,7 @@ extension Cluster {
     func loadTokens(of agent: Agent) {
         let acl = agent.configuration.acl
         agent.tokens = acl.tokens
+        defer { agent.server?.leadership?.aclReplicator?.tokensChanged() }
         guard acl.enableTokenPersistence, let file = agent.disk.file(AgentTokens.fileName) else { return }
 
         agent.tokens.load(file)
@@ -401,6 +390,7 @@ extension Cluster {
     /// Sets one of an agent's own tokens, and saves it if token persistence is enabled.
     func setToken(_ kind: AgentTokens.Kind, to token: String, of agent: Agent) throws(ConsulError) {
         let isNew = agent.tokens.set(kind, to: token)
+        agent.server?.leadership?.aclReplicator?.tokensChanged()
         if isNew, kind == .user || kind == .agent {
             withLocal(of: agent) { $0.serverCameUp(at: now) }
         }

@@ -118,7 +118,9 @@ extension Cluster {
         guard let leadership = server.leadership else { return }
 
         agent.metrics.measure(.leaderBarrier, since: leadership.since, at: now)
+        agent.aclCache.tokens.entries.removeAll()
         leadership.begin()
+        restoreProvidedTokens(on: agent, server)
         let duration = GoDuration.format(now - leadership.since)
         log(
             .debug,
@@ -139,16 +141,15 @@ extension Cluster {
         server.blockingQueries = (blockingQueries(on: agent, server), now)
         server.leadership = Leadership(of: agent, server, in: self, since: since) { leader in
             let autopilot = AutopilotRoutine(of: leader)
-            let acls = ACLReplicator(of: leader)
             let mesh = mesh.routines(leader)
             let first: [any LeaderRoutine] = [
                 SessionExpiry(of: leader),
                 TombstoneRemoval(of: leader),
                 BuiltinACLs(of: leader),
                 TokenExpiry(of: leader),
-                acls,
+                ACLReplicator(of: leader),
                 autopilot,
-                ConfigReplicator(of: leader, acls),
+                ConfigReplicator(of: leader),
             ]
 
             let last: [any LeaderRoutine] = [
@@ -181,7 +182,7 @@ extension Cluster {
             agent.metrics.measure(.rpcConsistentRead, since: now, at: now)
         }
 
-        guard command.concernsOtherDatacenters,
+        guard case .federation = command,
             server.isLeader,
             agent.isInPrimaryDatacenter
         else {
@@ -199,16 +200,6 @@ extension Cluster {
 extension RaftCallbacks {
     static var all: RaftCallbacks {
         RaftCallbacks(changedRole: Cluster.changedRole, applied: Cluster.applied)
-    }
-}
-
-extension Command {
-    /// True for changes in the primary datacenter that the other datacenters replicate immediately.
-    fileprivate var concernsOtherDatacenters: Bool {
-        switch self {
-        case .acl, .federation: true
-        default: false
-        }
     }
 }
 
@@ -314,7 +305,7 @@ extension Leadership: PrimaryDatacenter {
         beyond index: UInt64,
         _ completed: @escaping Completion<(entries: [ConfigEntry], index: UInt64)>
     ) {
-        let purpose = "ConfigEntry.ListAll \(agent.number) \(index)"
+        let purpose = "ConfigEntry.ListAll"
         let completed = ifStillLeading(completed)
         cluster.read(
             from: agent,
@@ -331,27 +322,30 @@ extension Leadership: PrimaryDatacenter {
         }
     }
 
-    var accessControl: PrimaryACLs? {
-        let servers = agent.remoteServers[agent.primaryDatacenter]
-        guard let source = cluster.reachableServer(of: servers, from: agent),
-            let tables = source.server?.store.acl
-        else {
-            return nil
+    func read(_ records: ReplicatedACLs, _ request: PrimaryACLs.Request, _ completed: @escaping Completion<PrimaryACLs>)
+    {
+        let (verb, index): (String, UInt64) =
+            if case .list(let index) = request { ("List", index) } else { ("BatchRead", 0) }
+        let kind = records.kind.rawValue
+        let completed = ifStillLeading(completed)
+        cluster.read(
+            from: agent,
+            of: agent.primaryDatacenter,
+            as: tokens.replication,
+            "ACL.\(kind.prefix(1).uppercased())\(kind.dropFirst())\(verb)",
+            minIndex: index,
+            maxWait: configuration.queries.defaultTime
+        ) { (read) throws(ConsulError) in
+            guard read.agent.requests.acl.isEnabled else { throw .aclsDisabled }
+            let authorizer = try read.initialAuthorizer()
+            try authorizer.require(.read, .acl)
+            read.watch.insert(.table(records.table))
+            let tables = read.store.acl
+            return (
+                PrimaryACLs(tables: tables, isRedacted: !authorizer.allows(.write, .acl)), records.index(in: tables)
+            )
+        } completed: { _, result in
+            completed(result.map { $0.0 })
         }
-
-        let isBehind = cluster.serverAgents.contains { other in
-            guard other.identity.datacenter == source.identity.datacenter,
-                let acl = other.server?.store.acl
-            else {
-                return false
-            }
-
-            return acl.policies.index > tables.policies.index || acl.roles.index > tables.roles.index
-                || acl.tokens.index > tables.tokens.index
-        }
-
-        return PrimaryACLs(tables: tables, isBehind: isBehind)
     }
-
-    var replicationDelay: Duration { GossipDelay.message.draw(&cluster.random.gossip) }
 }

@@ -55,8 +55,11 @@ package final class Cluster {
     let mesh: ServiceMesh
     /// True if agents of other processes may join. In that case, the shell tries to connect to unknown addresses.
     let isMultiProcess: Bool
-    /// A token with all permissions, for the simulation's own requests to agents. It is never revealed to clients.
+    /// A token with all permissions, for the requests of the simulation and of a test's helpers. Every agent accepts it
+    /// without a lookup.
     let simulationToken: String
+    /// By secret.
+    var providedTokens = SortedMap<ProvidedToken>()
     /// Reads a file in an agent's data directory. Nil if the simulation has no data directories.
     var readDataFile: ((_ agent: Int, _ name: String) -> [UInt8]?)?
     /// The metrics that agents expose to Prometheus; nil for all.
@@ -130,9 +133,11 @@ package final class Cluster {
             agent.server?.discardCallbacks()
         }
 
-        // A request that waits for a leaf certificate refers to its agent, which holds the request.
+        // A request that waits for a certificate, a token or a lock refers to its agent, which holds the request.
         for agent in agents {
             agent.leafCertificates = nil
+            agent.aclCache = AgentACLCache(isServer: false)
+            agent.localWaits = LocalWaits()
         }
     }
 
@@ -232,6 +237,8 @@ final class RandomStreams {
     lazy var preparedQueries = root.fork("prepared queries")
     lazy var leaves = root.fork("leaf certificates")
     lazy var peerings = root.fork("peerings")
+    /// The winner of a race for an agent's state.
+    lazy var locks = root.fork("locks")
 
     init(seed: UInt64) {
         self.seed = seed

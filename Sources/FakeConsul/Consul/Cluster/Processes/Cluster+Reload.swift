@@ -2,6 +2,11 @@
 
 /// Reloads an agent's configuration (`consul agent/agent.go reloadConfigInternal`).
 extension Cluster {
+    /// The time to reload one service or check on a busy machine: Consul 1.22.7 took 50 ms for 20 of each.
+    private static let reloadStepTime = Duration.milliseconds(1)
+    /// Agents with thousands of services were not measured, so they get shorter steps instead of a guess.
+    private static let maxReloadTime = Duration.milliseconds(500)
+
     /// Applies a new configuration to a running agent, except for settings that need a restart.
     ///
     /// As in Consul, a step that fails ends the reload, and the earlier steps stay in effect.
@@ -15,8 +20,9 @@ extension Cluster {
         agent.configuration.reloadDefinitions(from: new)
         agent.identity.nodeMeta = new.identity.nodeMeta
         loadTokens(of: agent)
-        withLocal(of: agent) { $0.reload(agent.configuration, agent.disk, node: agent.identity.node, at: now) }
-        guard agent.local.definitionError == nil else { return }
+        let error = agent.definitionError(reloading: agent.configuration, at: now)
+        reloadDefinitions(of: agent)
+        guard error == nil else { return }
 
         agent.configuration.reloadListenerSettings(from: new)
         guard agent.raftError(reloading: new) == nil else { return }
@@ -34,6 +40,34 @@ extension Cluster {
         var reloaded = new
         reloaded.log.levelName = agent.configuration.log.levelName
         agent.reloadedConfiguration = Boxed(wrappedValue: reloaded)
+    }
+
+    /// Removes an agent's services and checks, and loads them again. Requests in between find some of them missing.
+    func reloadDefinitions(of agent: Agent, takingAtLeast minimum: Duration = .zero) {
+        wait(for: .change, at: agent) { cluster in
+            let count = max(1, agent.local.state.services.count + agent.local.state.checks.count)
+            let step = min(Self.reloadStepTime, Self.maxReloadTime / count)
+            cluster.withLocal(of: agent) { local in
+                local.isChanging = true
+                local.beginReload(agent.configuration, agent.disk, node: agent.identity.node, at: cluster.now)
+            }
+            // Removing a definition takes a quarter of the time that loading it does.
+            cluster.continueReload(of: agent, after: max(minimum, step * (1 + count / 4)), every: step)
+        }
+    }
+
+    private func continueReload(of agent: Agent, after delay: Duration, every step: Duration) {
+        requests.expectEvent(at: now + delay)
+        machines.resumeRequest(after: delay, at: agent) { cluster in
+            cluster.wait(for: .nextStep, at: agent) { cluster in
+                cluster.withLocal(of: agent) { $0.continueReload(at: cluster.now) }
+                if agent.local.reload == nil {
+                    cluster.endChange(at: agent)
+                } else {
+                    cluster.continueReload(of: agent, after: step, every: step)
+                }
+            }
+        }
     }
 }
 
@@ -54,8 +88,9 @@ extension Agent {
     }
 
     /// Returns the error for the first service or check that a reload rejects, or nil. It works on a copy, because the
-    /// processes of a cluster apply the reload itself only once they have replicated it.
+    /// reload itself takes time.
     package func definitionError(reloading new: AgentConfiguration, at now: Instant) -> String? {
+        guard !new.services.isEmpty || !new.nodeChecks.isEmpty else { return nil }
         var copy = local
         copy.reload(new, disk, node: identity.node, at: now)
         return copy.definitionError
@@ -72,29 +107,6 @@ extension Agent {
 }
 
 extension LocalAgent {
-    /// Replaces all services and checks with those from the configuration and the data directory. A single `-dev` agent
-    /// loses the registrations made through the API. A check that still exists keeps its state.
-    mutating func reload(_ configuration: AgentConfiguration, _ files: LocalFiles, node: Node, at now: Instant) {
-        let before = state.allChecks
-        for service in state.allServices {
-            remove(service: service.id, keepingFiles: settings.persists)
-        }
-
-        for check in state.allChecks {
-            remove(check: check.id, keepingFiles: settings.persists)
-        }
-
-        let stored = settings.persists ? files : LocalFiles()
-        registerDefinitions(of: configuration, and: stored, stopsAtError: true, at: now)
-        for check in before {
-            state.restoreResult(of: check)
-        }
-
-        // The node still counts as synced, so the catalog gets its new metadata only with the next full sync.
-        self.node.meta = definitionError == nil ? node.meta : [:]
-        drainSignals(at: now)
-    }
-
     fileprivate mutating func adopt(_ configuration: AgentConfiguration) {
         settings = LocalSettings(configuration)
         state.checkSettings = settings.checks

@@ -40,7 +40,7 @@ extension Cluster {
         options.maxWait = maxWait ?? agent.configuration.queries.maxTime
         options.maxStale = maxStale
         var result: (Value, UInt64)?
-        let read = Read(options: options, countsAsQuery: countsAsQuery) { (view) throws(ConsulError) in
+        var read = Read(options: options, countsAsQuery: countsAsQuery) { (view) throws(ConsulError) in
             let output = try run(&view)
             result = output
             return Reply(index: output.1)
@@ -51,6 +51,8 @@ extension Cluster {
         }
 
         let incarnation = agent.incarnation
+        // A read delivers its result through its own closure, so it can't share a parked query with another.
+        read.bodyKey = String(requests.internalCount)
         request(.read(read), from: agent, purpose) { cluster, outcome in
             guard agent.incarnation == incarnation else { return }
 
@@ -117,6 +119,7 @@ extension Cluster {
     private func readDirectly(_ read: Read, from agent: Agent) -> Bool {
         guard !read.options.blocks,
             agent.server == nil,
+            read.options.maxStale > .zero,
             agent.configuration.limits.rpcRate == .unlimited
         else {
             return false
@@ -125,6 +128,7 @@ extension Cluster {
             let server = target.server,
             target.faults.gray == nil,
             !target.limits.limitsReads,
+            !target.requests.acl.isEnabled || target.resolvesTokens(from: server.store),
             isNear(target, agent),
             !rpc.hasBrokenConnection(from: agent, to: target),
             let contact = server.raft.timeSinceLastContact(at: now),

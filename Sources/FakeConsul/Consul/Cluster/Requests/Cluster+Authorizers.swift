@@ -2,39 +2,26 @@
 
 /// Resolves tokens to permissions, on the agent that needs them (`consul agent/consul/acl.go`).
 extension Cluster {
-    func authorizer(
-        for token: String,
-        on agent: Agent,
-        _ store: StateStore
-    ) throws(ConsulError) -> Authorizer {
+    /// Returns a token's permissions.
+    ///
+    /// - Parameter store: the state of a server; nil for a client agent.
+    /// - Throws: `ACL not found`, or `tokenLookupPending` if the agent has to ask a server first.
+    func authorizer(for token: String, on agent: Agent, _ store: StateStore?) throws(ConsulError) -> Authorizer {
         if token.first == Authorizer.denyReadsPrefix {
             return try authorizer(for: String(token.dropFirst()), on: agent, store).withReadsDenied
         }
 
         let settings = agent.requests.acl
         guard settings.isEnabled else { return .unrestricted }
-
-        if let own = try ownAuthorizer(for: token, at: agent) {
+        if let own = try ownAuthorizer(for: token, at: agent, store) {
             return own
         }
 
-        agent.metrics.measure(.aclResolveToken, since: now, at: now)
         let secret = token.isEmpty ? ACLToken.anonymousSecret : token
+        guard let store, agent.resolvesTokens(from: store) else { return try remoteAuthorizer(for: secret, at: agent) }
+        agent.metrics.measure(.aclResolveToken, since: now, at: now)
         if let known = store.authorizers.authorizer(for: secret, at: now) {
             return known
-        }
-        if !store.acl.serverManagementToken.isEmpty, secret == store.acl.serverManagementToken {
-            return Authorizer(accessorID: "server-management-token", fallback: .manage)
-        }
-
-        // Until tokens have been replicated, the primary datacenter resolves them.
-        guard settings.isPrimary || (settings.replicatesTokens && store.acl.tokens.index > 0) else {
-            return try remoteAuthorizer(
-                for: secret,
-                at: agent,
-                primary: settings.primaryDatacenter,
-                store
-            )
         }
 
         let identity = try identity(of: secret, in: store, isPrimary: settings.isPrimary)
@@ -43,29 +30,24 @@ extension Cluster {
             in: agent.identity.datacenter,
             fallback: settings.fallback
         )
-
         store.authorizers.insert(authorizer, for: identity)
         return authorizer
     }
 
     /// Returns a token's permissions for a request that the agent handles itself.
     func authorizer(for token: String, at agent: Agent) throws(ConsulError) -> Authorizer {
-        if let server = agent.server {
-            return try authorizer(for: token, on: agent, server.store)
-        }
-        if token.first == Authorizer.denyReadsPrefix {
-            return try authorizer(for: String(token.dropFirst()), at: agent).withReadsDenied
-        }
+        try authorizer(for: token, on: agent, agent.server?.store)
+    }
 
-        guard agent.requests.acl.isEnabled else { return .unrestricted }
-
-        if let own = try ownAuthorizer(for: token, at: agent) {
-            return own
+    private func remoteAuthorizer(for secret: String, at agent: Agent) throws(ConsulError) -> Authorizer {
+        let settings = agent.requests.acl
+        do {
+            let resolved = try lookUp(secret, at: agent)
+            return agent.aclCache.authorizer(for: resolved, in: agent.identity.datacenter, fallback: settings.fallback)
+        } catch {
+            guard error != .tokenLookupPending, error.status != .forbidden else { throw error }
+            return Authorizer(accessorID: Authorizer.unresolvedID, fallback: settings.down)
         }
-
-        agent.metrics.measure(.aclResolveToken, since: now, at: now)
-        let secret = token.isEmpty ? ACLToken.anonymousSecret : token
-        return try cachedAuthorizer(for: secret, at: agent)
     }
 
     /// Returns the token with this secret, if it has not expired.
@@ -90,8 +72,12 @@ extension Cluster {
         throw store.acl.bootstrapIndex == nil ? .aclNotBootstrapped : .aclNotFound
     }
 
-    private func ownAuthorizer(for token: String, at agent: Agent) throws(ConsulError) -> Authorizer? {
-        if ["allow", "deny", "manage"].contains(token) {
+    private func ownAuthorizer(
+        for token: String,
+        at agent: Agent,
+        _ store: StateStore?
+    ) throws(ConsulError) -> Authorizer? {
+        if token == "allow" || token == "deny" || token == "manage" {
             throw .rootDenied
         }
         if token.isEmpty {
@@ -99,6 +85,10 @@ extension Cluster {
         }
         if token == simulationToken {
             return Authorizer(accessorID: "simulation", fallback: .manage)
+        }
+
+        if token == store?.acl.serverManagementToken {
+            return Authorizer(accessorID: "server-management-token", fallback: .manage)
         }
 
         guard token == agent.tokens.agentRecovery else { return nil }
@@ -116,6 +106,8 @@ extension Cluster {
 }
 
 extension ConsulError {
+    static let aclsDisabled = ConsulError(.unauthorized, "ACL support disabled")
+
     static let aclNotBootstrapped = ConsulError(
         .forbidden,
         "ACL system must be bootstrapped before making any requests that require authorization: ACL not found"
@@ -133,7 +125,7 @@ extension ReadView {
         if permissions.areFinal, let latest = permissions.latest {
             return latest
         }
-        let result = try cluster.authorizer(for: token, on: agent, store)
+        let result = try cluster.authorizer(for: token, on: agent, store).recordingDenials()
         permissions.record(result)
         return result
     }
@@ -142,7 +134,7 @@ extension ReadView {
     /// the token once, and then block. Only handlers that filter lists resolve it again on each run.
     mutating func initialAuthorizer() throws(ConsulError) -> Authorizer {
         if let first = permissions.first {
-            return first
+            return try first.get()
         }
         return try authorizer()
     }
@@ -170,7 +162,10 @@ extension ReadView {
     }
 
     /// True if the response may reveal that ACLs have filtered its results.
-    var revealsFiltering: Bool { store.revealsFiltering(to: token) }
+    var revealsFiltering: Bool {
+        let isUnresolved = permissions.latest?.accessorID == Authorizer.unresolvedID
+        return store.revealsFiltering(to: token) && !(isUnresolved && store.release.has(.anonymousUntold))
+    }
 }
 
 extension StateStore {
@@ -189,7 +184,7 @@ extension LeaderView {
 
 extension AgentView {
     func authorizer() throws(ConsulError) -> Authorizer {
-        try authorizer(for: token)
+        try authorizer(for: token).recordingDenials()
     }
 
     /// Returns the elements of a list that the token may see. The response only reveals that results were filtered if
@@ -205,73 +200,5 @@ extension AgentView {
 
     func authorizer(for token: String) throws(ConsulError) -> Authorizer {
         try cluster.authorizer(for: token, at: agent)
-    }
-}
-
-/// Resolves tokens at agents that must query servers: client agents, and servers in datacenters without token
-/// replication (`consul agent/consul/acl.go`). In the simulation, these requests take no time.
-extension Cluster {
-    /// Returns a token's permissions at a client agent, from the servers of its datacenter or from the agent's cache.
-    func cachedAuthorizer(for secret: String, at agent: Agent) throws(ConsulError) -> Authorizer {
-        let source = reachableServer(of: agent.servers, from: agent)?.server?.store
-        let token = try agent.aclCache.token(
-            secret,
-            agent.requests.acl,
-            at: now,
-            from: source,
-            &agent.metrics
-        )
-
-        return cachedAuthorizer(token, at: agent, from: source)
-    }
-
-    /// Returns the permissions of a token from the primary datacenter, at a server without replicated tokens.
-    func remoteAuthorizer(
-        for secret: String,
-        at agent: Agent,
-        primary: String,
-        _ store: StateStore
-    ) throws(ConsulError) -> Authorizer {
-        let source = reachableServer(of: agent.remoteServers[primary], from: agent)?.server?.store
-        let token = try agent.aclCache.token(
-            secret,
-            agent.requests.acl,
-            at: now,
-            from: source,
-            &agent.metrics
-        )
-
-        if let token, token.isLocal {
-            throw ConsulError(
-                .forbidden,
-                "Permission denied: This is a local token in datacenter \(GoQuote.quote(primary))"
-            )
-        }
-
-        // Once policies are replicated, the local copies apply.
-        if let token, store.acl.policies.index > 0 {
-            let settings = agent.requests.acl
-            return token.authorizer(
-                from: store.acl,
-                in: agent.identity.datacenter,
-                fallback: settings.fallback
-            )
-        }
-
-        return cachedAuthorizer(token, at: agent, from: source)
-    }
-
-    private func cachedAuthorizer(
-        _ token: ACLToken?,
-        at agent: Agent,
-        from source: StateStore?
-    ) -> Authorizer {
-        agent.aclCache.authorizer(
-            of: token,
-            in: agent.identity.datacenter,
-            agent.requests.acl,
-            at: now,
-            from: source
-        )
     }
 }

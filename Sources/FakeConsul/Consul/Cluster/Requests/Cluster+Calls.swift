@@ -18,15 +18,18 @@ extension Cluster {
                 )
             case .agent(let token, let maxWait, let run):
                 try read(as: token, maxWait, from: caller, run)
-            case .local(let token, let isRead, let check):
-                try start(check(view(of: caller.agent, as: token)), isRead: isRead, as: token, from: caller)
+            case .local(let token, let check):
+                start(try check(view(of: caller.agent, as: token)), as: token, from: caller)
             case .work(let token, let run):
                 let replyTarget = registerWait(for: ReplyTarget(caller: caller))
-                do {
+                do throws(ConsulError) {
                     let done = endpointCompletion { cluster, result in
                         cluster.finish(result.map { SharedReply($0) }, for: replyTarget)
                     }
                     try run(view(of: caller.agent, as: token), done)
+                } catch .tokenLookupPending {
+                    requests.ignoreHangUp(of: caller.id)
+                    afterTokenLookup(for: caller) { $0.submit(operation, from: caller) }
                 } catch {
                     finish(.failure(error), for: replyTarget)
                 }
@@ -44,12 +47,24 @@ extension Cluster {
                 caller.keyWarning = warning
                 submit(try operation(), from: caller)
             }
+        } catch .tokenLookupPending {
+            afterTokenLookup(for: caller) { $0.submit(operation, from: caller) }
         } catch {
             respond(with: error, to: caller)
         }
 
         if requests.open.contains(caller.id), ignoresHangUp(operation, of: caller) {
             requests.ignoreHangUp(of: caller.id)
+        }
+    }
+
+    private func afterTokenLookup(for caller: Caller, _ retry: @escaping (Cluster) -> Void) {
+        requests.beginLocalWait(of: caller)
+        afterTokenLookup(at: caller.agent) { cluster in
+            cluster.requests.endLocalWait(of: caller)
+            if cluster.requests.open.contains(caller.id) {
+                retry(cluster)
+            }
         }
     }
 
@@ -168,6 +183,7 @@ extension Cluster {
         switch outcome {
         case .success(let reply):
             measure(caller)
+            journal.recordMissingPermission(reply.reply.missingPermission, of: caller.id)
             respond(with: reply.response(to: caller, render: render), to: caller)
         case .failure(let error):
             let error = replyTarget.mapError?(error) ?? error
@@ -190,6 +206,7 @@ extension Cluster {
 
     func respond(with reply: Reply, readInfo: ReadInfo? = nil, to caller: Caller) {
         measure(caller)
+        journal.recordMissingPermission(reply.missingPermission, of: caller.id)
         respond(with: render(reply, readInfo: readInfo, for: caller), to: caller)
     }
 
@@ -213,6 +230,7 @@ extension Cluster {
 
     func respond(with error: ConsulError, readInfo: ReadInfo? = nil, to caller: Caller) {
         logRequestError(error, caller)
+        journal.recordMissingPermission(error.missingPermission, of: caller.id)
         measure(caller, isError: true)
         let reply = Reply(error.status, body: .text(error.message))
         respond(with: response(reply, readInfo: readInfo, format: caller.format, from: caller.agent), to: caller)
@@ -304,47 +322,47 @@ extension Cluster {
         parked.park(run, in: view, for: caller, wait: maxWait)
     }
 
-    /// Runs work on an agent's services and checks. Consul locks them while it syncs them to the catalog, so all
-    /// requests for them have to wait. During an outage, that takes seconds.
-    func start(
-        _ work: @escaping LocalWork,
-        isRead: Bool,
-        as token: String,
-        from caller: Caller
-    ) throws(ConsulError) {
-        try wait(
-            caller,
-            for: isRead ? .readLock(endedSyncs: caller.agent.local.syncs.endedCount) : .writeLock
-        ) { (cluster) throws(ConsulError) in
-            let (reply, sync) = try work(cluster.view(of: caller.agent, as: token))
-            guard let sync else { return cluster.respond(with: reply, to: caller) }
-            try cluster.wait(caller, for: .sync(ticket: sync)) { cluster in
-                cluster.respond(with: reply, to: caller)
+    /// Runs a request for an agent's services and checks. Consul locks them while it syncs them to the catalog, so the
+    /// request may have to wait. During an outage, that takes seconds.
+    private func start(_ read: @escaping LocalRead, as token: String, from caller: Caller) {
+        let hasWaited = caller.agent.local.isSyncing
+        wait(for: .readLock, of: caller) { $0.run(read, as: token, from: caller, amongReaders: hasWaited) }
+    }
+
+    /// - Parameter amongReaders: true if other requests hold the read lock too, so that a change has to queue.
+    private func run(_ read: @escaping LocalRead, as token: String, from caller: Caller, amongReaders: Bool) {
+        guard requests.open.contains(caller.id) else { return }
+        do throws(ConsulError) {
+            switch try read(view(of: caller.agent, as: token)) {
+            case .perform(let operation): submit(operation, from: caller)
+            case .change(let change) where amongReaders: enqueue(caller, for: .change) { change($0, caller) }
+            case .change(let change): wait(for: .change, of: caller) { change($0, caller) }
             }
+        } catch .tokenLookupPending {
+            afterTokenLookup(for: caller) { $0.run(read, as: token, from: caller, amongReaders: false) }
+        } catch {
+            respond(with: error, to: caller)
         }
     }
 
-    private func wait(
-        _ caller: Caller,
-        for condition: LocalWaits.Condition,
-        then completion: @escaping (Cluster) throws(ConsulError) -> Void
-    ) throws(ConsulError) {
-        let wait = LocalWaits.Wait(caller, for: condition, then: completion)
-        if wait.isSatisfied {
-            return try completion(self)
-        }
-
-        requests.add(wait)
+    /// Runs work as soon as an agent's state meets a condition.
+    func wait(for condition: LocalWaits.Condition, at agent: Agent, then work: @escaping LocalWaits.Work) {
+        condition.isMet(by: agent.local) ? work(self) : agent.localWaits.add(work, for: condition)
     }
 
-    /// Resumes the requests whose wait has ended.
-    func continueLocalWork() {
-        while let wait = requests.takeSatisfiedWait() {
-            do {
-                try wait.completion(self)
-            } catch {
-                respond(with: error, to: wait.caller)
-            }
+    /// Like `wait(for:at:then:)`, for a request. The work runs even if the request has been cancelled by then.
+    func wait(for condition: LocalWaits.Condition, of caller: Caller, then work: @escaping LocalWaits.Work) {
+        condition.isMet(by: caller.agent.local) ? work(self) : enqueue(caller, for: condition, work)
+    }
+
+    private func enqueue(_ caller: Caller, for condition: LocalWaits.Condition, _ work: @escaping LocalWaits.Work) {
+        requests.beginLocalWait(of: caller)
+        journal.recordParked(caller.id, now: caller.startedAt)
+        let resume: LocalWaits.Work = { cluster in
+            cluster.requests.endLocalWait(of: caller)
+            cluster.journal.recordWake(caller.id, .key, now: cluster.now)
+            work(cluster)
         }
+        caller.agent.localWaits.add(resume, for: condition)
     }
 }

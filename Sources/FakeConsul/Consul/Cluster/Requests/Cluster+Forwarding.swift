@@ -149,7 +149,7 @@ extension Cluster {
         call(
             target,
             from: request.agent,
-            request.operation,
+            request.operation.sent(from: request.agent, at: now),
             for: caller,
             timeout: timeout
         ) { cluster, outcome in
@@ -244,7 +244,7 @@ extension Cluster {
             request.operation.transport != .ownConnection,
             !request.agent.isLeaving,
             error.isNoLeader || isRetriedRateLimit(request, error)
-                || (request.operation.isRead && (error.isEndOfFile || isGRPCConnectionError(request, error)))
+                || (request.operation.isRetriedAfterEOF && (error.isEndOfFile || isGRPCConnectionError(request, error)))
         else {
             return false
         }
@@ -336,15 +336,6 @@ extension Cluster {
         }
 
         return [agent.identity.datacenter] + others.sorted { $0 < $1 }.map(\.name)
-    }
-
-    /// Returns the first server in the list that the agent can reach and that knows of a leader.
-    func reachableServer(of servers: ServerList?, from agent: Agent) -> Agent? {
-        servers?.order.lazy
-            .map { self.agents[$0] }
-            .first { target in
-                self.isReachable(target, by: agent) && target.server?.raft.timeSinceLastContact(at: self.now) != nil
-            }
     }
 
     /// Returns the server that a client agent calls next, or nil if it knows no servers.

@@ -13,6 +13,15 @@ extension Cluster: ParkedQueriesDelegate {
             return try runRead(read, on: agent, server, for: replyTarget)
         }
 
+        // Most handlers resolve the token before they wait for the leader, which may still be replaying its log.
+        var read = read
+        if server.leadership?.isEstablished != true, agent.resolvesTokens(from: server.store) {
+            let token = read.options.token
+            read.earlyAuthorizer = Result { () throws(ConsulError) in
+                try authorizer(for: token, on: agent, server.store)
+            }
+        }
+
         runConsistentRead(
             read,
             on: agent,
@@ -63,7 +72,14 @@ extension Cluster: ParkedQueriesDelegate {
             return self.perform(perform, view, for: read, replyTarget)
         }
 
-        let reply = try read.run(&view)
+        let reply: Reply
+        do {
+            reply = try read.reply(in: &view)
+        } catch {
+            guard error == .tokenLookupPending else { throw error }
+            return runAfterTokenLookup(read, in: view, for: replyTarget)
+        }
+
         if read.isQuery && !read.usesCache {
             agent.metrics.count(.rpcQuery, at: now)
         }
@@ -79,6 +95,17 @@ extension Cluster: ParkedQueriesDelegate {
         }
 
         parked.park(read, after: reply, in: view, for: replyTarget, wait: waitTime(read.options.maxWait, at: agent))
+    }
+
+    private func runAfterTokenLookup(_ read: Read, in view: ReadView, for replyTarget: ReplyTarget) {
+        let agent = view.agent
+        let server = view.server
+        afterTokenLookup(at: agent, for: replyTarget) { (cluster, replyTarget) throws(ConsulError) in
+            // A query must not be parked for a client that has had its response.
+            let caller = replyTarget.caller
+            guard !read.options.blocks || !caller.isClient || cluster.requests.isAwaiting(caller.id) else { return }
+            try cluster.runRead(read, on: agent, server, for: replyTarget)
+        }
     }
 
     /// Returns the time after which a blocking query times out. Random jitter of up to 1/16 keeps queries from all
@@ -99,7 +126,7 @@ extension Cluster: ParkedQueriesDelegate {
         let done = endpointCompletion { [agent = view.agent, server = view.server] cluster, outcome in
             switch outcome {
             case .success(let reply):
-                cluster.finish(read, with: reply, from: agent, server, for: replyTarget)
+                cluster.finish(read, with: reply, from: agent, server, contact: reply.remoteContact, for: replyTarget)
             case .failure(let error):
                 cluster.finish(.failure(error), for: replyTarget)
             }
@@ -107,6 +134,8 @@ extension Cluster: ParkedQueriesDelegate {
 
         do {
             try work(view, done)
+        } catch .tokenLookupPending {
+            runAfterTokenLookup(read, in: view, for: replyTarget)
         } catch {
             finish(.failure(error), for: replyTarget)
         }
@@ -115,7 +144,7 @@ extension Cluster: ParkedQueriesDelegate {
     /// Runs a read that does not block.
     func runOnce(_ read: Read, on agent: Agent, _ server: Server) throws(ConsulError) -> Reply {
         var view = view(for: read, at: agent, on: server, earlierRuns: 0)
-        return try read.run(&view)
+        return try read.reply(in: &view)
     }
 
     func view(for read: Read, at agent: Agent, on server: Server, earlierRuns: Int) -> ReadView {
@@ -127,6 +156,7 @@ extension Cluster: ParkedQueriesDelegate {
             datacenters: read.needsNoLeader ? datacenters(knownTo: agent) : [],
             store: server.store,
             isStreamed: read.isStreamed,
+            permissions: QueryPermissions(first: read.earlyAuthorizer),
             watch: WatchSet(isRecording: read.options.blocks),
             earlierRuns: earlierRuns,
             now: now,
@@ -328,6 +358,11 @@ extension Cluster: ParkedQueriesDelegate {
         let prepared: Prepared
         do {
             prepared = try write.prepare(&view)
+        } catch .tokenLookupPending {
+            return afterTokenLookup(at: leader, for: replyTarget) { (cluster, replyTarget) throws(ConsulError) in
+                guard server.isLeader else { throw .internal(RaftError.notLeader.message) }
+                try cluster.startWrite(write, on: leader, server, for: replyTarget)
+            }
         } catch {
             recordLatency(now)
             throw error

@@ -6,7 +6,6 @@ extension Cluster {
     func wakeTouched() {
         while parked.hasChanges {
             parked.wakeAgentQueries()
-            continueLocalWork()
             parked.wakeServerQueries()
         }
     }

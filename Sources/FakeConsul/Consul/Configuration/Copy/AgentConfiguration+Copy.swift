@@ -39,21 +39,8 @@ extension ConfigurationTree {
 
         guard table("acl").bool("enabled") ?? copy.hasACLs else { return }
 
-        let token = table("acl").table("tokens").string("initial_management") ?? ACLToken.simulationSecret
-        var defaults = ConfigurationTree()
-        defaults.set(["acl", "enabled"], to: .bool(true))
-        defaults.set(["acl", "default_policy"], to: .string("deny"))
-        defaults.set(["acl", "tokens", "initial_management"], to: .string(token))
-        defaults.fillAgentTokens(with: .string(token))
-
-        defaults.merge(self)
-        self = defaults
+        enableACLs(defaultPolicy: "deny")
     }
-}
-
-extension ACLToken {
-    /// The secret of the management token that a simulation creates if it enables ACLs itself.
-    static let simulationSecret = "00000000-0000-4000-8000-00000000c0de"
 }
 
 extension AgentConfiguration.Simulation {

@@ -15,6 +15,8 @@ extension AgentConfiguration {
         var agentReleases: [String: ConsulRelease] = [:]
         /// The agents of the cluster; nil for a single agent.
         var shape: ClusterShape?
+        /// The default policy of the ACLs that the simulation sets up; empty to leave ACLs to the configuration.
+        var defaultACLPolicy = ""
         /// The snapshot, topology file or URL of the datacenter to copy; empty for none.
         var source = ""
         /// The datacenter that `source` names.
@@ -49,54 +51,61 @@ extension AgentConfiguration {
 
         var isCluster: Bool { shape.map { $0.agentCount > 1 } ?? false }
 
-        // swift-format-ignore
         static let keys: [ConfigurationKey<Self>] = [
-.string("ready_file", \.readyFile),
-.string("token", \.token),
-.string("from", \.source),
-.bool("keep_tokens", \.keepsTokens),
-.bool("allow_remote", \.allowsRemote),
-.string("record", \.recording),
-.uint("record_limit", \.recordingLimit),
-.bool("record_tokens", \.recordsTokens),
-.custom("address", .string, \.address) { stanza, simulation in
+            .string("ready_file", \.readyFile),
+            .string("token", \.token),
+            .string("from", \.source),
+            .bool("keep_tokens", \.keepsTokens),
+            .bool("allow_remote", \.allowsRemote),
+            .string("record", \.recording),
+            .uint("record_limit", \.recordingLimit),
+            .bool("record_tokens", \.recordsTokens),
+            .custom("address", .string, \.address) { stanza, simulation in
                 let text = stanza.tree.string("address") ?? ""
                 simulation.address = address(text)
 
                 if simulation.address != nil {
-return
-}
+                    return
+                }
 
                 let example = "an IP address with a port, such as 127.0.0.1:8400"
                 stanza.report.fail("simulation.address: must be \(example), not \(GoQuote.quote(text))")
             },
-.custom("agent_versions", .string, \.agentReleases) { stanza, simulation in
+            .custom("agent_versions", .string, \.agentReleases) { stanza, simulation in
                 for pair in (stanza.tree.string("agent_versions") ?? "").split(separator: ",") {
                     let sides = pair.split(separator: "=").map { String($0).trimmingWhitespace() }
                     guard sides.count == 2,
-let release = ConsulRelease(sides[1]) else {
-let expected = sides.count == 2 ? ConsulRelease.expectedFormat : "like s1=2.0,c1=2.0"
+                        let release = ConsulRelease(sides[1])
+                    else {
+                        let expected = sides.count == 2 ? ConsulRelease.expectedFormat : "like s1=2.0,c1=2.0"
                         let text = GoQuote.quote(sides.count == 2 ? sides[1] : String(pair))
                         return stanza.report.fail("simulation.agent_versions: must be \(expected), not \(text)")
-}
+                    }
 
                     simulation.agentReleases[sides[0]] = release
                 }
             },
-.bool("cold_start", \.startsCold),
-.bool("paused", \.startsPaused),
-.custom("seed", .uint, \.seed) { $1.seed = $0.tree.int("seed").map { UInt64(clamping: $0) } },
+            .custom("acl", .string, \.defaultACLPolicy) { stanza, simulation in
+                simulation.defaultACLPolicy = stanza.tree.string("acl") ?? ""
+                if !["", "deny", "allow"].contains(simulation.defaultACLPolicy) {
+                    let text = GoQuote.quote(simulation.defaultACLPolicy)
+                    stanza.report.fail("simulation.acl: must be deny or allow, not \(text)")
+                }
+            },
+            .bool("cold_start", \.startsCold),
+            .bool("paused", \.startsPaused),
+            .custom("seed", .uint, \.seed) { $1.seed = $0.tree.int("seed").map { UInt64(clamping: $0) } },
             // `load` needs these before all others.
             .custom("consul_version", .string, \.release),
-.custom("servers", .int, \.shape),
-.custom("clients", .int, \.shape),
-.custom("datacenters", .any, \.shape),
-.custom("default_servers", .int, \.shape),
-.custom("agent_settings", .records(.agentSettings), \.roles),
+            .custom("servers", .int, \.shape),
+            .custom("clients", .int, \.shape),
+            .custom("datacenters", .any, \.shape),
+            .custom("default_servers", .int, \.shape),
+            .custom("agent_settings", .records(.agentSettings), \.roles),
             // `readInstances` needs the definitions of services.
             .custom("instances", .recordMap(InstanceSettings.stanza), \.instances),
-.custom("instance_counts", .string, \.instances),
-]
+            .custom("instance_counts", .string, \.instances),
+        ]
 
         /// Derives the settings that differ for client agents. `-dev` opens the gRPC ports by default.
         mutating func completeRoles(_ root: StanzaReader, isDevMode: Bool) {

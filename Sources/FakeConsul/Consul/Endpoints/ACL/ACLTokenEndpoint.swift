@@ -40,7 +40,7 @@ enum ACLTokenEndpoint: Endpoint {
         let isExpanded = call.query.has("expanded")
         return call.aclRead(datacenter: call.tokenDatacenter(options.datacenter), options) {
             (view) throws(ConsulError) in
-            let found = try existing(try view.store.acl.token(accessor: id), in: &view)
+            let found = try view.existing(try view.store.acl.token(accessor: id))
             let shown = found.redacted(for: try view.initialAuthorizer())
             let index = view.store.acl.tokens.index
             guard isExpanded else { return .json(shown, index: index) }
@@ -64,7 +64,7 @@ enum ACLTokenEndpoint: Endpoint {
         let release = agent.identity.release
         let settings = agent.configuration.acl
         let roles = token.roles.compactMap { acl.role(withID: $0.id) }.map(acl.named)
-        let links = ACLLink.deduplicated(token.policies + roles.flatMap(\.policies))
+        let links = token.policyLinks(with: roles)
         let services = token.serviceIdentities + roles.flatMap(\.serviceIdentities)
         let nodes = token.nodeIdentities + roles.flatMap(\.nodeIdentities)
         let templated = token.templatedPolicies + roles.flatMap(\.templatedPolicies)
@@ -103,21 +103,9 @@ enum ACLTokenEndpoint: Endpoint {
         options.datacenter = call.tokenDatacenter(options.datacenter)
         let secret = options.token
         return .read(Read(options: options, addsMetadataToErrors: true)) { (view) throws(ConsulError) in
-            let token = try existing(view.store.acl.token(secret: secret), in: &view)
+            let token = try view.existing(view.store.acl.token(secret: secret))
             return .json(token, index: view.store.acl.tokens.index)
         }
-    }
-
-    private static func existing(
-        _ token: ACLToken?,
-        in view: inout ReadView
-    ) throws(ConsulError) -> ACLToken {
-        view.watch.insert(token.map { WatchKey.record(.aclTokens, $0.key) } ?? .table(.aclTokens))
-        guard let token else { throw ConsulError(.forbidden, "token does not exist: ACL not found") }
-        if token.isExpired(at: view.now) {
-            throw ConsulError(.forbidden, "token has expired: ACL not found")
-        }
-        return token
     }
 
     // MARK: Writing

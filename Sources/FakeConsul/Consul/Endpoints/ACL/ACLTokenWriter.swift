@@ -214,9 +214,3 @@ extension LeaderView {
 extension ConsulError {
     static let cannotWriteGlobalToken = ConsulError.internal("Cannot upsert global tokens within this datacenter")
 }
-
-extension Agent {
-    var hasLocalTokens: Bool {
-        requests.acl.isPrimary || (requests.acl.replicatesTokens && !self.tokens.replication.isEmpty)
-    }
-}

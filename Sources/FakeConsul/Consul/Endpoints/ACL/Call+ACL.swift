@@ -167,7 +167,7 @@ enum ACLRecordKind: String {
 
 extension Write {
     static func mappingNotFound(_ notFound: String) -> (ConsulError) -> ConsulError {
-        { error in error.message.contains("ACL not found") ? .notFound(notFound) : error }
+        { error in error.isACLNotFound ? .notFound(notFound) : error }
     }
 }
 
@@ -194,8 +194,4 @@ extension LeaderView {
     var otherPrimary: String? {
         agent.requests.acl.isPrimary ? nil : agent.requests.acl.primaryDatacenter
     }
-}
-
-extension ConsulError {
-    static let aclsDisabled = ConsulError(.unauthorized, "ACL support disabled")
 }

@@ -14,7 +14,7 @@ struct ServiceConfig: Equatable, Sendable {
     }
 
     /// A service, and the settings of its proxy that affect the result.
-    struct Query: Equatable, Sendable {
+    struct Query: Hashable, Sendable {
         let service: String
         var mode = ""
         var meshGatewayMode = ""

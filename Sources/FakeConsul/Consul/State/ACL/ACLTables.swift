@@ -253,12 +253,17 @@ protocol ACLSource {
 }
 
 extension ACLToken {
+    /// Returns the links to the token's own policies and to those of its roles.
+    func policyLinks(with roles: [ACLRole]) -> [ACLLink] {
+        ACLLink.deduplicated(policies + roles.flatMap(\.policies))
+    }
+
     /// Returns all policies that apply to the token in a datacenter, without duplicates: its own, those of its roles,
     /// and those generated for its identities and templates
     /// (`consul agent/consul/acl.go resolvePoliciesForIdentity`).
     func policies(from source: some ACLSource, in datacenter: String) -> [ACLPolicy] {
         let roles = roles.compactMap { source.role(withID: $0.id) }
-        let links = ACLLink.deduplicated(policies + roles.flatMap(\.policies))
+        let links = policyLinks(with: roles)
         let services = ACLServiceIdentity.deduplicated(serviceIdentities + roles.flatMap(\.serviceIdentities))
         let nodes = ACLNodeIdentity.deduplicated(nodeIdentities + roles.flatMap(\.nodeIdentities))
         let templated = ACLTemplatedPolicy.deduplicated(templatedPolicies + roles.flatMap(\.templatedPolicies))
@@ -272,8 +277,18 @@ extension ACLToken {
         in datacenter: String,
         fallback: Authorizer.Fallback
     ) -> Authorizer {
+        let policies = policies(from: source, in: datacenter)
+        let builtin = policies.count == 1 ? Self.builtinRules[policies[0].rules] : nil
+        return Authorizer(accessorID: accessorID, rules: builtin ?? Self.compile(policies), fallback: fallback)
+    }
+
+    /// By their text. Every server of every run needs them for the agents' token.
+    private static let builtinRules = Dictionary(
+        uniqueKeysWithValues: ACLPolicy.builtin.map { ($0.rules, compile([$0])) }
+    )
+
+    private static func compile(_ policies: [ACLPolicy]) -> CompiledACLRules {
         // Rules are parsed before they are stored, so none are lost here.
-        let rules = policies(from: source, in: datacenter).compactMap { try? ACLRules(parsing: $0.rules) }
-        return Authorizer(accessorID: accessorID, rules: CompiledACLRules(rules), fallback: fallback)
+        CompiledACLRules(policies.compactMap { try? ACLRules(parsing: $0.rules) })
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-final class Authorizer: Sendable {
+final class Authorizer {
     /// The decision if no rule matches (`consul acl/static_authorizer.go`).
     enum Fallback: Sendable {
         case deny
@@ -21,9 +21,14 @@ final class Authorizer: Sendable {
     private let fallback: Fallback
     /// True if the token may not read any nodes, services, keys, sessions, events or queries.
     private let deniesReads: Bool
+    private var recordsDenials = false
+    /// The first read permission that a copy from `recordingDenials` has denied, such as `'node:read' on "c1"`.
+    private(set) var missingPermission: String?
 
     /// The accessor ID of the anonymous token, which applies to requests without a token.
     static let anonymousID = "00000000-0000-0000-0000-000000000002"
+    /// The accessor ID of a token that no server could resolve, so that the `down_policy` applies.
+    static let unresolvedID = "primary-dc-down"
 
     init(
         accessorID: String,
@@ -39,7 +44,8 @@ final class Authorizer: Sendable {
         self.deniesReads = deniesReads
     }
 
-    static let unrestricted = Authorizer(accessorID: "", fallback: .manage, isUnrestricted: true)
+    // It never changes, because it records no denials.
+    nonisolated(unsafe) static let unrestricted = Authorizer(accessorID: "", fallback: .manage, isUnrestricted: true)
 
     /// A prefix for a token's secret. The prefixed token resolves to the original token's `withReadsDenied` authorizer.
     static let denyReadsPrefix: Character = "\u{1}"
@@ -56,11 +62,29 @@ final class Authorizer: Sendable {
             return false
         }
 
-        return switch rules?.decision(access, resource) ?? .undecided {
-        case .allow: true
-        case .deny: false
-        case .undecided: allowsByDefault(resource)
+        let isAllowed =
+            switch rules?.decision(access, resource) ?? .undecided {
+            case .allow: true
+            case .deny: false
+            case .undecided: allowsByDefault(resource)
+            }
+
+        if !isAllowed, recordsDenials, access != .write, missingPermission == nil {
+            missingPermission = Self.permission(access, resource)
         }
+        return isAllowed
+    }
+
+    /// Returns an authorizer for one read, which can tell afterwards why results were hidden.
+    func recordingDenials() -> Authorizer {
+        guard !isUnrestricted, accessorID != Self.unresolvedID else { return self }
+        let copy = Authorizer(accessorID: accessorID, rules: rules, fallback: fallback, deniesReads: deniesReads)
+        copy.recordsDenials = true
+        return copy
+    }
+
+    private static func permission(_ access: ACLAccess, _ resource: ACLResource) -> String {
+        "'\(resource.kind):\(access.rawValue)'" + (resource.name.isEmpty ? "" : " on \"\(resource.name)\"")
     }
 
     private static let hiddenKinds: Set = ["node", "service", "key", "session", "event", "query"]
@@ -84,16 +108,21 @@ final class Authorizer: Sendable {
     func denial(_ access: ACLAccess, _ resource: ACLResource) -> ConsulError {
         let isAnonymous = accessorID == Self.anonymousID
         var text = "Permission denied: " + (isAnonymous ? "anonymous token" : "token with AccessorID '\(accessorID)'")
-        text += " lacks permission '\(resource.kind):\(access.rawValue)'"
-
-        if !resource.name.isEmpty {
-            text += " on \"\(resource.name)\""
-        }
+        text += " lacks permission " + Self.permission(access, resource)
         if isAnonymous {
             text += ". The anonymous token is used implicitly when a request does not specify a token."
         }
 
-        return ConsulError(.forbidden, text)
+        var error = terseDenial(access, resource)
+        error.message = text
+        return error
+    }
+
+    /// Returns the error of those endpoints that only say "Permission denied".
+    func terseDenial(_ access: ACLAccess, _ resource: ACLResource) -> ConsulError {
+        var error = ConsulError.permissionDenied
+        error.missingPermission = accessorID == Self.unresolvedID ? nil : Self.permission(access, resource)
+        return error
     }
 
     // MARK: Authorizing writes before the leader proposes an entry
@@ -173,7 +202,7 @@ final class Authorizer: Sendable {
         if let service = command.service {
             try require(.write, .service(service.name))
             if let replaced = registered(service.id), !allows(.write, .service(replaced.name)) {
-                throw .permissionDenied
+                throw terseDenial(.write, .service(replaced.name))
             }
         }
 

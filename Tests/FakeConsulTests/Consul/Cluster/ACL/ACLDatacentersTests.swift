@@ -35,7 +35,7 @@ struct ACLDatacentersTests {
         expectEqual(acl?.policies.all.count, 2)
         expect(acl?.token(secret: Self.secret) != nil)
         try expect(world.cluster.authorizer(for: Self.secret, at: second).allows(.write, .acl))
-        expectEqual(second.server?.leadership?.aclReplicator?.status.isRunning, true)
+        expectEqual(second.server?.leadership?.aclReplicator?.status.loops.count, 3)
         expectEqual(second.server?.leadership?.aclReplicator?.status.sourceDatacenter, "dc1")
     }
 

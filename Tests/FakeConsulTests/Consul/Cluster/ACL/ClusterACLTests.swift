@@ -23,7 +23,19 @@ struct ClusterACLTests {
     }
 
     private func authorizer(_ token: String, _ agent: Int, in lab: ClusterLab) throws -> Authorizer {
-        try lab.cluster.authorizer(for: token, at: lab.cluster.agents[agent])
+        let agent = lab.cluster.agents[agent]
+        var result: Result<Authorizer, any Error>?
+        do {
+            return try lab.cluster.authorizer(for: token, at: agent)
+        } catch {
+            guard error == .tokenLookupPending else { throw error }
+            lab.cluster.afterTokenLookup(at: agent) { cluster in
+                result = Result { try cluster.authorizer(for: token, at: agent) }
+            }
+        }
+
+        lab.run(for: .seconds(1))
+        return try require(result).get()
     }
 
     @Test func initialPoliciesAndTokens_areOnEveryServer() {
@@ -113,10 +125,10 @@ struct ClusterACLTests {
         token.accessorID = "20000000-0000-0000-0000-000000000002"
         token.isLocal = true
         there.tokens.insert(token, index: 3)
-        let kinds = here.commands(toMatch: there, withTokens: true).map { command in
+        let kinds = ReplicatedACLs.allCases.flatMap { here.commands(toMatch: $0, of: there, at: lab0) }.map { command in
             "\(command.kind) +\(command.policies.count + command.tokens.count) -\(command.deleted.count)"
         }
-        expectEqual(kinds, ["policy +2 -0", "token +1 -0", "policy +0 -1"])
+        expectEqual(kinds, ["policy +0 -1", "policy +2 -0", "token +1 -0"])
     }
 
     private let lab0 = Instant(nanoseconds: 1)

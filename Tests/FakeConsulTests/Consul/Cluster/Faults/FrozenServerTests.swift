@@ -30,6 +30,22 @@ struct FrozenServerTests {
         expectEqual(world.value(of: "a", at: leader.name), "new")
     }
 
+    /// The old leader forwards the first attempt to the new one, where the retry then waits beside it.
+    @Test(arguments: 1...3 as ClosedRange<UInt64>)
+    func retriedBlockingQuery_endsAtItsOwnTime(_ seed: UInt64) throws {
+        let world = try TestWorld(servers: 3, seed: seed)
+        let leader = try require(world.leader).name
+        try world.inject(.pause("leader"), for: .seconds(13))
+        let queries = ["s1", "s2", "s3"].filter { $0 != leader }.map {
+            world.submit("GET", "/v1/catalog/services?index=9999&wait=50s", at: $0)
+        }
+        world.advance(by: .seconds(21))
+        try world.inject(.crash(AgentSelector(stringLiteral: leader)))
+        for query in queries {
+            expectEqual(world.takeResponse(to: query, within: .seconds(90))?.response.status, .ok)
+        }
+    }
+
     /// The freeze is longer than the lease of 2.5 s, and shorter than the followers' timeout of 5 s.
     @Test(arguments: [Duration.zero, .seconds(1)])
     func leader_stepsDown_afterAFreezeLongerThanItsLease(_ idle: Duration) throws {

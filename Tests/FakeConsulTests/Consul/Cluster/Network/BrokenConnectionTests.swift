@@ -25,6 +25,12 @@ struct BrokenConnectionTests {
         expectEqual(world.send(method, "/v1/kv/a", at: "c1")?.text.hasSuffix("connection refused"), true)
     }
 
+    @Test func renewal_isRetriedLikeARead() throws {
+        try world.inject(.crash("s1"))
+        world.advance(by: .milliseconds(1))
+        expectEqual(world.send("PUT", "/v1/session/renew/a", at: "c1")?.text.hasSuffix("connection refused"), true)
+    }
+
     @Test func periodicCalls_replaceTheConnection() throws {
         try world.inject(.restart("s1"))
         world.advance(by: .seconds(25))

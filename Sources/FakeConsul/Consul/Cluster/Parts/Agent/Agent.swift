@@ -130,6 +130,16 @@
         _modify { yield &memory.tokens }
     }
 
+    var aclCache: AgentACLCache {
+        get { memory.aclCache }
+        set { memory.aclCache = newValue }
+    }
+
+    var localWaits: LocalWaits {
+        get { memory.localWaits }
+        _modify { yield &memory.localWaits }
+    }
+
     var metrics: Metrics {
         get { memory.metrics }
         _modify { yield &memory.metrics }
@@ -206,6 +216,7 @@ package final class AgentMemory {
     var tokens: AgentTokens { didSet { local.tokens = tokens } }
     var local: LocalAgent
     var localTimers: [LocalTimer: EventID] = [:]
+    var localWaits = LocalWaits()
     package var log = AgentLog()
     /// The clients that stream the agent's log or metrics, in the order of their requests.
     var streams: [ResponseStream] = []
@@ -221,7 +232,9 @@ package final class AgentMemory {
     /// The events that gossip has not delivered to the agent yet, because it was frozen or partitioned. Oldest first.
     var missedEvents: [GossipEvent] = []
     /// The tokens, policies and roles that the agent has read from servers.
-    var aclCache = AgentACLCache()
+    var aclCache: AgentACLCache
+    /// The central configuration that proxies have been registered with.
+    var centralConfigs = TwoQueueCache<CentralConfigRequest, CentralConfig>(capacity: AgentCache.capacity)
     /// The encryption keys of the gossip pools. Empty without encryption.
     var keyrings: [KeyringFile: Keyring] = [:]
     /// The leaf certificates. `Mesh` creates this when a service first requests a certificate.
@@ -244,6 +257,7 @@ package final class AgentMemory {
         local = LocalAgent(node: identity.node, settings: LocalSettings(configuration), random: random)
         local.tokens = tokens
         limits = RequestLimits(configuration.limits)
+        aclCache = AgentACLCache(isServer: identity.isServer)
         metrics = Metrics(startingAt: now, isServer: identity.isServer, random: random.fork("metrics"))
         metrics.adopt(configuration)
     }

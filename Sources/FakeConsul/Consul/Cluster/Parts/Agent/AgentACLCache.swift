@@ -1,176 +1,93 @@
 // SPDX-License-Identifier: MIT
 
-/// An agent's cache of tokens, policies and roles from the servers (`consul agent/structs/acl_cache.go`).
-struct AgentACLCache: Sendable, ACLSource {
-    /// A cached response. The value is nil if the servers have no such object.
-    struct Entry<Value: Sendable>: Sendable {
-        var value: Value?
-        var fetchedAt: Instant
+/// An agent's cache of the tokens, roles and policies that it has read from servers
+/// (`consul agent/structs/acl_cache.go`).
+final class AgentACLCache {
+    let tokens: ACLRecordCache<ACLToken>
+    let roles: ACLRecordCache<ACLRole>
+    let policies: ACLRecordCache<ACLPolicy>
 
-        func isFresh(at now: Instant, for ttl: Duration) -> Bool {
-            now - fetchedAt < ttl
-        }
+    /// The lookup for which the running handler has just thrown `tokenLookupPending`.
+    var pendingLookup: TokenLookup?
+    /// The lookups that the running handler has waited for. It uses their results, even those that aren't cached.
+    var finishedLookups: [TokenLookup] = []
+
+    private var authorizers: TwoQueueCache<String, (source: ResolvedToken, authorizer: Authorizer)>
+
+    /// Servers cache no roles and policies, because they normally replicate them.
+    init(isServer: Bool) {
+        tokens = ACLRecordCache(capacity: isServer ? 10_240 : 1_024)
+        roles = ACLRecordCache(capacity: isServer ? 0 : 128)
+        policies = ACLRecordCache(capacity: isServer ? 0 : 128)
+        authorizers = TwoQueueCache(capacity: isServer ? 1_024 : 256)
     }
 
-    private var tokens: [KVKey: Entry<ACLToken>] = [:]
-    private var policies: [KVKey: Entry<ACLPolicy>] = [:]
-    private var roles: [KVKey: Entry<ACLRole>] = [:]
-
-    private struct CachedAuthorizer: Sendable {
-        let token: ACLToken
-        let fallback: Authorizer.Fallback
-        let authorizer: Authorizer
-    }
-
-    /// The compiled permissions of tokens. Every change of the cached policies and roles clears them.
-    private var authorizers: [KVKey: CachedAuthorizer] = [:]
-
-    /// The maximum number of entries of each kind. Consul's client agents keep fewer, but evict only the least used.
-    private static let capacity = 1024
-
-    /// Returns a token from the cache or from a server. Returns nil if no server is reachable and the cache cannot
-    /// help.
-    mutating func token(
-        _ secret: String,
-        _ settings: ACLSettings,
-        at now: Instant,
-        from store: StateStore?,
-        _ metrics: inout Metrics
-    ) throws(ConsulError) -> ACLToken? {
-        let known = tokens[KVKey(secret)]
-        if let known, let token = known.value, now - known.fetchedAt <= settings.tokenTTL {
-            metrics.count(.aclCacheHit, at: now)
-            return try token.unexpired(at: now)
-        }
-
-        metrics.count(.aclCacheMiss, at: now)
-        guard let store else {
-            guard settings.extendsCache, let token = known?.value else { return nil }
-            keep(token, at: now)
-            return try token.unexpired(at: now)
-        }
-        guard let token = store.acl.token(secret: secret)?.known(to: settings.release),
-            !token.isExpired(at: now)
-        else {
-            tokens[KVKey(secret)] = nil
-            // The expired entry is used one more time, while the agent refreshes it in the background.
-            if settings.isAsynchronous, let token = known?.value {
-                return try token.unexpired(at: now)
-            }
-            throw .aclNotFound
-        }
-
-        keep(token, at: now)
-        return settings.isAsynchronous ? try (known?.value ?? token).unexpired(at: now) : token
-    }
-
-    private mutating func keep(_ token: ACLToken, at now: Instant) {
-        Self.evictIfFull(in: &tokens)
-        tokens[token.key] = Entry(value: token, fetchedAt: now)
-    }
-
-    /// Returns the permissions of a token in the agent's datacenter, from the cache or from a server.
-    mutating func authorizer(
-        of token: ACLToken?,
-        in datacenter: String,
-        _ settings: ACLSettings,
-        at now: Instant,
-        from store: StateStore?
-    ) -> Authorizer {
-        guard let token, refresh(token, settings, at: now, from: store) else {
-            return Authorizer(accessorID: "primary-dc-down", fallback: settings.down)
-        }
-
-        let fallback = settings.fallback
-        if let known = authorizers[token.key], known.token == token, known.fallback == fallback {
+    /// Returns a token's permissions. Its rules are only compiled again if they have changed.
+    func authorizer(for resolved: ResolvedToken, in datacenter: String, fallback: Authorizer.Fallback) -> Authorizer {
+        let token = resolved.token
+        if let known = authorizers.value(for: token.secretID), known.source == resolved {
             return known.authorizer
         }
 
-        let authorizer = token.authorizer(from: self, in: datacenter, fallback: fallback)
-        Self.evictIfFull(in: &authorizers)
-        authorizers[token.key] = CachedAuthorizer(token: token, fallback: fallback, authorizer: authorizer)
+        let authorizer = token.authorizer(from: resolved, in: datacenter, fallback: fallback)
+        authorizers.insert((resolved, authorizer), for: token.secretID)
         return authorizer
-    }
-
-    /// Refreshes the roles and policies of a token. Returns false if no server is reachable and the cache cannot help.
-    private mutating func refresh(
-        _ token: ACLToken,
-        _ settings: ACLSettings,
-        at now: Instant,
-        from store: StateStore?
-    ) -> Bool {
-        let hasRoles = Self.refresh(
-            &roles,
-            of: token.roles,
-            for: settings.roleTTL,
-            settings,
-            at: now,
-            &authorizers,
-            from: store
-        ) { $0.role(withID: $1)?.known(to: settings.release) }
-
-        guard hasRoles else { return false }
-
-        let inherited = token.roles.compactMap { role(withID: $0.id) }.flatMap(\.policies)
-        return Self.refresh(
-            &policies,
-            of: ACLLink.deduplicated(token.policies + inherited),
-            for: settings.policyTTL,
-            settings,
-            at: now,
-            &authorizers,
-            from: store
-        ) { $0.policy(withID: $1) }
-    }
-
-    private static func refresh<Record>(
-        _ entries: inout [KVKey: Entry<Record>],
-        of links: [ACLLink],
-        for ttl: Duration,
-        _ settings: ACLSettings,
-        at now: Instant,
-        _ authorizers: inout [KVKey: CachedAuthorizer],
-        from store: StateStore?,
-        _ read: (ACLTables, String) -> Record?
-    ) -> Bool {
-        for link in links {
-            let known = entries[.uuid(link.id)]
-            if let known, known.value == nil || known.isFresh(at: now, for: ttl) {
-                continue
-            }
-
-            if let store {
-                evictIfFull(in: &entries)
-                entries[.uuid(link.id)] = Entry(value: read(store.acl, link.id), fetchedAt: now)
-                authorizers.removeAll()
-            } else if known == nil || !settings.extendsCache {
-                return false
-            }
-        }
-
-        return true
-    }
-
-    private static func evictIfFull<Value>(in entries: inout [KVKey: Value]) {
-        if entries.count >= capacity {
-            entries.removeAll()
-        }
-    }
-
-    func policy(withID id: String) -> ACLPolicy? {
-        policies[.uuid(id)]?.value
-    }
-
-    func role(withID id: String) -> ACLRole? {
-        roles[.uuid(id)]?.value
     }
 }
 
-extension ACLToken {
-    fileprivate func unexpired(at now: Instant) throws(ConsulError) -> ACLToken {
-        if isExpired(at: now) {
-            throw .aclNotFound
-        }
-        return self
+/// The cached records of one kind, and the calls that are fetching others.
+final class ACLRecordCache<Record> {
+    struct Entry {
+        /// Nil for a record that counts as missing. Such an entry never expires.
+        let record: Record?
+        let fetchedAt: Instant
     }
+
+    /// Tokens by secret, and other records by ID.
+    var entries: TwoQueueCache<String, Entry>
+    /// The completions of the calls in flight, by token. Requests with the same token share a call.
+    var waiters: [String: [ClusterCompletion<[Record]>]] = [:]
+
+    init(capacity: Int) {
+        entries = TwoQueueCache(capacity: capacity)
+    }
+}
+
+/// A token with its roles, and the policies of both.
+struct ResolvedToken: ACLSource, Equatable {
+    let token: ACLToken
+    let roles: [ACLRole]
+    let policies: [ACLPolicy]
+
+    func policy(withID id: String) -> ACLPolicy? {
+        policies.first { KVKey.uuid($0.id) == .uuid(id) }
+    }
+
+    func role(withID id: String) -> ACLRole? {
+        roles.first { KVKey.uuid($0.id) == .uuid(id) }
+    }
+}
+
+/// One request's attempt to resolve a token with the help of servers.
+final class TokenLookup {
+    let secret: String
+    /// Nil while the lookup waits for a server.
+    private(set) var result: Result<ResolvedToken, ConsulError>?
+    var onFinish: ((Cluster, TokenLookup) -> Void)?
+
+    init(secret: String) {
+        self.secret = secret
+    }
+
+    func finish(with result: Result<ResolvedToken, ConsulError>, in cluster: Cluster) {
+        precondition(self.result == nil, "a token lookup has finished twice")
+        self.result = result
+        onFinish.take()?(cluster, self)
+    }
+}
+
+extension ConsulError {
+    /// Interrupts a handler whose token the agent has to look up first. The handler must pass this error on, and must
+    /// have had no effect yet, because it runs again after the lookup.
+    static let tokenLookupPending = ConsulError.internal("the token has not been resolved yet")
 }

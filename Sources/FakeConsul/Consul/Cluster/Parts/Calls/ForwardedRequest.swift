@@ -46,6 +46,10 @@ extension Operation {
         if case .read = self { true } else { false }
     }
 
+    var isRetriedAfterEOF: Bool {
+        if case .write(let write) = self { write.isRetriedLikeRead } else { isRead }
+    }
+
     var datacenter: String? {
         switch self {
         case .read(let read): read.options.datacenter

@@ -1,118 +1,62 @@
 // SPDX-License-Identifier: MIT
 
-/// The requests that wait for agents' anti-entropy syncs. They resume in one global order, but only agents that have
-/// changed are searched.
+/// The work that waits for an agent's services and checks.
+///
+/// Consul guards them with two locks. A sync holds the read-write lock of the state during all its calls. A change also
+/// holds a mutex, which it keeps between its steps (`consul agent/local/state.go`, `agent/agent.go stateLock`).
 struct LocalWaits {
+    typealias Work = (Cluster) -> Void
+
     enum Condition {
-        /// The completion of the sync that the request started.
+        case readLock
+        /// The mutex and the write lock.
+        case change
+        /// The write lock, for the change that already holds the mutex.
+        case nextStep
+        /// The end of the sync that a request has started.
         case sync(ticket: UInt64)
-        /// The agent's read lock. As with Go's `RWMutex`, waiting readers acquire it before the next sync does, so they
-        /// only wait for the sync that was running when they arrived.
-        case readLock(endedSyncs: UInt64)
-        /// The agent's write lock.
-        case writeLock
-    }
 
-    final class Wait {
-        let caller: Caller
-        let condition: Condition
-        let completion: (Cluster) throws(ConsulError) -> Void
-        /// The position among all waits: first those for a sync, newest first, then readers and writers, oldest first.
-        fileprivate var rank = 0
-
-        init(
-            _ caller: Caller,
-            for condition: Condition,
-            then completion: @escaping (Cluster) throws(ConsulError) -> Void
-        ) {
-            self.caller = caller
-            self.condition = condition
-            self.completion = completion
-        }
-
-        var isSatisfied: Bool {
-            switch condition {
-            case .sync(let ticket):
-                caller.agent.local.syncs.isDone(ticket)
-            case .readLock(let ended):
-                !caller.agent.local.isLocked || caller.agent.local.syncs.endedCount != ended
-            case .writeLock:
-                !caller.agent.local.isLocked
-            }
-        }
-
-        fileprivate var isWriter: Bool {
-            if case .writeLock = condition {
-                true
-            } else {
-                false
+        func isMet(by local: borrowing LocalAgent) -> Bool {
+            switch self {
+            case .readLock, .nextStep: !local.isSyncing
+            case .change: !local.isLocked
+            case .sync(let ticket): local.syncs.isDone(ticket)
             }
         }
     }
 
-    /// Sorted by rank.
-    private(set) var byAgent: [Int: [Wait]] = [:]
-    private var changedAgents: Set<Int> = []
-    private var count = 0
+    private var readers: [Work] = []
+    private var changes: [Work] = []
+    private var nextStep: Work?
+    private var syncs: [(ticket: UInt64, work: Work)] = []
 
-    mutating func add(_ wait: Wait) {
-        count += 1
-        let agent = wait.caller.agent.number
-        var position = byAgent[agent]?.count ?? 0
-        switch wait.condition {
-        case .sync:
-            wait.rank = -count
-            position = 0
+    mutating func add(_ work: @escaping Work, for condition: Condition) {
+        switch condition {
         case .readLock:
-            wait.rank = count
-            position = byAgent[agent]?.firstIndex(where: \.isWriter) ?? position
-        case .writeLock:
-            wait.rank = Int.max / 2 + count
-        }
-
-        byAgent[agent, default: []].insert(wait, at: position)
-    }
-
-    /// Records that an agent's syncs may have advanced.
-    mutating func changed(_ agent: Int) {
-        if byAgent[agent] != nil {
-            changedAgents.insert(agent)
+            readers.append(work)
+        case .change:
+            changes.append(work)
+        case .nextStep:
+            precondition(nextStep == nil, "two changes hold the mutex")
+            nextStep = work
+        case .sync(let ticket):
+            syncs.append((ticket, work))
         }
     }
 
-    /// Removes and returns the first wait whose condition is met.
-    mutating func takeNext() -> Wait? {
-        var next: Wait?
-        for agent in changedAgents {
-            // If the first writer cannot continue, none can.
-            guard let wait = byAgent[agent]?.first(where: { $0.isWriter || $0.isSatisfied }),
-                wait.isSatisfied
-            else {
-                changedAgents.remove(agent)
-                continue
-            }
-
-            if wait.rank < next?.rank ?? .max {
-                next = wait
-            }
-        }
-
-        if let next {
-            remove(next.caller.id, at: next.caller.agent.number)
-        }
-
-        return next
+    mutating func takeReaders() -> [Work] {
+        readers.takeAll()
     }
 
-    mutating func remove(_ id: RequestID, at agent: Int) {
-        guard let position = byAgent[agent]?.firstIndex(where: { $0.caller.id == id }) else { return }
-        byAgent[agent]?.remove(at: position)
-        if byAgent[agent]?.isEmpty == true {
-            removeAll(at: agent)
-        }
+    /// Removes and returns the oldest work whose sync has ended.
+    mutating func takeSynced(in queue: LocalSyncQueue) -> Work? {
+        guard let first = syncs.first, queue.isDone(first.ticket) else { return nil }
+        return syncs.removeFirst().work
     }
 
-    mutating func removeAll(at agent: Int) {
-        byAgent[agent] = nil
+    /// Removes and returns the work that gets the write lock next.
+    mutating func takeWriter(isMutexHeld: Bool) -> Work? {
+        guard !isMutexHeld else { return nextStep.take() }
+        return changes.isEmpty ? nil : changes.removeFirst()
     }
 }

@@ -14,7 +14,7 @@ indirect enum Operation {
     /// `.unchanged`, the read blocks for up to `maxWait`, and runs again whenever the data it read changes.
     case agent(as: String, maxWait: Duration? = nil, (inout AgentView) throws(ConsulError) -> Reply)
     /// Reads or changes the agent's services and checks. The closure checks the request, and returns the work to do.
-    case local(as: String, isRead: Bool, (AgentView) throws(ConsulError) -> LocalWork)
+    case local(as: String, (AgentView) throws(ConsulError) -> LocalRead)
     /// Makes any other change at the agent. The closure runs once, and reports the result when it is done.
     case work(as: String, (AgentView, @escaping Completion<Reply>) throws(ConsulError) -> Void)
     /// Closes the client's connection without a response, as Go does if a handler panics.
@@ -40,6 +40,21 @@ extension Operation {
 }
 
 extension Operation {
+    /// Returns the operation as an agent sends it on. A local token doesn't leave its datacenter.
+    func sent(from agent: Agent, at now: Instant) -> Operation {
+        guard agent.requests.acl.isEnabled, datacenter != agent.identity.datacenter else { return self }
+        switch self {
+        case .read(var read):
+            read.options.token = agent.tokenForOtherDatacenter(read.options.token, at: now)
+            return .read(read)
+        case .write(var write):
+            write.token = agent.tokenForOtherDatacenter(write.token, at: now)
+            return .write(write)
+        default:
+            return self
+        }
+    }
+
     /// Returns the operation after a server of an older release has forwarded it.
     func forwarded(_ release: ConsulRelease) -> Operation {
         switch self {
@@ -58,9 +73,25 @@ extension Operation {
     }
 }
 
-/// Work on an agent's services and checks, which runs once. If it returns a sync ticket, the reply waits for that sync
-/// to finish.
-typealias LocalWork = (AgentView) throws(ConsulError) -> (reply: Reply, sync: UInt64?)
+extension Agent {
+    /// Returns the token that a server forwards to another datacenter. It removes a local one, so that the request
+    /// counts as anonymous there (`consul agent/consul/rpc.go forwardRequestToOtherDatacenter`).
+    func tokenForOtherDatacenter(_ secret: String, at now: Instant) -> String {
+        guard let token = server?.store.acl.tokens[KVKey(secret)], token.isLocal, !token.isExpired(at: now) else {
+            return secret
+        }
+        return ""
+    }
+}
+
+/// Reads an agent's services and checks under their read lock, and returns what happens next.
+typealias LocalRead = (AgentView) throws(ConsulError) -> LocalStep
+
+enum LocalStep {
+    case perform(Operation)
+    /// Waits for the write lock. The closure then changes the state, and responds.
+    case change((Cluster, Caller) -> Void)
+}
 
 enum RelayStep {
     case reply(Reply)
@@ -112,6 +143,8 @@ struct Read {
     var mapError: ((ConsulError) -> ConsulError)?
     /// Does slow work on the server and reports the result. If set, `run` is not called, and the read does not block.
     var perform: Work?
+    /// The permissions from before the read waited for the leader to be ready; nil if it did not wait.
+    var earlyAuthorizer: Result<Authorizer, ConsulError>?
 
     /// The settings for serving a read from a `MaterializedView`.
     struct Streaming {
@@ -193,6 +226,8 @@ struct Write {
     /// The metric series in which the leader records the write's duration.
     var metric: MetricsKey?
     var transport = Transport.rpc
+    /// True if Consul sends it as a read, so that an agent retries it after a lost connection.
+    var isRetriedLikeRead = false
     /// Runs on the leader before anything is appended to the log, with the leader's state, clock and randomness. It
     /// performs the checks that replicas must not perform themselves, such as lock-delay and uniqueness, and decides
     /// what to propose or reply.
@@ -287,6 +322,13 @@ extension AgentConfiguration.Queries {
 }
 
 extension Read {
+    /// Runs the read once.
+    func reply(in view: inout ReadView) throws(ConsulError) -> Reply {
+        var reply = try run(&view)
+        reply.missingPermission = view.permissions.missing
+        return reply
+    }
+
     /// The same read, but any server may handle it.
     var stale: Read {
         var stale = self
@@ -297,15 +339,25 @@ extension Read {
 
 /// The permissions of a query's token, over all runs of the query.
 struct QueryPermissions {
-    private(set) var first: Authorizer?
+    private(set) var first: Result<Authorizer, ConsulError>?
     private(set) var latest: Authorizer?
+    private var earlierMissing: String?
     /// True if the query has timed out. Its response then uses the permissions of the last run.
     private(set) var areFinal = false
 
+    /// - Parameter first: the token's permissions if it was resolved before the first run.
+    init(first: Result<Authorizer, ConsulError>? = nil) {
+        self.first = first
+    }
+
     mutating func record(_ authorizer: Authorizer) {
-        first = first ?? authorizer
+        first = first ?? .success(authorizer)
+        earlierMissing = missing
         latest = authorizer
     }
+
+    /// A permission whose lack has hidden results of the query.
+    var missing: String? { latest?.missingPermission ?? earlierMissing ?? (try? first?.get())?.missingPermission }
 
     /// A copy for the last run of a query that has timed out.
     var final: QueryPermissions {

@@ -26,6 +26,7 @@ protocol ParkedQueriesDelegate: AnyObject {
         for replyTarget: ReplyTarget
     )
     func respond(from view: MaterializedView, to read: Read, _ caller: Caller, isHit: Bool)
+    func afterTokenLookup(at agent: Agent, _ retry: @escaping (Cluster) -> Void)
 }
 
 /// A sequence number. Queries wake in the order in which they were parked.
@@ -170,10 +171,10 @@ final class ParkedQueries {
         let id = query.id
         let waiter = replyTarget.caller.id
         let end = restoredDeadlines.removeValue(forKey: waiter) ?? now + wait
-        let deadline = machines.schedule(at: end, on: holder.machine) { $0.parked.timeOut(waiter, in: id) }
+        let deadline = machines.schedule(at: end, on: holder.machine) { $0.parked.timeOut(waiter, in: id, at: end) }
 
         query.waiters.append(
-            .init(replyTarget: replyTarget, deadline: deadline, contact: holder.server?.contact(at: now))
+            .init(replyTarget: replyTarget, end: end, deadline: deadline, contact: holder.server?.contact(at: now))
         )
         byWaiter[waiter] = id
         waiterCounts[query.dedupKey.server, default: 0] += 1
@@ -256,7 +257,7 @@ final class ParkedQueries {
 
                 var view = delegate.view(for: read, at: agent, on: server, earlierRuns: query.runs)
                 view.permissions = query.permissions
-                let reply = try read.run(&view)
+                guard let reply = try run(read, in: &view, for: query) else { return }
                 query.permissions = view.permissions
                 query.runs += 1
                 let contact = server.contact(at: now)
@@ -285,6 +286,20 @@ final class ParkedQueries {
             }
         } catch {
             finish(query, .error) { delegate.finish(.failure(error), for: $0) }
+        }
+    }
+
+    /// Runs a query's read. Returns nil if the server has to look up the token first. The query then runs again.
+    private func run(_ read: Read, in view: inout ReadView, for query: ParkedQuery) throws(ConsulError) -> Reply? {
+        do {
+            return try read.reply(in: &view)
+        } catch {
+            guard error == .tokenLookupPending else { throw error }
+            watch([], for: query)
+            delegate.afterTokenLookup(at: view.agent) { [id = query.id] cluster in
+                cluster.parked.queries[id].map(cluster.parked.rerun)
+            }
+            return nil
         }
     }
 
@@ -318,7 +333,7 @@ final class ParkedQueries {
         }
 
         do {
-            let reply = try read.run(&view)
+            guard let reply = try run(read, in: &view, for: query) else { return }
             watch(view.watch.keys, for: query)
             query.runs += 1
             guard view.visibleIndexes == nil || view.visibleIndexes != stream.visibleIndexes else { return }
@@ -355,16 +370,16 @@ final class ParkedQueries {
         }
     }
 
-    /// Responds to a caller whose wait has timed out.
-    private func timeOut(_ waiter: RequestID, in id: ParkedQueryID) {
+    /// Responds to a caller whose wait has timed out. A retry of the same request may wait beside it, and stays.
+    private func timeOut(_ waiter: RequestID, in id: ParkedQueryID, at end: Instant) {
         guard let query = queries[id],
-            let entry = query.waiters.first(where: { $0.replyTarget.caller.id == waiter })
+            let entry = query.waiters.first(where: { $0.replyTarget.caller.id == waiter && $0.end == end })
         else {
             return
         }
 
         let replyTarget = entry.replyTarget
-        remove(waiter, from: query)
+        remove(entry, from: query)
         journal.recordWake(waiter, .timeout, now: now)
 
         do {
@@ -401,16 +416,15 @@ final class ParkedQueries {
     }
 
     /// Finishes queries with their previous results, as Consul does when a snapshot replaces the server's state
-    /// (`consul agent/blockingquery`, AbandonCh). Clients get the new state with their next query. Subscriptions
-    /// continue with the new state.
+    /// (`consul agent/blockingquery`, AbandonCh). Clients get the new state with their next query. Subscribers
+    /// have to discard their views, and subscribe again.
     func abandon(_ replies: LastReplies) {
         for (id, reply) in replies {
             guard let query = queries[id] else { continue }
 
             if case .subscription(let stream, _) = query.source {
-                stream.visibleIndexes = nil
-            }
-            if let reply {
+                delegate.streams.send(.failure(.streamReset), on: stream)
+            } else if let reply {
                 finish(query, .abandoned, with: reply)
             } else {
                 rerun(query)
@@ -420,7 +434,7 @@ final class ParkedQueries {
 
     /// Finishes a server's queries, as if they had timed out.
     func abandonQueries(on server: Agent) {
-        abandon(lastReplies(on: server))
+        abandon(lastReplies(on: server).filter { $0.reply != nil })
     }
 
     /// Finishes the queries that wait for an agent's views, as if they had timed out.
@@ -443,9 +457,8 @@ final class ParkedQueries {
 
         for waiter in query.waiters where waiter.replyTarget.caller.id == id {
             machines.cancel(waiter.deadline)
+            remove(waiter, from: query)
         }
-
-        remove(id, from: query)
         return true
     }
 
@@ -534,11 +547,13 @@ final class ParkedQueries {
     }
 
     /// Removes a caller from a query, and removes the query if it has no callers left.
-    private func remove(_ waiter: RequestID, from query: ParkedQuery) {
-        byWaiter[waiter] = nil
-        let count = query.waiters.count
-        query.waiters.removeAll { $0.replyTarget.caller.id == waiter }
-        waiterCounts[query.dedupKey.server]? -= count - query.waiters.count
+    private func remove(_ waiter: ParkedQuery.Waiter, from query: ParkedQuery) {
+        let id = waiter.replyTarget.caller.id
+        query.waiters.removeAll { $0.deadline == waiter.deadline }
+        waiterCounts[query.dedupKey.server]? -= 1
+        if byWaiter[id] == query.id, !query.waiters.contains(where: { $0.replyTarget.caller.id == id }) {
+            byWaiter[id] = nil
+        }
         if query.waiters.isEmpty {
             remove(query)
         }
@@ -546,7 +561,7 @@ final class ParkedQueries {
 
     private func remove(_ query: ParkedQuery) {
         watch([], for: query)
-        for waiter in query.waiters {
+        for waiter in query.waiters where byWaiter[waiter.replyTarget.caller.id] == query.id {
             byWaiter[waiter.replyTarget.caller.id] = nil
         }
 

@@ -35,6 +35,8 @@ final class ParkedQuery {
 
     struct Waiter {
         let replyTarget: ReplyTarget
+        /// The end of the wait.
+        let end: Instant
         let deadline: EventID
         /// The leader headers of the last run on a server. Consul doesn't update them when the wait ends.
         var contact: Reply.Contact?
@@ -63,7 +65,7 @@ final class ParkedQuery {
     /// so the reply also has the index and the permissions of that run.
     func lastReply(to read: Read, in view: consuming ReadView) throws(ConsulError) -> Reply {
         view.permissions = permissions.final
-        var reply = try read.run(&view)
+        var reply = try read.reply(in: &view)
         reply.index = lastIndex
         return reply
     }

@@ -20,8 +20,8 @@ final class PendingRequests {
     private var relayed: [RequestID: ReplyTarget] = [:]
     /// Writes that wait for an HTTP fetch from outside the simulation, such as an auth method's key set.
     private(set) var fetches = PendingFetches()
-    /// Requests that wait until an agent has written its services and checks to the catalog.
-    private var localWaits = LocalWaits()
+    /// Client requests that wait for an agent's own calls, such as a sync or a token lookup.
+    private var dependencies: [RequestID: Agent] = [:]
     /// Forwarded requests that wait for their next retry.
     private var pendingRetries: [ObjectIdentifier: ForwardedRequest] = [:]
     /// Callers that wait for the shell to perform an effect, such as connecting to another process.
@@ -34,8 +34,8 @@ final class PendingRequests {
     /// Open requests that continue if their clients hang up, and those whose clients have done so.
     private var ignoringHangUps: Set<RequestID> = []
     private(set) var abandoned: Set<RequestID> = []
-    /// The arrival time of the last streaming backend message in flight. A paused clock auto-advances until then.
-    private var lastStreamArrival: Instant?
+    /// The time of the last stream message in flight, or of a reload's next step. A paused clock auto-advances to it.
+    private var lastExpectedEvent: Instant?
 
     init(on machines: Machines<Cluster>, effects: EffectQueue, journal: Journal, parked: ParkedQueries, rpc: RPCNetwork)
     {
@@ -66,6 +66,7 @@ final class PendingRequests {
     func close(_ id: RequestID) -> Bool {
         ignoringHangUps.remove(id)
         abandoned.remove(id)
+        dependencies[id] = nil
         return open.remove(id) != nil
     }
 
@@ -85,7 +86,7 @@ final class PendingRequests {
 
     /// Ends all waits at an agent or a service instance whose process has exited, and drops their requests in order.
     func dropWaiting(at number: Int) {
-        localWaits.removeAll(at: number)
+        dependencies = dependencies.filter { $0.value.number != number }
         fetches.removeAll(at: number)
         effectCompletions = effectCompletions.filter { $0.value.agent != number }
 
@@ -142,9 +143,6 @@ final class PendingRequests {
         close(id)
         stalled.remove(id)
         let awaitedAt = awaiting.removeValue(forKey: id)
-        if let awaitedAt {
-            localWaits.remove(id, at: awaitedAt)
-        }
 
         if parked.cancel(id) {
             return false
@@ -214,7 +212,8 @@ final class PendingRequests {
         guard !open.isEmpty, !pendingRetries.isEmpty else { return false }
         return pendingRetries.values.contains { request in
             let caller = request.replyTarget.caller
-            let isAwaited = caller.isClient ? open.contains(caller.id) : localWaits.byAgent[caller.agent.number] != nil
+            let isAwaited =
+                caller.isClient ? open.contains(caller.id) : dependencies.values.contains { $0 === caller.agent }
             return isAwaited && condition(request.agent)
         }
     }
@@ -224,27 +223,23 @@ final class PendingRequests {
         pendingRetries.values.contains { $0.agent === agent && !$0.replyTarget.caller.isClient }
     }
 
-    // MARK: Waiting for an agent's sync
+    // MARK: Waiting for an agent's own calls
 
-    /// Makes a request wait until the condition of `wait` is met.
-    func add(_ wait: LocalWaits.Wait) {
-        let caller = wait.caller
+    /// Records that a request can't continue before an agent's own calls do. Nil ends that.
+    func setDependency(of id: RequestID, onCallsOf agent: Agent?) {
+        dependencies[id] = open.contains(id) ? agent : nil
+    }
+
+    /// Makes a request wait for the calls of the agent that has received it, until `endLocalWait`.
+    func beginLocalWait(of caller: Caller) {
+        guard open.contains(caller.id) else { return }
         awaiting[caller.id] = caller.agent.number
-        localWaits.add(wait)
-        journal.recordParked(caller.id, now: caller.startedAt)
+        dependencies[caller.id] = caller.agent
     }
 
-    /// Records that an agent's anti-entropy sync may have made progress.
-    func localStateChanged(at agent: Agent) {
-        localWaits.changed(agent.number)
-    }
-
-    /// Removes and returns the first wait whose condition is met.
-    func takeSatisfiedWait() -> LocalWaits.Wait? {
-        guard let wait = localWaits.takeNext() else { return nil }
-        awaiting[wait.caller.id] = nil
-        journal.recordWake(wait.caller.id, .key, now: now)
-        return wait
+    func endLocalWait(of caller: Caller) {
+        awaiting[caller.id] = nil
+        dependencies[caller.id] = nil
     }
 
     // MARK: Waiting for the shell
@@ -339,8 +334,8 @@ final class PendingRequests {
 
     // MARK: Progress
 
-    func expectStreamMessage(at time: Instant) {
-        lastStreamArrival = max(time, lastStreamArrival ?? time)
+    func expectEvent(at time: Instant) {
+        lastExpectedEvent = max(time, lastExpectedEvent ?? time)
     }
 
     /// Returns true if any client request can make progress. A request cannot make progress while it waits for a
@@ -348,7 +343,7 @@ final class PendingRequests {
     ///
     /// - Parameter includingDelays: true to count requests that wait for a retry or a network timeout, too.
     func canProgress(includingDelays: Bool) -> Bool {
-        if let arrival = lastStreamArrival, now < arrival {
+        if let time = lastExpectedEvent, now < time {
             return true
         }
         if includingDelays, parked.hasPendingViewRead {
@@ -358,7 +353,7 @@ final class PendingRequests {
         var runnableCount = open.count - parked.waiterCount
         if !includingDelays {
             runnableCount -= clientRetryCount + rpc.stuckCallCount(for: open)
-            for waits in localWaits.byAgent.values where isSyncStuck(of: waits[0].caller.agent) {
+            for waits in Dictionary(grouping: dependencies.values, by: \.number).values where hasStuckCall(waits[0]) {
                 runnableCount -= waits.count
             }
         }
@@ -373,8 +368,8 @@ final class PendingRequests {
         return stalled.count + fetching + relayed.keys.count { open.contains($0) }
     }
 
-    /// Returns true if an agent's write to the catalog waits for a retry or is blocked by a partition.
-    private func isSyncStuck(of agent: Agent) -> Bool {
+    /// Returns true if one of an agent's own calls waits for a retry or is blocked by a partition.
+    private func hasStuckCall(_ agent: Agent) -> Bool {
         hasInternalRetry(at: agent) || rpc.hasStuckCall(of: agent)
     }
 }

@@ -33,6 +33,8 @@ struct Reply {
     var changeStatus = ChangeStatus.changed
     /// `X-Consul-Results-Filtered-By-ACLs`.
     var filteredByACLs = false
+    /// A permission whose lack has hidden results, for the journal. Consul never tells the client.
+    var missingPermission: String?
     var metaHeaders = MetaHeaders.sent
     /// An error message that Consul's handler writes before it continues with the normal response body.
     var preface = ""
@@ -47,6 +49,8 @@ struct Reply {
     var lookup: ServiceLookup?
     /// The leader headers, if the reply sets them itself. In that case it has no other index headers.
     var contact: Contact?
+    /// The leader contact of another server that has produced the result, which replaces that of the responding one.
+    var remoteContact: Contact?
 
     /// The handling of the index and leader headers.
     enum MetaHeaders {
@@ -93,6 +97,13 @@ struct Reply {
     ) -> Reply {
         var reply = Reply.json(list.elements, index: index, changeStatus: changeStatus)
         reply.filteredByACLs = list.isFiltered
+        return reply
+    }
+
+    /// Returns the reply of a list that this authorizer may have filtered.
+    func filtered(by authorizer: Authorizer) -> Reply {
+        var reply = self
+        reply.missingPermission = authorizer.missingPermission
         return reply
     }
 

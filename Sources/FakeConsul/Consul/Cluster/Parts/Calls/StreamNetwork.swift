@@ -260,6 +260,7 @@ final class StreamNetwork {
             )
         }
 
+        read.options.token = server.tokenForOtherDatacenter(read.options.token, at: now)
         let forwarded = Subscription(at: server, to: read, in: read.options.datacenter)
         forwarded.downstream = stream
         forwarded.view = subscription.view
@@ -359,7 +360,7 @@ final class StreamNetwork {
 
         let isAwaited = stream.subscription?.view.map { $0.latest == nil || parked.hasQueries(for: $0) } ?? false
         if isAwaited || socket.lastArrival - now <= Cluster.maxClockLead {
-            requests.expectStreamMessage(at: socket.lastArrival)
+            requests.expectEvent(at: socket.lastArrival)
         }
     }
 
