@@ -288,6 +288,14 @@ extension GossipPool {
             mergeGroups(of: member, and: contact, at: now)
         }
 
+        // Members that restart during a partition forget the other side. Only a join connects the two sides again.
+        let pairs = [(member, contact), (contact, member)]
+        if pairs.allSatisfy({ participants[$0].views[$1]?.status == GossipStatus.none }) {
+            for (observer, subject) in pairs {
+                set(.alive, of: subject, seenBy: observer, at: now)
+            }
+        }
+
         for one in [contact, member] where !participants[one].hasJoinedGroup {
             rejoin(one, at: now)
         }

@@ -57,18 +57,34 @@ final class Joins {
         }
     }
 
+    /// Joins the parts of each pool that have forgotten each other, as an operator would.
+    func mergeSplitPools() {
+        let running = agents.filter { links[$0.machine] == .running && !$0.isLeaving }
+        let servers = running.filter(\.identity.isServer)
+        for agent in running {
+            for wan in agent.identity.isInWANPool ? [false, true] : [false] {
+                let status = wan ? membership.wanStatus : membership.status
+                guard let server = servers.first(where: { isPeer($0, of: agent, wan: wan) }),
+                    status(server, agent) == .none, status(agent, server) == .none
+                else { continue }
+                _ = membership.beginJoin(of: agent, to: server, wan: wan)
+            }
+        }
+        membership.deliverEvents()
+    }
+
+    private func isPeer(_ other: Agent, of agent: Agent, wan: Bool) -> Bool {
+        let datacenter = agent.identity.datacenter
+        return other !== agent
+            && (wan
+                ? other.identity.isInWANPool && membership.areFederated(other.identity.datacenter, datacenter)
+                : other.identity.datacenter == datacenter)
+    }
+
     /// Joins an agent that has just started to its peers in one pool, as with `retry_join`.
     private func joinPeers(_ agent: Agent, wan: Bool) {
-        let datacenter = agent.identity.datacenter
         let serverAgents = delegate.serverAgents
-
-        func isPeer(_ other: Agent) -> Bool {
-            other !== agent
-                && (wan
-                    ? other.identity.isInWANPool && membership.areFederated(other.identity.datacenter, datacenter)
-                    : other.identity.datacenter == datacenter)
-        }
-
+        let isPeer = { self.isPeer($0, of: agent, wan: wan) }
         func isReachable(_ peer: Agent) -> Bool {
             isPeer(peer) && links[peer.machine] == .running && !peer.isLeaving
                 && links.carriesGossip(between: agent.machine, and: peer.machine)
