@@ -4,6 +4,7 @@
 import http.client
 import inspect
 import json
+import os
 import subprocess
 import sys
 import threading
@@ -130,6 +131,15 @@ def test_options_reach_the_agent(consul_agent):
     consul_agent.kv["color"] = "blue"
     assert consul_agent.environment["CONSUL_HTTP_TOKEN"] == "root"
     assert send(consul_agent, "GET", "/v1/kv/color") == 403
+
+
+@pytest.mark.fake_consul(acl="deny", paused=True)
+def test_a_token_has_only_its_rules(consul_cluster):
+    consul_cluster.kv.update(a="1", b="2")
+    token = consul_cluster.token_for('key "a" { policy = "read" }')
+    statuses = [send(consul_cluster, "GET", f"/v1/kv/{key}?stale&token={token}") for key in "ab"]
+    assert statuses == [200, 403]
+    assert "CONSUL_HTTP_TOKEN" not in os.environ
 
 
 @pytest.mark.parametrize("color", ["blue", "green"])

@@ -12,7 +12,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any, Callable
+from typing import Any, Callable, Literal
 from urllib.parse import quote
 
 from ._conditions import Condition
@@ -166,6 +166,14 @@ class Cluster(ABC):
         """Returns `/sim/v1/cluster`. With more than 60 agents, some are summarized in `groups`."""
         state: dict[str, Any] = self._control.call("GET", "/cluster")
         return state
+
+    def token_for(self, rules: str) -> str:
+        """Returns the secret of an ACL token with these rules, in HCL or JSON.
+
+        It works at once at every agent, and equal rules share one token. Raises `FakeConsulError`
+        if the rules are invalid, or ACLs are disabled.
+        """
+        return str(self._control.call("POST", "/tokens", {"rules": rules})["token"])
 
     def register(
         self,
@@ -382,6 +390,16 @@ class FakeConsul(Cluster):
         is_paused = self._control.call("GET", "/clock")["mode"] == "paused"
         return " The clock is paused." if is_paused else ""
 
+    def token_for(self, rules: str) -> str:
+        """Like `Cluster.token_for`, but also removes the management token from `os.environ`.
+
+        py-consul would prefer that to the token that you pass to it.
+        """
+        token = super().token_for(rules)
+        if os.environ.get("CONSUL_HTTP_TOKEN") == self._token():
+            del os.environ["CONSUL_HTTP_TOKEN"]
+        return token
+
     def _token(self) -> str:
         return self.environment.get("CONSUL_HTTP_TOKEN", "")
 
@@ -395,6 +413,7 @@ def start(
     instances: Mapping[str, int] | None = None,
     consul_version: str | None = None,
     seed: int | None = None,
+    acl: Literal["deny", "allow"] | None = None,
     hcl: str | None = None,
     paused: bool = False,
     options: Sequence[str] = (),
@@ -416,12 +435,14 @@ def start(
     - `instances`: the number of simulated instances per service: `{"web": 5, "db": 2}`.
     - `consul_version`: the Consul release to simulate, such as `"1.22"`.
     - `seed`: reproduces a run. Random by default.
-    - `hcl`: settings for all agents, such as `"acl { enabled = true }"`.
+    - `acl`: enables ACLs with this default policy. `CONSUL_HTTP_TOKEN` is then the management
+      token, and `token_for` returns one with fewer permissions.
+    - `hcl`: settings for all agents, such as `'session_ttl_min = "1s"'`.
     - `paused`: starts with the clock paused.
     - `options`: other flags of `fake-consul run`, such as `["-config-file", "server.hcl"]`.
     """
     flags = cluster_flags(
-        "-sim-", 1, servers, clients, datacenters, from_, instances, consul_version, hcl
+        "-sim-", 1, servers, clients, datacenters, from_, instances, consul_version, acl, hcl
     )
     if paused:
         flags.append("-sim-paused")
@@ -437,10 +458,11 @@ def cluster_flags(
     from_: str | os.PathLike[str] | None,
     instances: Mapping[str, int] | None,
     consul_version: str | None,
+    acl: str | None,
     hcl: str | None,
 ) -> list[str]:
     """Returns the flags for these arguments of `start`. `prefix` depends on the command."""
-    values: dict[str, object] = {"consul-version": consul_version}
+    values: dict[str, object] = {"consul-version": consul_version, "acl": acl}
     if datacenters is not None:
         values["datacenters"] = ",".join(f"{name}={size}" for name, size in datacenters.items())
     elif from_ is None:

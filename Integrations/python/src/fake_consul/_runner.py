@@ -12,7 +12,7 @@ import time
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, Callable
+from typing import Any, Callable, Literal
 
 from ._cluster import cluster_flags
 from ._control import Json
@@ -60,6 +60,7 @@ def simulate(
     from_: str | os.PathLike[str] | None = None,
     instances: Mapping[str, int] | None = None,
     consul_version: str | None = None,
+    acl: Literal["deny", "allow"] | None = None,
     hcl: str | None = None,
     options: Sequence[str] = (),
     hosts: Mapping[str, str] | None = None,
@@ -114,7 +115,7 @@ def simulate(
 
     framework = _framework or _default_framework(body)
     flags = cluster_flags(
-        "-", 3, servers, clients, datacenters, from_, instances, consul_version, hcl
+        "-", 3, servers, clients, datacenters, from_, instances, consul_version, acl, hcl
     )
     seeds = list(seeds)
     hash_seed = _INHERITED.get("PYTHONHASHSEED", "")

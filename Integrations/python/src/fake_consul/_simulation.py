@@ -119,6 +119,7 @@ class Simulation(Cluster):
         env: Mapping[str, str] | None = None,
         restart: Literal["always", "on_failure", "never"] | None = None,
         restart_delay: float = 1,
+        token_rules: str | None = None,
     ) -> Process:
         """Starts a process of your application on the machine of an agent:
 
@@ -134,7 +135,9 @@ class Simulation(Cluster):
         `restart`, its threads and tasks outlive `main`, and an exception or an exit fails the run
         unless it follows SIGTERM. A failed assertion always fails the run.
 
-        Raises `FakeConsulError` if the name is invalid or taken.
+        With `token_rules`, its `CONSUL_HTTP_TOKEN` is an ACL token with these rules.
+
+        Raises `FakeConsulError` if the name is invalid or taken, or the token can't be created.
         """
         _check_main(main)
         if not isinstance(on, Agent):
@@ -146,6 +149,8 @@ class Simulation(Cluster):
 
         handle = Process(name, on)
         environment = {**os.environ, **(env or {})}
+        if token_rules is not None:
+            environment["CONSUL_HTTP_TOKEN"] = self.token_for(token_rules)
 
         def start() -> None:
             started = handle._incarnation = self._run.incarnation(name, on.name, environment)
@@ -351,7 +356,7 @@ class Simulation(Cluster):
         return request()
 
     def _token(self) -> str:
-        return str(self._run.description["token"])
+        return str(self._run.description["helper_token"])
 
 
 def _check_main(main: Callable[[Process], object]) -> None:

@@ -41,7 +41,7 @@ def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line(
         "markers",
         "fake_consul(servers, clients, datacenters, from_, instances, consul_version, seed, "
-        "hcl, paused, options): start a separate simulation with these arguments of "
+        "acl, hcl, paused, options): start a separate simulation with these arguments of "
         "fake_consul.start().",
     )
 

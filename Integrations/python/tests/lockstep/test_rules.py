@@ -3,6 +3,7 @@
 
 import http.client
 import json
+import os
 import time
 
 import pytest
@@ -79,3 +80,20 @@ def test_a_bug_violates_its_rule(rule, main):
 def test_a_process_that_keeps_crashing_is_inconclusive():
     with pytest.raises(InconclusiveError, match="(?s)never starts.*ZeroDivisionError.*test_rules"):
         search(lambda: 1 / 0, restart="always")
+
+
+@pytest.mark.parametrize(
+    "cluster", [{"acl": "deny"}, {"hcl": 'acl { enabled = true, default_policy = "deny" }'}]
+)
+def test_a_report_names_the_permission_that_a_token_lacks(cluster):
+    def main(_):
+        for key in "ab":
+            assert send("GET", f"kv/{key}?raw&token={os.environ['CONSUL_HTTP_TOKEN']}")[1] == b"1"
+
+    def body(sim):
+        sim.kv.update(a="1", b="1")
+        sim.process("app", main, on=sim.clients[0], token_rules='key "a" { policy = "read" }')
+        time.sleep(5)
+
+    with pytest.raises(SimulationFailed, match="the process app lacks 'key:read' on \"b\""):
+        simulate(body, **cluster)
