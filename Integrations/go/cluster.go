@@ -60,7 +60,9 @@ type Config struct {
 	Instances map[string]int
 	// ConsulVersion is the Consul release to simulate, such as "1.20".
 	ConsulVersion string
-	// HCL holds settings for all agents, such as "acl { enabled = true }".
+	// ACL enables ACLs with this default policy, "deny" or "allow".
+	ACL string
+	// HCL holds settings for all agents, such as `session_ttl_min = "1s"`.
 	HCL string
 	// Args holds other flags of `fake-consul run`, such as "-config-file=server.hcl".
 	Args []string
@@ -147,6 +149,7 @@ func (c *Cluster) start(config Config) error {
 		Clients:        config.Clients,
 		Instances:      config.Instances,
 		ConsulVersion:  config.ConsulVersion,
+		ACL:            config.ACL,
 		HCL:            config.HCL,
 		Args:           config.Args,
 	}.Flags("-sim-")

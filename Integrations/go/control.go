@@ -81,6 +81,15 @@ func (c *Control) must(method, path string, body, result any) {
 	}
 }
 
+// TokenFor returns the secret of an ACL token with these rules, in HCL or JSON. It works at once at every agent, and
+// equal rules share one token.
+func (c *Control) TokenFor(rules string) string {
+	c.t.Helper()
+	var created struct{ Token string }
+	c.must(http.MethodPost, "/tokens", map[string]string{"rules": rules}, &created)
+	return created.Token
+}
+
 // Leader returns the name of the first datacenter's leader, or "" if it has none.
 func (c *Control) Leader() string {
 	c.t.Helper()

@@ -98,8 +98,9 @@ func TestEvidence(t *testing.T) {
 			check(t, put("key", ""))
 		},
 		"had not finished": func(t *T) {
-			go t.RandomFaults(time.Hour)
 			check(t, put("key", ""))
+			go t.RandomFaults(time.Hour)
+			time.Sleep(time.Second)
 		},
 	} {
 		t.Run(reason, func(t *testing.T) { expect(t, Config{}, body, "inconclusive", reason) })

@@ -40,7 +40,9 @@ type Config struct {
 	Instances map[string]int
 	// ConsulVersion is the Consul release to simulate, such as "1.20".
 	ConsulVersion string
-	// HCL holds settings for all agents, such as "acl { enabled = true }".
+	// ACL enables ACLs with this default policy, "deny" or "allow".
+	ACL string
+	// HCL holds settings for all agents, such as `session_ttl_min = "1s"`.
 	HCL string
 	// Args holds other flags of `fake-consul lockstep`, such as "-config-file=server.hcl".
 	Args []string
@@ -69,6 +71,7 @@ func (c Config) flags() []string {
 		Clients:        c.Clients,
 		Instances:      c.Instances,
 		ConsulVersion:  c.ConsulVersion,
+		ACL:            c.ACL,
 		HCL:            c.HCL,
 		Args:           c.Args,
 	}.Flags("-")

@@ -38,6 +38,8 @@ type Process struct {
 	main         func(context.Context) error
 	restart      RestartCondition
 	restartDelay time.Duration
+	tokenRules   *string
+	initialEnv   []string
 	latest       *incarnation
 }
 
@@ -60,9 +62,14 @@ func Restart(condition RestartCondition, delay time.Duration) ProcessOption {
 	return func(p *Process) { p.restart, p.restartDelay = condition, delay }
 }
 
+// TokenRules sets the process's CONSUL_HTTP_TOKEN to an ACL token with these rules, in HCL or JSON.
+func TokenRules(rules string) ProcessOption {
+	return func(p *Process) { p.tokenRules = &rules }
+}
+
 // Process starts a process of your application on the machine of an agent, which it reaches at 127.0.0.1:8500. It calls
 // main in a new goroutine, and again after each restart, so create the process's state there. All goroutines that main
-// starts belong to the process.
+// starts belong to the process. Each start gets a copy of the environment that the test has at this call.
 //
 // A graceful restart cancels ctx, sends SIGTERM to the channels of [os/signal.Notify], and allows main 30 seconds to
 // return. A killed process runs no more code, not even deferred calls.
@@ -72,9 +79,12 @@ func Restart(condition RestartCondition, delay time.Duration) ProcessOption {
 func (t *T) Process(name string, on Agent, main func(ctx context.Context) error, options ...ProcessOption) *Process {
 	t.Helper()
 	r := t.run
-	p := &Process{Name: name, run: r, agent: r.agent(on.Name), main: main}
+	p := &Process{Name: name, run: r, agent: r.agent(on.Name), main: main, initialEnv: os.Environ()}
 	for _, option := range options {
 		option(p)
+	}
+	if p.tokenRules != nil {
+		p.initialEnv = append(p.initialEnv, "CONSUL_HTTP_TOKEN="+t.TokenFor(*p.tokenRules))
 	}
 	request := object{"op": "process", "name": name, "agent": on.Name}
 	if p.restart != "" {
@@ -173,6 +183,7 @@ type incarnation struct {
 	pid        int
 	ctx        context.Context
 	cancel     context.CancelFunc
+	env        *environment // nil for the test, which has the real one
 
 	// The run's mutex guards these.
 	state          string
@@ -196,6 +207,9 @@ func caller() *incarnation {
 func (r *run) newIncarnation(process *Process) *incarnation {
 	p := &incarnation{Process: process, outsider: outsider{r}, pid: firstPID + len(r.incarnations), state: running}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
+	if p.Name != "" {
+		p.env = newEnvironment(p.initialEnv)
+	}
 	p.goroutines = simRuntime.NewProcess(p).(goroutineGroup)
 	r.incarnations = append(r.incarnations, p)
 	return p
@@ -314,6 +328,14 @@ func (p *incarnation) Panic(value any) {
 	place := frames.place()
 	p.run.fail("panic at "+place, fmt.Sprintf("%v panicked at %s: %v%s%s", p, place, value, p.advice(value), frames.excerpt()))
 	select {}
+}
+
+// Environment returns the implementation of os.Getenv and its relatives, or nil for the real one.
+func (p *incarnation) Environment() any {
+	if p.env == nil {
+		return nil
+	}
+	return p.env
 }
 
 // Hostname implements os.Hostname.

@@ -196,3 +196,32 @@ func TestProcessIdentity(t *testing.T) {
 		equal(t, fmt.Sprint(identities.Running()), "[c2 5000003]")
 	})
 }
+
+func TestProcessEnvironment(t *testing.T) {
+	Test(t, lenient, func(t *T) {
+		t.Setenv("NODE", "test")
+		for n, name := range []string{"a", "b"} {
+			start(t, name, n, func() {
+				equal(t, os.Getenv("NODE"), "test")
+				check(t, os.Setenv("NODE", name))
+				time.Sleep(time.Second)
+				equal(t, slices.Contains(os.Environ(), "NODE="+name), true)
+				check(t, os.Unsetenv("NODE"))
+				os.Clearenv()
+			})
+		}
+		time.Sleep(2 * time.Second)
+		equal(t, os.Getenv("NODE"), "test")
+	})
+}
+
+func TestTokenRules(t *testing.T) {
+	expect(t, Config{ACL: "deny"}, func(t *T) {
+		check(t, put("b?token="+t.Token(), 1))
+		t.Process("app", t.Clients()[0], func(context.Context) error {
+			check(t, put("a?token="+os.Getenv("CONSUL_HTTP_TOKEN"), 1))
+			return put("b?token="+os.Getenv("CONSUL_HTTP_TOKEN"), 1)
+		}, TokenRules(`key "a" { policy = "write" }`))
+		time.Sleep(5 * time.Second)
+	}, "failed", `the process app lacks 'key:write' on "b"`)
+}

@@ -58,7 +58,7 @@ type Cluster struct {
 	Servers, Clients int
 	Instances        map[string]int
 	ConsulVersion    string
-	HCL              string
+	ACL, HCL         string
 	Args             []string
 }
 
@@ -80,6 +80,9 @@ func (c Cluster) Flags(prefix string) []string {
 	}
 	if c.ConsulVersion != "" {
 		flags = append(flags, prefix+"consul-version="+c.ConsulVersion)
+	}
+	if c.ACL != "" {
+		flags = append(flags, prefix+"acl="+c.ACL)
 	}
 	if c.HCL != "" {
 		flags = append(flags, "-hcl="+c.HCL)

@@ -165,6 +165,17 @@ var Edits = []Edit{
 		},
 	},
 	{
+		Reason: "Each process has its own environment, with its own ACL token.",
+		Test:   "TestProcessEnvironment",
+		changes: []change{
+			prepend("syscall/env_unix.go", `Getenv`, "if e := simEnvironment(); e != nil { return e.Getenv(key) }"),
+			prepend("syscall/env_unix.go", `Setenv`, "if e := simEnvironment(); e != nil { return e.Setenv(key, value) }"),
+			prepend("syscall/env_unix.go", `Unsetenv`, "if e := simEnvironment(); e != nil { return e.Unsetenv(key) }"),
+			prepend("syscall/env_unix.go", `Clearenv`, "if e := simEnvironment(); e != nil { e.Clearenv(); return }"),
+			prepend("syscall/env_unix.go", `Environ`, "if e := simEnvironment(); e != nil { return e.Environ() }"),
+		},
+	},
+	{
 		Reason: "Signal handlers must get the simulation's SIGTERM, and no real signals.",
 		Test:   "TestSignalHandler",
 		changes: []change{
