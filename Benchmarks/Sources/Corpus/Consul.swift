@@ -29,8 +29,11 @@ struct Consul: Sendable {
         let ID: String
     }
 
+    /// The ACL token of all clients; nil for that of their transport.
+    @TaskLocal static var token: String?
+
     init(_ transport: FakeConsul.Transport, _ clock: FakeConsul.Clock) {
-        self.transport = transport
+        self.transport = Self.token.map(transport.withToken) ?? transport
         self.clock = clock
     }
 

@@ -24,6 +24,18 @@ struct Version: Sendable {
         }
     }
 
+    /// The same test in a cluster that denies by default, with a token for the clients.
+    var withACLs: Version {
+        guard cluster.acl == .disabled else { return self }
+        var restricted = cluster
+        restricted.acl = .denyByDefault
+        let kinds = [("key", "write"), ("session", "write"), ("service", "write"), ("node", "read")]
+        let rules = kinds.map { #"\#($0)_prefix "" { policy = "\#($1)" }"# }.joined(separator: "\n")
+        return Version(name: name, cluster: restricted, runs: runs) { sim in
+            try await Consul.$token.withValue(sim.consul.token(for: rules)) { try await test(sim) }
+        }
+    }
+
     /// Runs the test until it fails. Nothing else may run in this process in the meantime.
     func search(_ seeds: ClosedRange<Int>, parallel: Bool) async -> Search {
         let start = Self.cpuTime
