@@ -62,6 +62,11 @@ final class QueryObserver {
         query.rhythm?.record(at: client.now, lastFailure: client.lastFailure)
         query.isWatch = query.isWatch || request.isBlocking
 
+        // After a longer pause, the process may have been frozen, and have timed out before it read the response.
+        if let responded = query.interruptedAt, client.now - responded > .seconds(5) {
+            query.outdatedIndex = nil
+        }
+
         // After a stale response, it is right to keep the higher index. Consul will reach it.
         let checker = client.checker
         if let index = query.outdatedIndex.take(), index == record.requestIndex, client.isProcess, checker.hasHadFaults,
