@@ -64,7 +64,7 @@ final class ServiceTracker {
                 let spellings = instances[key]?.first.map { [$0.service] + $0.otherServices }
                 let service = spellings?.first { $0.lowercased() == key } ?? name
                 lookedUp.append(service)
-                // Calls to a process with several services count for the one that the program looks up.
+                // If a process has several services, attribute its calls to the requested service.
                 for instance in instances[key] ?? [] where !instance.otherServices.isEmpty {
                     serviceOfInstance[instance.name] = service
                 }

@@ -214,7 +214,7 @@ extension Scenario {
             throw FakeConsulError(error)
         }
 
-        // A scenario that was written for a cluster without ACLs must also work on one that has them.
+        // A scenario without a token must still work if the cluster has ACLs.
         var scenario = self
         if token.isEmpty, testbed.state.hasImplicitACLs {
             scenario.token = testbed.state.managementToken

@@ -2,7 +2,7 @@
 
 import FakeConsul
 
-/// What one run did to the series that a selector matches. A silent alert is only at fault if they moved.
+/// The changes in a selector's series during one run. A silent alert is only at fault if the series moved.
 struct SelectorActivity: Sendable {
     /// The names of the matching series, or else those that they would have.
     private(set) var names: [String] = []

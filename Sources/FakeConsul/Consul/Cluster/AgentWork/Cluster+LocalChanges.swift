@@ -47,7 +47,7 @@ extension Cluster {
     }
 
     private func failChange(of caller: Caller, with error: ConsulError) {
-        // What has changed before the error stays in memory, and anti-entropy syncs it.
+        // Changes made before the error stay in memory, and anti-entropy syncs them.
         withLocal(of: caller.agent) { $0.drainSignals(at: now) }
         if requests.open.contains(caller.id) {
             respond(with: error, to: caller)
