@@ -262,7 +262,7 @@ extension World {
             let names = services.joined(separator: ", ").shortened(to: 100)
             timeline?.add(
                 "\(agent.name) forgets \(names): your code must register again"
-                    + (socketClients.isEmpty ? "; for test data, use sim.register" : ""),
+                    + (socketClients.isEmpty ? "; for test data, use simulated instances" : ""),
                 .anomaly
             )
         }

@@ -309,15 +309,23 @@ package struct ClusterPlan {
     }
 
     /// Returns the address at which the other agents know a member: 127.0.0.2 for the second agent and so on, without
-    /// those that end in .0 or .255. No socket listens on it.
+    /// those that end in .0 or .255. No socket listens on it. After 10.127.0.1, they continue in that network.
     static func address(of number: Int, first: IPAddress) -> IPAddress {
         if number == 0 {
             return first
         }
-        let address = IPAddress(v4: 0x7f00_0000 + UInt32(number / 254) << 8 + UInt32(number % 254) + 1)
+
+        let network: UInt32 = first == .firstPrivateMachine ? IPAddress.privateNetwork : 0x7f00_0000
+        let address = IPAddress(v4: network + UInt32(number / 254) << 8 + UInt32(number % 254) + 1)
         // This happens only if the first agent is configured with this address. Then 127.0.0.1 is free.
         return address == first ? .loopbackV4 : address
     }
+}
+
+extension IPAddress {
+    /// 10.127.0.0, for machines whose programs skip loopback addresses when they look for their own.
+    fileprivate static let privateNetwork: UInt32 = 0x0a7f_0000
+    static let firstPrivateMachine = IPAddress(v4: privateNetwork + 1)
 }
 
 extension AgentConfiguration.ServerMode {

@@ -216,6 +216,19 @@ struct SimulationReportTests {
         try expect(line(with: "on c2 loses the lock on a", in: report), contains: "probably because of crash c2")
     }
 
+    @Test func expiredSession_isNotBlamedOnAnEarlierLossOfSessions() async throws {
+        let report = try await report { sim in
+            _ = try await sim.sessions.create()
+            try await sim.consul.inject(.fail(.sessionGone), for: .seconds(80))
+            try await sim.clock.sleep(for: .seconds(5))
+            _ = try await sim.kv.acquire("a", session: sim.sessions.create(ttl: .seconds(10)))
+            try await sim.clock.sleep(for: .seconds(30))
+        }
+
+        let loss = try line(with: "loses the lock on a", in: report)
+        expect(!loss.contains("probably because of"))
+    }
+
     @Test func secrets_areHidden_inFaultsAndValues() async throws {
         let report = try await report { sim in
             try await sim.consul.inject(.wire(WireRule("r", RequestMatch(token: "hunter2-rule"), .hang)))

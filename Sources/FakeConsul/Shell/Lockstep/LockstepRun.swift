@@ -369,6 +369,7 @@ final class LockstepRun {
         let datacenter = try fields.text("datacenter") ?? cluster.agents[0].identity.datacenter
         let service = try fields.text("service")
         let prefix = try fields.text("prefix")
+        let hasDetails = try fields.bool("details") ?? false
         try fields.finish()
         guard let store = log.commits.store(of: datacenter) else {
             throw fields.error("datacenter", "unknown datacenter \(GoQuote.quote(datacenter))")
@@ -386,16 +387,25 @@ final class LockstepRun {
         }
 
         let instances = service.map { store.catalog.health(of: store.catalog.instances(of: $0)) } ?? []
-        let entries = instances.map { instance -> JSONValue in
-            .object(merging: [
-                "id": instance.service.id,
-                "node": instance.node.value.name,
-                "host": instance.service.address.isEmpty ? instance.node.value.address : instance.service.address,
-                "port": instance.service.port,
-                "passing": instance.isPassing,
-            ])
-        }
+        let entries = instances.map { Self.describe($0, withDetails: hasDetails) }
         return ["keys": keys, "instances": entries, "sessions": store.tables.sessions.all.map { $0.id }]
+    }
+
+    private static func describe(_ instance: InstanceHealth, withDetails: Bool) -> JSONValue {
+        let summary: JSONMembers = [
+            "id": instance.service.id,
+            "node": instance.node.value.name,
+            "host": instance.service.address.isEmpty ? instance.node.value.address : instance.service.address,
+            "port": instance.service.port,
+            "passing": instance.isPassing,
+        ]
+        guard withDetails else { return .object(merging: summary) }
+
+        let tags: [String] = instance.service.tags ?? []
+        let checks = instance.checks.map { check -> JSONValue in
+            .object(merging: ["id": check.value.id, "status": check.value.status.name, "output": check.value.output])
+        }
+        return .object(merging: summary, ["tags": tags, "checks": checks])
     }
 
     // MARK: Ending

@@ -21,7 +21,7 @@ package final class LockstepServer {
     var variables = SearchVariables()
     var maxLineLength = 64 << 20
 
-    private var configuration: AgentConfiguration
+    private let configuration: AgentConfiguration
     private let shared: SharedTest
     private var current: (origin: Origin, run: LockstepRun)?
     /// The incomplete line; nil if it has become too long.
@@ -32,7 +32,6 @@ package final class LockstepServer {
     package init(_ configuration: AgentConfiguration, sharing shared: SharedTest = SharedTest()) {
         self.shared = shared
         self.configuration = configuration
-        self.configuration.vacateLocalhost()
     }
 
     deinit {
@@ -143,7 +142,14 @@ package final class LockstepServer {
         }
         guard let assignment else { return ["trace": trace, "rule": rule, "progress": progress] }
 
+        var configuration = self.configuration
         configuration.isObserved = test.simulatesTelemetry
+        if test.hasPrivateAddresses {
+            configuration.addresses.move(to: .firstPrivateMachine)
+        } else {
+            configuration.vacateLocalhost()
+        }
+
         let run = LockstepRun(configuration, assignment, of: test)
         current = ((test, assignment), run)
         return ["trace": trace, "rule": rule, "progress": progress, "run": run.description]

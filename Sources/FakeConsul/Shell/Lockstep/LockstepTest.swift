@@ -4,6 +4,7 @@
 final class LockstepTest: Sendable {
     let search: SharedSearch
     let simulatesTelemetry: Bool
+    let hasPrivateAddresses: Bool
     let disabledRules: Set<ClientRule>
     /// The code that disables a rule in the test's language.
     let rulesOption: String
@@ -28,6 +29,7 @@ final class LockstepTest: Sendable {
         options.remembered = fields.take("remembered").flatMap { try? RememberedFailure($0) }
 
         simulatesTelemetry = try fields.bool("simulates_telemetry") ?? false
+        hasPrivateAddresses = try fields.bool("private_addresses") ?? false
         disabledRules = try ClientRule.named(fields.texts("disabled_rules", upTo: 1_000) ?? [], field: "disabled_rules")
         rulesOption = try fields.text("rules_option") ?? "disabled_rules=[%s]"
         test = Diagnosis.Test(

@@ -280,7 +280,8 @@ package final class TimelineRecorder {
 
         let (from, now) = (cluster.now - window, cluster.now)
         let node = cluster.agents.first { $0.identity.nodeName == session.node }?.number
-        let recent = faults.filter { $0.end ?? now >= from }
+        // A fault that destroys sessions does so only at its start, however long it lasts.
+        let recent = faults.filter { !$0.destroysSessions && ($0.end ?? now) >= from }
         let own = recent.filter { fault in
             // A fault without agents, such as a wire rule, can stop renewals, but not gossip.
             fault.agents.isEmpty

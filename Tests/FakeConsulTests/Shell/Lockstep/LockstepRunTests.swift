@@ -97,6 +97,24 @@ struct LockstepRunTests {
         expectEqual(try driver.call("committed", ["prefix": ""]).list("keys").map { $0.text("key") }, ["k"])
     }
 
+    @Test func committed_hasTagsAndChecks_withDetails() throws {
+        let driver = try LockstepDriver()
+        try driver.fetch("PUT /v1/agent/service/register", #"{"Name": "web", "Tags": ["v2"], "Check": {"TTL": "9s"}}"#)
+        let response = try driver.call("committed", ["service": "web", "details": true])
+        let instance = try require(response.list("instances").first)
+
+        expectEqual(instance.list("tags"), [.string("v2")])
+        expectEqual(instance.list("checks").map { $0.text("status") }, ["passing", "critical"])
+    }
+
+    @Test func machines_havePrivateAddresses_onRequest() throws {
+        let driver = try LockstepDriver(seeds: [])
+        try driver.begin(["seeds": [1], "private_addresses": true])
+
+        expectEqual(driver.host("s1"), "10.127.0.1")
+        expectEqual(driver.host("c2"), "10.127.0.5")
+    }
+
     @Test func trace_dependsOnlyOnTheSeedAndTheBytes() throws {
         let driver = try LockstepDriver(seeds: [1, 2, 1, 1])
         let traces = try ["a", "a", "b", "a"].map { query in
