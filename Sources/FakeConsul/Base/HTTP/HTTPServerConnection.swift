@@ -15,37 +15,75 @@ final class HTTPServerConnection {
         case reset
     }
 
-    var output: [UInt8] = []
-    private(set) var closeMode = CloseMode.none
-    /// The request that has no complete response yet.
-    private(set) var request: Request?
-    private(set) var isHandlingRequest = false
-    private(set) var hasInputEnded = false
+    private enum State {
+        /// No byte has arrived since the last response.
+        case idle(since: Instant)
+        case reading(since: Instant)
+        case handling(Exchange)
+        case streaming(Exchange, hasLength: Bool, keepsAlive: Bool)
+        case closing(CloseMode)
+    }
 
+    /// A request that has no complete response yet.
+    private final class Exchange {
+        let request: Request
+        let framing: MessageFraming
+        /// True if the handler knows that the client has hung up, and will still respond.
+        var respondsAfterHangUp = false
+
+        init(_ request: Request, _ framing: MessageFraming) {
+            self.request = request
+            self.framing = framing
+        }
+
+        func writer(date: [UInt8] = []) -> ResponseWriter {
+            ResponseWriter(framing: framing, date: date)
+        }
+    }
+
+    var output: [UInt8] = []
+    /// The client can end its input in any state.
+    private(set) var hasInputEnded = false
+    private var state: State
     private var parser: RequestParser
-    private var framing = MessageFraming()
-    private var stream: (hasLength: Bool, keepsAlive: Bool)?
-    /// True if the handler knows that the client has hung up, and will still respond.
-    private var respondsAfterHangUp = false
-    /// The time since which the server has been waiting for the rest of a request, or for the next request.
-    private var waitingSince: Instant
-    private var isBetweenRequests = false
 
     init(client: String, maxHeadBytes: Int, now: Instant) {
         parser = RequestParser(remoteAddress: client, maxHeadBytes: maxHeadBytes)
-        waitingSince = now
+        state = .reading(since: now)
     }
 
     var bufferedCount: Int { parser.bufferedCount }
-    var isStreaming: Bool { stream != nil }
-    var acceptsRequest: Bool { !isHandlingRequest && closeMode == .none }
+    /// The request that has no complete response yet.
+    var request: Request? { exchange?.request }
+    var isHandlingRequest: Bool { exchange != nil }
+
+    var isStreaming: Bool {
+        if case .streaming = state { true } else { false }
+    }
+
+    var closeMode: CloseMode {
+        if case .closing(let mode) = state { mode } else { .none }
+    }
+
+    var acceptsRequest: Bool {
+        switch state {
+        case .idle, .reading: true
+        case .handling, .streaming, .closing: false
+        }
+    }
+
+    private var exchange: Exchange? {
+        switch state {
+        case .handling(let exchange), .streaming(let exchange, _, _): exchange
+        case .idle, .reading, .closing: nil
+        }
+    }
 
     // MARK: Requests
 
     func receive(_ bytes: UnsafeRawBufferPointer, now: Instant) {
-        if isBetweenRequests {
-            isBetweenRequests = false
-            waitingSince = now
+        if case .idle = state {
+            state = .reading(since: now)
         }
         parser.feed(bytes)
     }
@@ -59,40 +97,40 @@ final class HTTPServerConnection {
     func nextRequest(bodyLimit: (RequestHead) -> Int) -> Request? {
         while acceptsRequest {
             switch parser.next(bodyLimit: bodyLimit) {
+            case .needsMore where hasInputEnded:
+                close(.close)
             case .needsMore:
-                closeMode = hasInputEnded ? .close : .none
                 return nil
             case .sendContinue:
                 output.append("HTTP/1.1 100 Continue\r\n\r\n")
             case .rejected(let error):
                 close(.linger, after: error.bytes)
             case .request(let request, let framing):
-                self.request = request
-                self.framing = framing
-                isHandlingRequest = true
-                respondsAfterHangUp = false
+                state = .handling(Exchange(request, framing))
                 return request
             }
         }
-
         return nil
     }
 
-    /// Returns the time at which the connection must be closed because the client is too slow; nil during a request.
+    /// Returns the time at which the connection must be closed because the client is too slow; nil unless the server
+    /// waits for a request.
     func readDeadline(_ timeouts: ReadTimeouts) -> Instant? {
-        guard !isHandlingRequest else { return nil }
-        let limit = isBetweenRequests ? timeouts.idle : parser.isReadingHead ? timeouts.head : timeouts.request
-        return waitingSince + limit
+        switch state {
+        case .idle(let since): since + timeouts.idle
+        case .reading(let since): since + (parser.isReadingHead ? timeouts.head : timeouts.request)
+        case .handling, .streaming, .closing: nil
+        }
     }
 
     /// Handles a client that will send nothing more. The connection closes unless its request still gets a response.
     ///
     /// - Parameter notify: called at most once for each request. Returns true if the handler will respond.
     func clientHungUp(notify: () -> Bool) {
-        guard isHandlingRequest, !respondsAfterHangUp else { return }
+        guard let exchange, !exchange.respondsAfterHangUp else { return }
 
-        respondsAfterHangUp = notify()
-        if !respondsAfterHangUp {
+        exchange.respondsAfterHangUp = notify()
+        if !exchange.respondsAfterHangUp {
             close(.close)
         }
     }
@@ -101,72 +139,68 @@ final class HTTPServerConnection {
 
     /// - Parameter date: the value of the `Date` header.
     func respond(_ response: Response, date: [UInt8], now: Instant) {
-        finish(keepsAlive: writer(date).write(response, into: &output), now: now)
+        guard let exchange else { return assertionFailure("a response in the state \(state)") }
+        // A second head would corrupt the stream's body.
+        guard !isStreaming else { return close(.close) }
+
+        finish(exchange, keepsAlive: exchange.writer(date: date).write(response, into: &output), now: now)
     }
 
-    /// Sends the head of a streamed response. The body follows in chunks.
+    /// Sends the head of a streamed response, unless one has been sent. The body follows in chunks.
     func beginStream(_ head: Response, date: [UInt8]) {
-        if stream == nil {
-            stream = (head.headers[.contentLength] != nil, writer(date).begin(head, into: &output))
-        }
+        assert(isHandlingRequest, "a stream in the state \(state)")
+        guard case .handling(let exchange) = state else { return }
+
+        let keepsAlive = exchange.writer(date: date).begin(head, into: &output)
+        state = .streaming(exchange, hasLength: head.headers[.contentLength] != nil, keepsAlive: keepsAlive)
     }
 
     func sendChunk(_ bytes: [UInt8]) {
-        if let stream {
-            writer().writePiece(bytes, hasLength: stream.hasLength, into: &output)
+        if case .streaming(let exchange, let hasLength, _) = state {
+            exchange.writer().writePiece(bytes, hasLength: hasLength, into: &output)
         }
     }
 
     func endStream(now: Instant) {
-        if let stream = stream.take() {
-            writer().end(hasLength: stream.hasLength, into: &output)
-            finish(keepsAlive: stream.keepsAlive, now: now)
+        if case .streaming(let exchange, let hasLength, let keepsAlive) = state {
+            exchange.writer().end(hasLength: hasLength, into: &output)
+            finish(exchange, keepsAlive: keepsAlive, now: now)
         }
     }
 
     /// Ends a request with a hang-up instead of a normal response. Some modes still send all or part of the response.
     func hangUp(_ mode: HangUp, _ response: Response, date: [UInt8], now: Instant) {
+        guard let exchange else { return assertionFailure("a hang-up in the state \(state)") }
+
         switch mode {
         case .reset, .emptyReply:
             break
         case .respondAndClose:
-            _ = writer(date).write(response, into: &output)
+            _ = exchange.writer(date: date).write(response, into: &output)
         case .garbage(let bytes):
             output += bytes
         case .truncated(let count), .resetWithin(let count):
-            _ = writer(date).write(response, cutAfter: max(0, count), into: &output)
+            _ = exchange.writer(date: date).write(response, cutAfter: max(0, count), into: &output)
         }
 
-        finish(keepsAlive: false, now: now)
         switch mode {
-        case .reset, .resetWithin: closeMode = .reset
-        default: break
+        case .reset, .resetWithin: close(.reset)
+        default: finish(exchange, keepsAlive: false, now: now)
         }
     }
 
     /// Drops the current request, and accepts no more.
     func close(_ mode: CloseMode, after lastBytes: [UInt8] = []) {
+        assert(mode != .none)
         output += lastBytes
-        endRequest()
-        closeMode = mode
+        state = .closing(mode)
     }
 
-    private func writer(_ date: [UInt8] = []) -> ResponseWriter {
-        ResponseWriter(framing: framing, date: date)
-    }
-
-    private func endRequest() {
-        request = nil
-        isHandlingRequest = false
-    }
-
-    private func finish(keepsAlive: Bool, now: Instant) {
-        endRequest()
-        isBetweenRequests = parser.isIdle
-        waitingSince = now
-
-        if !keepsAlive {
-            closeMode = framing.mustClose ? .linger : .close
+    private func finish(_ exchange: Exchange, keepsAlive: Bool, now: Instant) {
+        if keepsAlive {
+            state = parser.isIdle ? .idle(since: now) : .reading(since: now)
+        } else {
+            close(exchange.framing.mustClose ? .linger : .close)
         }
     }
 }
