@@ -183,8 +183,7 @@ extension World {
             }
             state = cluster.state(of: fault)
         case .trigger(let action, _, let skip, _, let request, let agent):
-            fault.requestsToSkip = skip
-            fault.requestClass = request.flatMap { try? RequestClass($0) }
+            fault.progress = .armed(requestsToSkip: skip, request.flatMap { try? RequestClass($0) })
             fault.setAgents(try agent.map(number(ofAgent:)).map { [$0] } ?? [])
             fault.nextChild = action == .halfOpen ? scheduleTriggerForParkedQueries(id) : nil
             cluster.faults.insert(fault)

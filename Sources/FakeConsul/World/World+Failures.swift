@@ -7,7 +7,8 @@ extension World {
     /// - Parameter target: the only agent to affect, for a failure that takes one.
     /// - Throws: `FakeConsulError` if this cluster cannot have the failure. Parts that have started are undone.
     func startFailure(_ failure: FailureMode, at target: Int?, as fault: inout ActiveFault) throws(FakeConsulError) {
-        fault.missingTarget = missingTarget(of: failure)
+        let missingTarget = missingTarget(of: failure)
+        var undoRequests: [Request] = []
         do throws(FakeConsulError) {
             for (index, step) in try steps(of: failure).enumerated() {
                 try perform(
@@ -15,15 +16,16 @@ extension World {
                     of: failure,
                     at: target,
                     as: fault.id.child(index + 1),
-                    undoRequests: &fault.undoRequests
+                    undoRequests: &undoRequests
                 )
             }
         } catch {
             end(fault.id)
-            endFailure(failure, sending: fault.undoRequests)
+            endFailure(failure, sending: undoRequests)
             throw error
         }
 
+        fault.progress = .failure(undoRequests: undoRequests, missingTarget: missingTarget)
         fault.setAgents(target.map { [$0] } ?? cluster.faults.children(of: fault.id).flatMap(\.agents).unique)
     }
 

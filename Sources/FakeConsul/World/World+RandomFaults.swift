@@ -47,8 +47,6 @@ extension World {
         // The list shows the seed, so that the user can repeat the schedule.
         let seeded = Injection(.randomFaults(kinds, seed: schedule.seed), lifetime: fault.injection.lifetime)
         let state = cluster.register(ActiveFault(id: fault.id, injection: seeded, since: fault.since))
-        cluster.faults[fault.id]?.entries = schedule.entries
-
         play(schedule, from: 0, as: fault.id)
         if let lifetime = fault.injection.lifetime, !cluster.isMultiProcess {
             // No client can recover from a split pool.

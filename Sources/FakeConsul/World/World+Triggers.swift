@@ -74,16 +74,16 @@ extension World {
         guard agent < Instance.first, !request.isOwn, !id.isFrom(.agent) else { return nil }
 
         for armed in cluster.faults.active where trigger == nil || armed.id == trigger {
-            guard let skip = armed.requestsToSkip,
+            guard case .armed(let skip, let requestClass) = armed.progress,
                 case .trigger(let action, let moment, _, let lasting, _, _) = armed.fault,
                 action.actsOnArrival == isArriving, moment.matches(request),
-                armed.agents.isEmpty || armed.affects(agent), armed.requestClass?.contains(request) != false,
+                armed.agents.isEmpty || armed.affects(agent), requestClass?.contains(request) != false,
                 applies(action, to: request, at: cluster.agents[agent], of: armed)
             else {
                 continue
             }
             guard skip == 0 else {
-                cluster.faults[armed.id]?.requestsToSkip = skip - 1
+                cluster.faults[armed.id]?.progress = .armed(requestsToSkip: skip - 1, requestClass)
                 continue
             }
 

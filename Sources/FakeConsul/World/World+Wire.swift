@@ -65,7 +65,7 @@ extension World {
         }
 
         let entry = try cluster.faults.rules.add(rule, random: cluster.random.fork("wire"))
-        fault.ruleSerial = entry.serial
+        fault.progress = .rule(serial: entry.serial)
         if rule.match.agent != nil {
             fault.setAgents(receivers.filter { rule.match.appliesTo(cluster.name(of: $0)) })
         }

@@ -270,7 +270,7 @@ struct MixedReleasesTests {
         var waits: Set<String> = []
         let isOver = world.wait(.seconds(300)) {
             order += Self.all.filter { world[$0].identity.release == .v1_22 && !order.contains($0) }
-            if let reason = world.cluster.faults[id]?.waitsFor {
+            if let reason = world.cluster.faults[id]?.upgrade.waitsFor {
                 waits.insert(reason)
             }
             return world.cluster.faults[id] == nil
@@ -295,7 +295,7 @@ struct MixedReleasesTests {
         let id = try world.inject(.upgrade("all", to: .v1_22, waits: false))
         expect(world.wait { world.leader == nil })
         expectEqual(
-            world.cluster.faults[id]?.advisories,
+            world.cluster.faults[id]?.upgrade.advisories,
             [
                 "s1 is not a voter yet: check `operator raft list-peers` before upgrading the next server",
                 "Without s3, the servers have no quorum",
@@ -327,7 +327,7 @@ struct MixedReleasesTests {
         let id = try world.inject(.upgrade("c1", to: .v1_22))
         let crash = try world.inject(.crash("c1"))
         world.advance(by: .seconds(60))
-        expectEqual(world.cluster.faults[id]?.waitsFor, "c1, which is not running")
+        expectEqual(world.cluster.faults[id]?.upgrade.waitsFor, "c1, which is not running")
 
         world.undo(crash)
         expect(world.wait(.seconds(60)) { world.cluster.faults[id] == nil })
@@ -337,7 +337,7 @@ struct MixedReleasesTests {
         let world = try start()
         try world.inject(.upgrade("s1", to: .v1_22))
         let id = try world.inject(.upgrade("s3", to: .v1_22))
-        expectEqual(world.cluster.faults[id]?.waitsFor, "s1, which is not running")
+        expectEqual(world.cluster.faults[id]?.upgrade.waitsFor, "s1, which is not running")
     }
 
     @Test func rollback_beginsWithTheClientAgents() throws {
@@ -348,7 +348,7 @@ struct MixedReleasesTests {
         )
 
         let id = try world.inject(.upgrade("all", to: .v1_22))
-        expectEqual(world.cluster.faults[id]?.waitsFor, "c1, which is restarting as 1.22.0")
+        expectEqual(world.cluster.faults[id]?.upgrade.waitsFor, "c1, which is restarting as 1.22.0")
     }
 
     @Test func serverWith122_dropsWhatCameWith20() throws {
@@ -409,8 +409,8 @@ extension TestWorld {
         down: Duration? = nil
     ) throws -> [String] {
         let id = try inject(.upgrade(agents, to: release, down: down))
-        let notes = cluster.faults[id]?.advisories ?? []
-        expect(wait(.seconds(300)) { cluster.faults[id] == nil }, cluster.faults[id]?.waitsFor ?? "")
+        let notes = cluster.faults[id]?.upgrade.advisories ?? []
+        expect(wait(.seconds(300)) { cluster.faults[id] == nil }, cluster.faults[id]?.upgrade.waitsFor ?? "")
         advance(by: .seconds(5))
         return notes
     }

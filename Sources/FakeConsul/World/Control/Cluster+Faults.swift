@@ -108,8 +108,8 @@ extension Cluster {
         recordStart(of: fault)
         var state = self.state(of: fault)
         apply(fault)
-        state.waitsFor = faults[fault.id]?.waitsFor
-        state.advisories = faults[fault.id]?.advisories ?? []
+        state.waitsFor = faults[fault.id]?.upgrade.waitsFor
+        state.advisories = faults[fault.id]?.upgrade.advisories ?? []
         return state
     }
 
@@ -155,18 +155,18 @@ extension Cluster {
             since: fault.since,
             until: fault.until,
             agents: fault.agents.map(name),
-            waitsFor: fault.waitsFor,
-            advisories: fault.advisories
+            waitsFor: fault.upgrade.waitsFor,
+            advisories: fault.upgrade.advisories
         )
 
         addRequestCounts(of: fault, to: &state)
-        if case .fail = fault.fault {
+        if case .failure(_, let missingTarget) = fault.progress {
+            state.missingTarget = missingTarget
             for part in faults.children(of: fault.id) {
                 addRequestCounts(of: part, to: &state)
             }
         }
 
-        state.missingTarget = fault.missingTarget
         addExposure(to: &state)
 
         if case .deploy = fault.fault, faults[fault.id] != nil {

@@ -132,7 +132,7 @@ final class RollingUpgrade {
     /// upgrade is undone.
     private func replace(_ agent: Agent, after downtime: Duration, then proceed: @escaping () -> Void) {
         if let outage = cluster.faults.timedOutage(of: agent.number) {
-            cluster.faults[id]?.waitsFor = "\(agent.name), which \(outage.fault.kind) \(outage.id) has stopped"
+            cluster.faults[id]?.upgrade.waitsFor = "\(agent.name), which \(outage.fault.kind) \(outage.id) has stopped"
             return poll(until: { [self] in cluster.faults.timedOutage(of: agent.number) == nil }) { [self] in
                 if cluster.faults[id] != nil {
                     replace(agent, after: downtime, then: proceed)
@@ -148,7 +148,7 @@ final class RollingUpgrade {
         }
 
         cluster.endFaults(thatStop: agent.number)
-        cluster.faults[id]?.waitsFor = "\(agent.name), which is restarting as \(release)"
+        cluster.faults[id]?.upgrade.waitsFor = "\(agent.name), which is restarting as \(release)"
 
         // Consul waits 15 seconds at most for its leave.
         let process = agent.incarnation
@@ -180,7 +180,7 @@ final class RollingUpgrade {
     private func wait(for blockingReason: @escaping () -> String?, then proceed: @escaping () -> Void) {
         poll { [self] in
             let reason = waits ? blockingReason() : nil
-            cluster.faults[id]?.waitsFor = reason
+            cluster.faults[id]?.upgrade.waitsFor = reason
             return reason == nil || cluster.faults[id] == nil
         } then: { [self] in
             if cluster.faults[id] != nil {
@@ -237,7 +237,7 @@ final class RollingUpgrade {
     // MARK: Advice
 
     private func advise(_ text: String) {
-        cluster.faults[id]?.advisories.append(text)
+        cluster.faults[id]?.upgrade.advisories.append(text)
     }
 
     private func warnOfRollback(from agent: Agent) {
