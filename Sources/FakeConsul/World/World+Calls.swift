@@ -51,7 +51,7 @@ extension World {
     /// Applies the faults of the link to a call that has arrived over a real socket.
     private func transmit(_ id: RequestID, to instance: Instance, losses: Int = 0) {
         let link = LinkEnds(source: .outside, target: instance.machine)
-        switch ClientNetwork.transmit(over: link, in: cluster.links, using: &cluster.machines.random) {
+        switch cluster.links.transmit(over: link, using: &cluster.machines.random) {
         case .delivered(let there, let back?):
             serve(id, at: instance, roundTrip: there + back)
         case .rejected:

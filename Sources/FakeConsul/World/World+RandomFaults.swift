@@ -133,12 +133,3 @@ extension Cluster {
         return FaultSchedule(seed: ownSeed, in: directory, kinds: kinds, duration: duration, varying: fixtures)
     }
 }
-
-extension Testbed {
-    /// Draws the schedule of an injection that has been validated. Returns nil unless its kind is `random_faults`.
-    ///
-    /// - Parameter count: the number of schedules before this one, which determines its default seed.
-    package func drawSchedule(of injection: Injection, after count: Int) -> FaultSchedule? {
-        cluster.drawSchedule(of: injection, after: count)
-    }
-}

@@ -19,7 +19,6 @@ final class ProgramNetwork {
     private lazy var tls = Result { try TLSContext.server(presenting: tracer.settings.tls) }
 
     static let httpsPort = 8501
-    private static let ephemeralPorts = 32_768..<61_000
     /// A loop of requests without a delay would take hours. After a burst that the rules notice, it is slowed down.
     private static let maxBurst = 1_000
     private static let sustainedInterval = Duration.milliseconds(40)
@@ -57,9 +56,9 @@ final class ProgramNetwork {
     }
 
     func freePort(for socket: InternetSocket) throws -> Int {
-        for _ in Self.ephemeralPorts {
+        for _ in ClientNetwork.ephemeralPorts {
             portCount += 1
-            let port = Self.ephemeralPorts.upperBound - 1 - portCount % Self.ephemeralPorts.count
+            let port = ClientNetwork.ephemeralPorts.upperBound - 1 - portCount % ClientNetwork.ephemeralPorts.count
             if sockets(at: port, beside: socket).isEmpty {
                 return port
             }

@@ -59,14 +59,6 @@ package final class ClientNetwork {
         case timedOut = "connection timed out"
     }
 
-    /// The outcome of a packet and its acknowledgement. The times are zero on a healthy link.
-    enum Transmission {
-        /// `back` is nil if the acknowledgement is lost.
-        case delivered(there: Duration, back: Duration?)
-        case rejected
-        case lost
-    }
-
     let driver: any WorldDriver
     package let agentPort: Int
     private(set) lazy var http = VirtualHTTPServer(on: driver)
@@ -95,7 +87,7 @@ package final class ClientNetwork {
     var cluster: Cluster { driver.world.cluster }
 
     private static let latency = Duration.microseconds(50)..<Duration.milliseconds(1)
-    private static let ephemeralPorts = 32_768..<61_000
+    package static let ephemeralPorts = 32_768..<61_000
 
     /// - Parameter hasLatency: true if packets take time even on a healthy link. Without that, a client that retries
     ///   without a delay keeps a virtual clock from moving, and concurrent responses never overtake each other.
@@ -108,26 +100,10 @@ package final class ClientNetwork {
 
     // MARK: Packets
 
-    static func transmit(over link: LinkEnds, in links: Links, using random: inout SeededRandom) -> Transmission {
-        guard !links.isHealthy else { return .delivered(there: .zero, back: .zero) }
-
-        let delay = { (time: Duration) in time > links.defaultQuality.latency ? time : .zero }
-        switch links.outcome(of: .other, from: link.source, to: link.target, using: &random) {
-        case .rejected:
-            return .rejected
-        case .lost:
-            return .lost
-        case .delivered(let there):
-            let reply = links.outcome(of: .other, from: link.target, to: link.source, using: &random)
-            guard case .delivered(let back) = reply else { return .delivered(there: delay(there), back: nil) }
-            return .delivered(there: delay(there), back: delay(back))
-        }
-    }
-
-    func transmit(over link: LinkEnds?) -> Transmission {
+    func transmit(over link: LinkEnds?) -> Links.Transmission {
         guard let link else { return .delivered(there: .zero, back: .zero) }
         reseed()
-        return Self.transmit(over: link, in: cluster.links, using: &random)
+        return cluster.links.transmit(over: link, using: &random)
     }
 
     /// Returns the time that a packet takes on a healthy link.

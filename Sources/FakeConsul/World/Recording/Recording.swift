@@ -60,17 +60,7 @@ package struct Recording {
         self.inputs = inputs
     }
 
-    package func agents() throws(FakeConsulError) -> [Testbed.Agent] {
-        try plans().map {
-            Testbed.Agent(
-                name: $0.name,
-                datacenter: $0.identity.datacenter,
-                isServer: $0.identity.isServer
-            )
-        }
-    }
-
-    private func plans() throws(FakeConsulError) -> [AgentPlan] {
+    func plans() throws(FakeConsulError) -> [AgentPlan] {
         try origin.plan().world.agents + joinedPlans()
     }
 

@@ -97,11 +97,3 @@ extension JSONValue {
         members.last { $0.name.equalsIgnoringASCIICase(name) }?.value
     }
 }
-
-extension Duration {
-    /// The duration in a finding: `1m15s`, or `2.5s`.
-    package var roughText: String {
-        let unit = Duration.milliseconds(self < .seconds(10) ? 100 : 1_000)
-        return GoDuration.format((max(.zero, self) + unit / 2).roundedDown(to: unit))
-    }
-}

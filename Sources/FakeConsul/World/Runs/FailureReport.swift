@@ -2,20 +2,13 @@
 
 /// The report of a failed run of the user's code, as text and as HTML.
 struct FailureReport {
-    /// The data from a `TimelineRecorder`.
-    struct Details: Sendable {
-        let timeline: RunTimeline
-        /// The data of the diagram, from `HistoryReader`.
-        let history: JSONValue
-        let raftMultiplier: Int
-    }
 
     /// The run as the subject of a sentence.
     let name: String
     let run: SimulationReport
     /// The number of faults before shrinking; nil if they were not shrunk.
     var faultCount: Int?
-    var details: Details?
+    var details: TimelineRecorder.Details?
     var isShrinkingIncomplete = false
     var remarks: [String] = []
 

@@ -180,6 +180,12 @@ extension World {
 }
 
 extension RuleFinding {
+    fileprivate static func retryStorm(of count: Int, endingWith record: JournalRecord, at receiver: String) -> Self {
+        let sender = record.process.map { "the process " + $0 } ?? "the code under test"
+        let call = record.summary + (record.method == .tcp ? " to " : " at ") + receiver
+        return Self(.noBackOff, .violation, "\(sender) retried \(count) times without a delay: \(call)")
+    }
+
     fileprivate var text: String {
         "the rule \(GoQuote.quote(rule.name)) \(severity == .notChecked ? "was not checked:" : "found that") \(message)"
     }

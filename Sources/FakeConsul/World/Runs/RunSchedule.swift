@@ -147,10 +147,3 @@ struct FaultPeriod: Sendable {
         return hexadecimal(FNV1a.hash("\(hasOwnSeed) " + names.joined(separator: " ")))
     }
 }
-
-extension Duration {
-    /// Rounds a duration that is not negative down to a multiple of the unit.
-    func roundedDown(to unit: Duration) -> Duration {
-        .nanoseconds(nanoseconds / unit.nanoseconds * unit.nanoseconds)
-    }
-}

@@ -9,7 +9,7 @@ package struct SimulationOutcome: Sendable {
     /// The reasons why the run could have missed a violation.
     var gaps: [String]
     /// Nil unless the run has recorded its timeline.
-    let details: FailureReport.Details?
+    let details: TimelineRecorder.Details?
     var faults: RunFaults
     var violations: [RuleFinding] = []
     /// The findings that don't change the verdict.

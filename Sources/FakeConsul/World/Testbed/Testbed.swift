@@ -151,3 +151,35 @@ package class Testbed {
         return running.first { !agents[$0].isServer } ?? running.first ?? 0
     }
 }
+
+extension Testbed {
+    /// Starts the timeline of a command.
+    package func recordTimeline() -> TimelineRecorder {
+        driver.world.recordTimeline(listsInProcessClients: false)
+    }
+
+    /// Draws the schedule of an injection that has been validated. Returns nil unless its kind is `random_faults`.
+    ///
+    /// - Parameter count: the number of schedules before this one, which determines its default seed.
+    package func drawSchedule(of injection: Injection, after count: Int) -> FaultSchedule? {
+        cluster.drawSchedule(of: injection, after: count)
+    }
+}
+
+extension StepValidator {
+    package convenience init(_ testbed: Testbed) {
+        self.init(testbed.driver.world)
+    }
+}
+
+extension Recording {
+    package func agents() throws(FakeConsulError) -> [Testbed.Agent] {
+        try plans().map {
+            Testbed.Agent(
+                name: $0.name,
+                datacenter: $0.identity.datacenter,
+                isServer: $0.identity.isServer
+            )
+        }
+    }
+}

@@ -94,11 +94,3 @@ final class RetryStormDetector {
         return retries == maxRetries
     }
 }
-
-extension RuleFinding {
-    static func retryStorm(of count: Int, endingWith record: JournalRecord, at receiver: String) -> Self {
-        let sender = record.process.map { "the process " + $0 } ?? "the code under test"
-        let call = record.summary + (record.method == .tcp ? " to " : " at ") + receiver
-        return Self(.noBackOff, .violation, "\(sender) retried \(count) times without a delay: \(call)")
-    }
-}

@@ -2,6 +2,14 @@
 
 /// Collects the timeline of a run, also across resets. It only observes, so the run has the same trace without it.
 package final class TimelineRecorder {
+    /// A timeline with what its diagram needs.
+    struct Details: Sendable {
+        let timeline: RunTimeline
+        /// The data of the diagram, from `HistoryReader`.
+        let history: JSONValue
+        let raftMultiplier: Int
+    }
+
     /// The newest rows of one sort. Each sort has its own limit, so that requests can't displace faults.
     private struct Buffer {
         private(set) var rows: [RunTimeline.Row] = []
@@ -128,12 +136,12 @@ package final class TimelineRecorder {
     }
 
     /// Returns the timeline with the data for its diagram.
-    func details(with history: History) -> FailureReport.Details {
+    func details(with history: History) -> Details {
         var json = JSONWriter()
         var reader = HistoryReader(from: start)
         reader.write(history, of: cluster, to: &json)
 
-        return FailureReport.Details(
+        return Details(
             timeline: timeline,
             history: JSONValue.reading(json.bytes) ?? .null,
             raftMultiplier: cluster.agents[0].configuration.performance.raftMultiplier
@@ -336,12 +344,5 @@ extension World {
         if status != 0 {
             recorder?.end(because: "the command exited with status \(status)")
         }
-    }
-}
-
-extension Testbed {
-    /// Starts the timeline of a command.
-    package func recordTimeline() -> TimelineRecorder {
-        driver.world.recordTimeline(listsInProcessClients: false)
     }
 }

@@ -11,10 +11,6 @@ package final class StepValidator {
         self.world = world
     }
 
-    package convenience init(_ testbed: Testbed) {
-        self.init(testbed.driver.world)
-    }
-
     /// Validates a fault against the cluster's agents. It is not yet known which server will lead when it is injected.
     ///
     /// Later validations accept the instances that the fault adds.
