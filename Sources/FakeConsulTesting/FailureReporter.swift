@@ -130,7 +130,7 @@ struct FailureReporter: Sendable {
     /// Returns the place of the failed expectation that an error of `simulate` reports, if any.
     private func placeOfFailure(in error: any Error) -> SourceLocation? {
         guard let place = state({ $0.failureInRun }), let report = ownReport(in: error) else { return nil }
-        return report.verdict.reason.contains("(\(place.fileName):\(place.line))") ? place : nil
+        return report.placeOfFailure == "\(place.fileName):\(place.line)" ? place : nil
     }
 
     /// Swift Testing records an exceeded time limit outside of every trait, and then cancels the test.

@@ -32,9 +32,9 @@ extension ScenarioRun: CustomStringConvertible {
     private var historyLines: [String] {
         let end = violations.first?.at ?? duration
         var commandLines: [String] = []
-        if let (hasFailed, timeline, startupTime) = commandExit {
-            commandLines = (hasFailed ? timeline : timeline.ending(at: startupTime + end)).lines.map { "  " + $0 }
-            if hasFailed, violations.first?.what.hasPrefix("the command") == true {
+        if let (failure, timeline, startupTime) = commandExit {
+            commandLines = (failure != nil ? timeline : timeline.ending(at: startupTime + end)).lines.map { "  " + $0 }
+            if let failure, violations.first?.what == failure {
                 return (hasChosenFaults ? randomFaultLines : []) + commandLines
             }
         }
@@ -150,6 +150,7 @@ extension ScenarioRun: CustomStringConvertible {
         var events = [(at: Duration.zero, text: "scenario started")]
         events += timeline.steps.map { (at: $0.at, text: "step \($0.step + 1): \(scenario.steps[$0.step].what)") }
         events += timeline.randomFaults.map { (at: $1.at, text: "step \($0 + 1): \(Step($1).what)") }
+        let steps = 1..<events.count
         events += lateLoads.map { (at: $0.at, text: "\(scenario.loads[$0.load].name) started") }
 
         for (agent, states) in timeline.states.enumerated() {
@@ -167,12 +168,12 @@ extension ScenarioRun: CustomStringConvertible {
 
         let sorted =
             events
-            .filter { $0.at <= end }
             .enumerated()
+            .filter { $0.element.at <= end }
             .sorted { ($0.1.at, $0.0) < ($1.1.at, $1.0) }
 
         // Include the step that caused the failure, even if it ran long before.
-        let cause = sorted.dropLast(Self.maxBufferedEvents).last { $0.element.text.hasPrefix("step ") }
+        let cause = sorted.dropLast(Self.maxBufferedEvents).last { steps.contains($0.offset) }
         events = ([cause].compactMap { $0 } + sorted.suffix(Self.maxBufferedEvents)).map(\.element)
         return zip(
             events,

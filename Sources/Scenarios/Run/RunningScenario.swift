@@ -67,7 +67,7 @@ package final class RunningScenario {
     private var isCommandOver: Bool
     private var recorder: TimelineRecorder?
     /// The run up to the command's exit. Its timeline begins `startupTime` before the scenario's clock.
-    typealias CommandExit = (hasFailed: Bool, timeline: RunTimeline, startupTime: Duration)
+    typealias CommandExit = (failure: String?, timeline: RunTimeline, startupTime: Duration)
     private(set) var commandExit: CommandExit?
     /// The time from the start of the command to that of the scenario's clock; nil until then.
     private var startupTime: Duration?
@@ -532,7 +532,7 @@ package final class RunningScenario {
         }
 
         let failure = "the command exited with status \(status)"
-        commandExit = recorder.map { (status != 0 && doubt == nil, $0.timeline, startupTime ?? .zero) }
+        commandExit = recorder.map { (status != 0 && doubt == nil ? failure : nil, $0.timeline, startupTime ?? .zero) }
         if status != 0, let doubt {
             invariantChecks.append(.init(name: "the exit status", verdict: .inconclusive("\(failure), but \(doubt)")))
         } else if status != 0 {

@@ -36,4 +36,6 @@ public struct SimulationReport: Hashable, Sendable {
     /// A hash of the cluster's events and of your code's requests, as sixteen hexadecimal digits. It is the same in
     /// every run with the same seed and faults.
     public let traceHash: String
+    /// The file and the line of the failed check, such as `OrderTests.swift:12`; nil for any other result.
+    package internal(set) var placeOfFailure: String?
 }

@@ -38,6 +38,10 @@ struct CheckRunner: Sendable {
         return type
     }
 
+    func hasExpired(_ check: HealthCheck) -> Bool {
+        check.output.hasPrefix("TTL expired")
+    }
+
     var expiredOutput: String {
         lastOutput.isEmpty ? "TTL expired" : "TTL expired (last output before timeout follows): \(lastOutput)"
     }

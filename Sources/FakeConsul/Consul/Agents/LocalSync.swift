@@ -266,8 +266,6 @@ struct LocalSyncQueue: Sendable {
     /// True while a sync is starting or ending. New syncs have to wait.
     var isAdvancing = false
     private(set) var origin: Origin?
-    /// The number of syncs that have ended.
-    private(set) var endedCount: UInt64 = 0
     private var lastTicket: UInt64 = 0
     private var openTickets: Set<UInt64> = []
 
@@ -300,8 +298,6 @@ struct LocalSyncQueue: Sendable {
 
         self.run = nil
         self.origin = nil
-        endedCount += 1
-
         if case .request(let ticket) = origin {
             openTickets.remove(ticket)
         }

@@ -15,7 +15,7 @@ extension ConfigurationTree {
 
         set(["acl", "enabled"], to: .bool(true))
         set(["acl", "default_policy"], to: .string(policy))
-        enableACLs(defaultPolicy: policy)
+        enableACLs(defaultPolicy: nil)
 
         // The default token of production files has become the management token, which would hide a missing one.
         let tokens = table("acl").table("tokens")

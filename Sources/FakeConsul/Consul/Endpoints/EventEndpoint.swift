@@ -24,7 +24,7 @@ enum EventEndpoint: Endpoint {
             [event] (view) throws(ConsulError) in
             let authorizer = try view.authorizer()
             if !authorizer.allows(.write, .event(event.name)) {
-                let id = authorizer.accessorID == Authorizer.anonymousID ? "anonymous token" : authorizer.accessorID
+                let id = Authorizer.logName(ofAccessor: authorizer.accessorID)
                 let values: KeyValuePairs = ["event": event.name, "accessorID": id]
                 let line = AgentLog.Line("agent.server.internal", "user event blocked by ACLs", values)
                 view.cluster.log(.warn, line, of: view.agent)

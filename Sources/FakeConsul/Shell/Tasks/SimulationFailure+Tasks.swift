@@ -8,7 +8,7 @@ extension SimulationFailure {
 
     /// A failed check, such as an invariant or an expectation of the test framework.
     static func check(_ message: String, at place: String) -> Self {
-        Self(kind: .repeatable(identity: place), message: "\(message) (\(place))")
+        Self(kind: .repeatable(identity: place), message: "\(message) (\(place))", place: place)
     }
 
     static func thrown(_ error: any Error, by task: String) -> Self {
@@ -95,7 +95,7 @@ extension SimulationFailure {
         guard !tasks.isEmpty else { return self }
 
         let hint = "\nTasks that these have started never ended, and may be waiting outside the simulation:"
-        return Self(kind: kind, message: message + hint + Self.list(tasks))
+        return appending(hint + Self.list(tasks))
     }
 
     /// The failure, with the additional rule for a run that has no `ConcurrencyRuntime`.
@@ -105,13 +105,19 @@ extension SimulationFailure {
             work, is turned off, or another library has replaced it. Start tasks with a task group, async let, \
             sim.spawn or Task(executorPreference: sim.executor).
             """
-        return Self(kind: kind, message: message + "\n" + hint)
+        return appending("\n" + hint)
     }
 
     /// Returns the failure with a hint if tasks were left outside the simulation, since they may be its cause.
     func followed(by later: Self?) -> Self {
         guard let later, later.kind == .escape else { return self }
-        return Self(kind: kind, message: message + "\nIn addition, " + later.message)
+        return appending("\nIn addition, " + later.message)
+    }
+
+    private func appending(_ text: String) -> Self {
+        var failure = self
+        failure.message += text
+        return failure
     }
 
     private static let cure = """

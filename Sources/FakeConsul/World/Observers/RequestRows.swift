@@ -185,8 +185,10 @@ struct RequestRows {
         }
 
         if let (index, isCached) = record.details?.missedWrite, !record.hasFailed {
-            let origin =
-                isCached ? "the agent's cache" : "the server was \(Self.format(record.outdatedFor)) behind, and"
+            // A server that replays its log can be back at the cluster's creation, long before the run.
+            let isBeforeRun = record.outdatedFor > (record.endedAt ?? end) - start
+            let lag = isBeforeRun ? "had data from before the run" : "was \(Self.format(record.outdatedFor)) behind"
+            let origin = isCached ? "the agent's cache" : "the server \(lag), and"
             let text = "stale: \(origin) lacked index \(index)"
             remarks.append(isCached || record.isOutdated ? ("stale", text, .anomaly) : ("lag", text, .change))
         }

@@ -284,36 +284,15 @@ final class RegistrationObserver {
         let heartbeat = client.checker.clients.lazy.flatMap(\.registrations.heartbeats).first {
             $0.checkID == check.id && $0.agent == service.agent
         }
-        let hasExpired = check.output.hasPrefix("TTL expired")
 
         guard client.checker.hasHadFaults else {
-            guard runner.kind == .ttl, client.isProcess else { return nil }
-            if hasExpired, heartbeat?.lateCount ?? 0 < 2 {
-                let proof: Obligation.Proof = heartbeat?.lateCount == nil ? .certain : .suspicion
-                return client.obligation(
-                    .missesHeartbeats,
-                    subject,
-                    "lets the TTL of \(check.id) expire",
-                    proof,
-                    since: heartbeat?.attempts.last ?? service.attemptedAt
-                )
-            }
-
-            guard heartbeat?.lateCount ?? 1 == 1, ttl <= Self.maxAwaitedTTL else { return nil }
-            let problem = "has not shown that it updates \(check.id) in time"
-            let last = heartbeat?.attempts.last ?? since
-            return client.obligation(
-                .missesHeartbeats,
-                subject,
-                problem,
-                .incomplete,
-                since: last,
-                ownTime: ttl + .seconds(1)
-            )
+            return obligation(toUpdate: check, runner, of: service, by: heartbeat, since: since)
         }
 
         // Until its TTL is over, a check passes because of a heartbeat from before the failure.
-        if runner.kind == .ttl, let heartbeat, hasExpired || heartbeat.lastSuccess.map(client.hasFailed) ?? true {
+        if runner.kind == .ttl, let heartbeat,
+            runner.hasExpired(check) || heartbeat.lastSuccess.map(client.hasFailed) ?? true
+        {
             let problem = "has stopped the heartbeats of \(check.id)"
             return client.obligation(
                 .doesNotRestoreChecks,
@@ -338,6 +317,41 @@ final class RegistrationObserver {
             .silence,
             since: since,
             ownTime: ttl + runner.type.interval
+        )
+    }
+
+    /// Without faults, a process must update a TTL check in time.
+    private func obligation(
+        toUpdate check: HealthCheck,
+        _ runner: CheckRunner,
+        of service: Service,
+        by heartbeat: Heartbeat?,
+        since: Instant
+    ) -> Obligation? {
+        guard runner.kind == .ttl, client.isProcess else { return nil }
+        let subject = "health of " + service.name
+        let ttl = runner.type.ttl
+        if runner.hasExpired(check), heartbeat?.lateCount ?? 0 < 2 {
+            let proof: Obligation.Proof = heartbeat?.lateCount == nil ? .certain : .suspicion
+            return client.obligation(
+                .missesHeartbeats,
+                subject,
+                "lets the TTL of \(check.id) expire",
+                proof,
+                since: heartbeat?.attempts.last ?? service.attemptedAt
+            )
+        }
+
+        guard heartbeat?.lateCount ?? 1 == 1, ttl <= Self.maxAwaitedTTL else { return nil }
+        let problem = "has not shown that it updates \(check.id) in time"
+        let last = heartbeat?.attempts.last ?? since
+        return client.obligation(
+            .missesHeartbeats,
+            subject,
+            problem,
+            .incomplete,
+            since: last,
+            ownTime: ttl + .seconds(1)
         )
     }
 

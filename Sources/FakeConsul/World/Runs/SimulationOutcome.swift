@@ -26,6 +26,7 @@ package struct SimulationOutcome: Sendable {
         didSet {
             if let failure {
                 report.verdict = .failed(failure.message)
+                report.placeOfFailure = failure.place
             }
         }
     }
@@ -125,5 +126,7 @@ struct SimulationFailure: Sendable {
     }
 
     let kind: Kind
-    let message: String
+    var message: String
+    /// The file and the line of a failed check.
+    var place: String?
 }

@@ -172,7 +172,7 @@ extension Cluster {
 
             let (metric, label) = write.target.blocked
             agent.metrics.count(metric, [label], at: now)
-            return .denied(accessor: accessor == Authorizer.anonymousID ? "anonymous token" : accessor)
+            return .denied(accessor: Authorizer.logName(ofAccessor: accessor))
         case .failure(let error):
             return .failed(error.message)
         }

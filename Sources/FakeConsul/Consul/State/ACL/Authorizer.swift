@@ -295,3 +295,10 @@ final class AuthorizerCache {
         entries.removeAll()
     }
 }
+
+extension Authorizer {
+    /// Returns the name of a token in the agent's log.
+    static func logName(ofAccessor id: String) -> String {
+        id == anonymousID ? "anonymous token" : id
+    }
+}
