@@ -17,6 +17,8 @@ final class ObservedClient {
     var hasRoles = false
     /// True once it has sent or accepted anything, to Consul or not.
     var usesNetwork = false
+    /// The latest start, or the end of the latest freeze. It is `latest` while the process doesn't run.
+    var runningSince: Instant
     /// The latest failure and the latest success since the process has started.
     private(set) var lastFailure: Instant?
     private(set) var lastSuccess: Instant?
@@ -32,6 +34,7 @@ final class ObservedClient {
         self.name = name
         self.isProcess = isProcess
         self.checker = checker
+        runningSince = checker.start
     }
 
     var now: Instant { checker.now }

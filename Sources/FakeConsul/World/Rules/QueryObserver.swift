@@ -62,8 +62,8 @@ final class QueryObserver {
         query.rhythm?.record(at: client.now, lastFailure: client.lastFailure)
         query.isWatch = query.isWatch || request.isBlocking
 
-        // After a longer pause, the process may have been frozen, and have timed out before it read the response.
-        if let responded = query.interruptedAt, client.now - responded > .seconds(5) {
+        // A process that was frozen may have timed out before it read the response.
+        if let responded = query.interruptedAt, client.runningSince > responded {
             query.outdatedIndex = nil
         }
 

@@ -127,7 +127,7 @@ package final class RuleChecker {
             guard let process = cluster.applications[number] else { return }
 
             let client = client(ofProcess: process.name)
-            client.timeouts.runningSince = state == .running ? now : .latest
+            client.runningSince = state == .running ? now : .latest
             if state == .dead {
                 let restarts =
                     cluster.faults.restarts[number] != nil

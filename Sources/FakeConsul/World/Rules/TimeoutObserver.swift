@@ -2,9 +2,6 @@
 
 /// Checks that a client gives up on a request that gets no response.
 final class TimeoutObserver {
-    /// A frozen process can't time out.
-    var runningSince: Instant
-
     private unowned let client: ObservedClient
     private var longestWait = Duration.zero
     private var slowest: (record: JournalRecord, time: Duration)?
@@ -15,7 +12,6 @@ final class TimeoutObserver {
 
     init(_ client: ObservedClient) {
         self.client = client
-        runningSince = client.checker.start
     }
 
     /// The longest acceptable timeout. Many clients have one for all requests, which must suit their longest wait.
@@ -35,7 +31,7 @@ final class TimeoutObserver {
     }
 
     private func waitingTime(of record: JournalRecord) -> Duration {
-        client.now - min(client.now, max(record.at, runningSince))
+        client.now - min(client.now, max(record.at, client.runningSince))
     }
 
     /// A DNS client has no connection to close, a stream never ends, and a test may wait for its own requests.
