@@ -57,6 +57,7 @@ public struct Exam: Sendable {
         if case .command(let command) = program { command } else { [] }
     }
 
+    var isOfCopy: Bool { copyOf != nil || testCases.contains { !$0.copyOf.isEmpty } }
     var disabledRuleSet: Set<ClientRule> { Set(ClientRule.all.filter { disabledRules.contains($0.name) }) }
 
     /// The built-in test cases.
@@ -131,7 +132,7 @@ public struct Exam: Sendable {
 
         var report = ExamReport(program: name, testCases: results, duration: clock.now - start)
         report.reducedJobs = schedule.hasRepeated ? schedule.jobs : nil
-        report.isOfCopy = copyOf != nil || testCases.contains { !$0.copyOf.isEmpty }
+        report.isOfCopy = isOfCopy
         return report
     }
 
@@ -204,32 +205,42 @@ public struct Exam: Sendable {
 
         let consul = try await startCluster(for: testCase, seed: seed &+ UInt64(number))
         let agent = consul.agents.first { !$0.isServer } ?? consul.agents[0]
+        return try await consul.performAndStop { host, _, isCancelled, done in
+            let testbed = host.testbed
+            testbed.run = host.launcher.runShell
+            var subject = machine.subject(on: host)
+            subject.isCancelled = isCancelled
+            if detectsOverload {
+                var meter = DelayMeter(virtualTime: testbed.now)
+                subject.measureDelay = { meter.measure(virtualTime: testbed.now, processes: host.launcher.processIDs) }
+            }
+            if case .task(let body) = program {
+                subject.replaceProgram(using: host.launcher) { try await body(agent) }
+            }
+
+            ExamCaseRun(testCase, on: testbed, subject, finish: done).begin()
+        }
+    }
+}
+
+extension FakeConsul {
+    /// Performs a run in real time, and stops the cluster. The run must call `done`, also after a cancellation.
+    func performAndStop<Result: Sendable>(
+        _ begin:
+            @escaping @Sendable (
+                RealTimeHost, EventLoop, _ isCancelled: @escaping () -> Bool, _ done: @escaping (Result) -> Void
+            ) -> Void
+    ) async throws -> Result {
         let isCancelled = Locked(false)
-
-        let result: ExamReport.ExamCase? = await withTaskCancellationHandler {
-            await consul.withTestbed { testbed, loop, variables, done in
-                let host = RealTimeHost(on: testbed, loop, environment: variables)
-                testbed.run = host.launcher.runShell
-
-                var subject = machine.subject(on: host)
-                subject.isCancelled = { isCancelled { $0 } }
-                if detectsOverload {
-                    var meter = DelayMeter(virtualTime: testbed.now)
-                    subject.measureDelay = {
-                        meter.measure(virtualTime: testbed.now, processes: host.launcher.processIDs)
-                    }
-                }
-                if case .task(let body) = program {
-                    subject.replaceProgram(using: host.launcher) { try await body(agent) }
-                }
-
-                ExamCaseRun(testCase, on: testbed, subject, finish: done).begin()
+        let result: Result? = await withTaskCancellationHandler {
+            await withTestbed { testbed, loop, variables, done in
+                begin(RealTimeHost(on: testbed, loop, environment: variables), loop, { isCancelled { $0 } }, done)
             }
         } onCancel: {
             isCancelled { $0 = true }
         }
 
-        await consul.stop()
+        stop()
         guard let result else { throw CancellationError() }
         return result
     }
@@ -259,7 +270,7 @@ extension ExamReport {
             let testbed = try testCase.makeTestbed(seed: seed)
             defer { testbed.cancelTimers() }
             var result: ExamCase?
-            var subject = ExamCaseRun.Subject(simulating: load, after: testCase.given, on: testbed)
+            var subject = ExamSubject(simulating: load, after: testCase.given, on: testbed)
             subject.services = services
             subject.disabledRules = disabledRules
             ExamCaseRun(testCase, on: testbed, subject) { result = $0 }.begin()
@@ -279,51 +290,5 @@ extension Scenario {
         let recoveryTime = Duration.seconds(12)
         let lastStepEnd = steps.map { ($0.at ?? .zero) + ($0.duration ?? .zero) }.max() ?? .zero
         return (duration ?? lastStepEnd + .seconds(10)) + recoveryTime
-    }
-}
-
-extension ExamCaseRun.Subject {
-    /// Runs a task in place of a command.
-    fileprivate mutating func replaceProgram(
-        using launcher: ProgramLauncher,
-        with body: @escaping @Sendable () async throws -> Void
-    ) {
-        var task: Task<Void, Never>?
-        start = { ended in
-            let ending = launcher.callback(ended)
-            task = Task {
-                do {
-                    try await body()
-                    ending(0, "")
-                } catch {
-                    if !Task.isCancelled {
-                        ending(1, "\(error)")
-                    }
-                }
-            }
-        }
-        end = { done in
-            task?.cancel()
-            launcher.terminateAll(done)
-        }
-    }
-
-    /// Runs simulated clients in place of a program, as a scenario that outlasts the test case.
-    fileprivate init(simulating load: Load, after given: [Given], on testbed: Testbed) {
-        self.init(maxFreezeTime: Self.maxVirtualFreezeTime)
-        testbed.journal.assumeNoSockets()
-
-        var scenario = Scenario("", duration: .seconds(7_200)) { load }
-        scenario.given = given
-        scenario.token = testbed.state.managementToken
-        var running: RunningScenario?
-        start = { ended in
-            do throws(FakeConsulError) {
-                running = try scenario.start(on: testbed) { _ in }
-            } catch {
-                ended(1, error.description)
-            }
-        }
-        queryState = { $0(0, running?.clients.first?.stateDescription ?? "") }
     }
 }

@@ -6,47 +6,10 @@ import FakeConsul
 ///
 /// It is confined to the simulation's thread, and its timers keep it alive.
 final class ExamCaseRun {
-    /// The program under test.
-    struct Subject {
-        /// The services that it needs from its start.
-        var services: [String] = []
-        /// Loads the program's data into Consul. The closure receives an error message if that fails.
-        var setUp: (_ done: @escaping (String?) -> Void) -> Void = { $0(nil) }
-        /// Starts the program. If it exits by itself, the closure receives its exit status and the tail of its output.
-        var start: (_ ended: @escaping (Int32, String) -> Void) -> Void = { _ in }
-        var end: (_ done: @escaping () -> Void) -> Void = { $0() }
-        /// Queries the program's state; nil if the exam has no state command.
-        var queryState: ((_ completion: @escaping (_ status: Int32, _ output: String) -> Void) -> Void)?
-        /// Returns the time that was lost to a busy machine since the last call.
-        var measureDelay: () -> SchedulingDelay = { SchedulingDelay() }
-        /// How long the program runs before the first fault.
-        var baselineDuration = Duration.seconds(15)
-        /// The longest time for which a test case waits for a timeout.
-        var maxFreezeTime = Duration.seconds(140)
-        var disabledRules: Set<ClientRule> = []
-        var secondValues: [String: String] = [:]
-        /// The number of requests that the exam can evaluate.
-        var journalCapacity = RunningScenario.journalCapacity
-        /// Returns true once the exam has been cancelled.
-        var isCancelled: () -> Bool = { false }
-
-        /// It outlasts any timeout that the rules accept.
-        static let maxVirtualFreezeTime = Duration.seconds(900)
-    }
-
-    private enum Phase {
-        case setup, starting, baseline
-        /// The data has changed, which shows what the program's state follows.
-        case learning
-        case faults, recovery
-        /// The data has changed once more.
-        case lastChange
-        case finished
-    }
 
     private let testCase: Scenario
     private let testbed: Testbed
-    private let subject: Subject
+    private let subject: ExamSubject
     private var finish: ((ExamReport.ExamCase) -> Void)?
     /// The agent that the program uses: the first client agent, or else the first server.
     private let agent: Int
@@ -62,7 +25,7 @@ final class ExamCaseRun {
     private var ownFindings: [RuleFinding] = []
     private var unusedFeatures: [ConsulFeature: String] = [:]
 
-    private var phase = Phase.setup
+    private var phase = ExamPhase.setup
     private var phaseStart: Instant
     private var overload = OverloadDetector()
     private var running: RunningScenario?
@@ -93,8 +56,12 @@ final class ExamCaseRun {
     private static let retryTime = Duration.seconds(90)
     private static let maxRecoveryTime = Duration.seconds(300)
 
-    init(_ testCase: Scenario, on testbed: Testbed, _ subject: Subject, finish: @escaping (ExamReport.ExamCase) -> Void)
-    {
+    init(
+        _ testCase: Scenario,
+        on testbed: Testbed,
+        _ subject: ExamSubject,
+        finish: @escaping (ExamReport.ExamCase) -> Void
+    ) {
         self.testCase = testCase
         self.testbed = testbed
         self.subject = subject
@@ -145,8 +112,8 @@ final class ExamCaseRun {
         testbed.after(late) { [self] in start() }
     }
 
-    private func enter(_ phase: Phase, at time: Instant) {
-        self.phase = phase
+    private func enter(_ next: ExamPhase, at time: Instant) {
+        phase.advance(to: next)
         phaseStart = time
         overload.lostTime = .zero
     }
@@ -161,7 +128,7 @@ final class ExamCaseRun {
     private func programExited(with status: Int32, _ output: String) {
         guard phase != .finished else { return }
 
-        let lastLine = output.split(separator: "\n").last { $0.contains { !$0.isWhitespace } }.map { ": \($0)" } ?? ""
+        let lastLine = output.lastLine.map { ": \($0)" } ?? ""
         let exit = "the program exited with status \(status)"
         let hasFinished = status == 0 && requests.last?.hasFailed == false
         if hasFinished, phase == .starting || phase == .baseline {
@@ -226,7 +193,7 @@ final class ExamCaseRun {
         guard phase != .finished else { return }
 
         overload.record(subject.measureDelay(), at: testbed.now)
-        if overload.isOverloaded, ![.setup, .starting, .baseline].contains(phase) {
+        if overload.isOverloaded, phase > .baseline {
             return end(with: .overloaded)
         }
 
@@ -344,7 +311,7 @@ final class ExamCaseRun {
             hasStateCommandFailed = status != 0
             let state =
                 status == 0
-                ? output.split(whereSeparator: \.isNewline).joined(separator: " ")
+                ? output.asOneLine
                 : "the state command exited with status \(status)"
             if state != states.last?.text {
                 states.append((testbed.now, state))
@@ -424,23 +391,13 @@ final class ExamCaseRun {
             scenario.prolongOutages(by: extraTime(for: scenario))
         }
 
-        // In a copy, a node can have the service's name, and that name would select its agent.
-        guard let service = names.first else { return scenario }
-        let all = AgentSelector.named(testbed.agents.contains { $0.name == service } ? service + "/" : service)
-
-        for (index, step) in scenario.steps.enumerated() {
-            switch step.action {
-            case .fault(.deploy(.named(service), var plan)):
-                // The test case only lasts long enough to replace three instances one after the other.
-                plan.parallel = max(plan.parallel, (instances.count + 2) / 3)
-                scenario.steps[index].action = .fault(.deploy(all, plan))
-            case .fault(.leave(.named(service))):
-                scenario.steps[index].action = .fault(.leave(all))
-            default:
-                break
-            }
+        if let service = names.first {
+            scenario.selectAll(
+                instances.count,
+                of: service,
+                isNameOfNode: testbed.agents.contains { $0.name == service }
+            )
         }
-
         return scenario
     }
 
@@ -601,27 +558,11 @@ final class ExamCaseRun {
 
     /// The verdict if the test case did not run as written, or violated an expectation.
     private var problemOfRun: Verdict? {
-        let findings = run?.findings ?? []
-        if let violation = run?.violations.first(where: { !findings.contains($0.text) }) {
-            return .failed(violation.text)
+        if let violation = run?.violatedExpectation {
+            return .failed(violation)
         }
 
-        var gaps = findings
-        if let problem = run?.problem, !testCase.expectations.isEmpty {
-            gaps.append("the expectations were not evaluated: \(problem.reason)")
-        }
-        let setupChecks = run?.otherChecks.filter { $0.name == ScenarioRun.Check.setup } ?? []
-        for check in (run?.expectationChecks ?? []) + setupChecks where run?.problem == nil {
-            if case .inconclusive(let reason) = check.verdict {
-                gaps.append("\(check.name): \(reason)")
-            }
-        }
-        let ran = Set(run?.timeline.steps.map(\.step) ?? [])
-        let steps = run?.scenario.steps ?? []
-        let isMissing = { !ran.contains($0) && !(steps[$0].isOptional && steps[$0].action.isVariation) }
-        if run?.isIncomplete == false, let step = steps.indices.first(where: isMissing) {
-            gaps.append("step \(step + 1) never ran: increase the test case's duration")
-        }
+        var gaps = run?.examGaps ?? []
         // In a custom test case, a rule that never applied probably has a wrong filter.
         for fault in isBuiltIn ? [] : run?.timeline.faults ?? [] {
             if let state = fault.state.flatMap({ testbed.faultState($0.id) }), state.applied != nil, fault.step != nil,

@@ -111,8 +111,8 @@ struct ExamMachine: Sendable {
     }
 
     /// Returns the program as the subject of a test case.
-    func subject(on host: any ProgramHost, notesOutput: Bool = false) -> ExamCaseRun.Subject {
-        var subject = ExamCaseRun.Subject(baselineDuration: exam.baselineDuration)
+    func subject(on host: any ProgramHost, notesOutput: Bool = false) -> ExamSubject {
+        var subject = ExamSubject(baselineDuration: exam.baselineDuration)
         subject.disabledRules = exam.disabledRuleSet
         subject.secondValues = exam.secondValues
         subject.setUp = { setUp(on: host, done: $0) }

@@ -111,28 +111,18 @@ package final class ExamSearch: Sendable {
         defer { ExamMachine.remove(machines) }
 
         let consul = try await exam.startCluster(for: testCase, seed: run.settings.schedule.seed)
-        let isCancelled = Locked(false)
-        let outcome: SimulationOutcome? = await withTaskCancellationHandler {
-            await consul.withTestbed { testbed, loop, variables, done in
-                let host = RealTimeHost(on: testbed, loop, environment: variables)
-                let monitor = OverloadMonitor(of: host.launcher, on: loop) { exam.detectsOverload }
-                let replicas = ReplicaRun(of: exam, run.settings, on: machines, host) { outcome in
-                    var outcome = outcome
-                    outcome.add(
-                        gaps: monitor.measure()
-                            ? ["the machine was overloaded: repeat the run when it is less busy"] : []
-                    )
-                    done(outcome)
+        let outcome: SimulationOutcome = try await consul.performAndStop { host, loop, isCancelled, done in
+            let monitor = OverloadMonitor(of: host.launcher, on: loop) { exam.detectsOverload }
+            let replicas = ReplicaRun(of: exam, run.settings, on: machines, host) { outcome in
+                var outcome = outcome
+                if monitor.measure() {
+                    outcome.add(gaps: ["the machine was overloaded: repeat the run when it is less busy"])
                 }
-                replicas.isCancelled = { isCancelled { $0 } }
-                replicas.begin()
+                done(outcome)
             }
-        } onCancel: {
-            isCancelled { $0 = true }
+            replicas.isCancelled = isCancelled
+            replicas.begin()
         }
-
-        await consul.stop()
-        guard let outcome else { throw CancellationError() }
 
         record(outcome, of: run)
         var report = ExamReport(program: exam.name, testCases: [result(repeatedBy: command)], duration: .now - start)

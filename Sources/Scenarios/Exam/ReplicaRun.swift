@@ -6,15 +6,6 @@ import FakeConsul
 ///
 /// It is confined to the simulation's thread, and its timers keep it alive.
 final class ReplicaRun {
-    private enum Phase {
-        case setup, starting, baseline
-        /// The data has changed, which shows what the state follows.
-        case learning
-        case faults, recovery
-        /// The data has changed once more.
-        case lastChange
-        case finished
-    }
 
     private final class Replica {
         let machine: ExamMachine
@@ -50,7 +41,7 @@ final class ReplicaRun {
     private var data: StateRules?
     private var leaders = ReplicaLeaders()
 
-    private var phase = Phase.setup
+    private var phase = ExamPhase.setup
     private var phaseStart: Instant
     private var lastRequest: UInt64 = 0
     private var locks: [ClusterInspector.HeldLock] = []
@@ -113,8 +104,8 @@ final class ReplicaRun {
         tick()
     }
 
-    private func enter(_ phase: Phase) {
-        self.phase = phase
+    private func enter(_ next: ExamPhase) {
+        phase.advance(to: next)
         phaseStart = testbed.now
     }
 
@@ -197,7 +188,7 @@ final class ReplicaRun {
         guard phase != .finished, replicas.contains(where: { $0.process?.sender == process.sender && $0.handle != nil })
         else { return }
 
-        let reason = String(output.split(separator: "\n").last { $0.contains { !$0.isWhitespace } }?.prefix(200) ?? "")
+        let reason = String(output.lastLine?.prefix(200) ?? "")
         lastExit = " (\(process.name) exited with status \(status): \(reason))"
         if status == 0, isBeforeFaults {
             let message = "\(process.name) had finished before the first fault: keep a daemon in the foreground"
@@ -236,7 +227,7 @@ final class ReplicaRun {
                 }
                 let isValid = status == 0 && replica.process == process
                 self?.record(
-                    isValid ? output.split(whereSeparator: \.isNewline).joined(separator: " ") : nil,
+                    isValid ? output.asOneLine : nil,
                     of: replica
                 )
             }
@@ -447,7 +438,7 @@ final class ReplicaRun {
 
         var outcome = log.finishExam(adding: ownFindings)
         outcome.add(gaps: [gap].compactMap { $0 })
-        phase = .finished
+        enter(.finished)
         host.terminateAll { [outcome] in finish(outcome) }
     }
 }

@@ -86,3 +86,10 @@ enum StateText {
         }
     }
 }
+
+/// The output of a command.
+extension String {
+    /// The last line that is not blank.
+    var lastLine: Substring? { split(separator: "\n").last { $0.contains { !$0.isWhitespace } } }
+    var asOneLine: String { split(whereSeparator: \.isNewline).joined(separator: " ") }
+}

@@ -83,7 +83,7 @@ package final class VirtualExam: Sendable {
         }
 
         var report = ExamReport(program: exam.name, testCases: testCases, duration: .now - start)
-        report.isOfCopy = exam.copyOf != nil || exam.testCases.contains { !$0.copyOf.isEmpty }
+        report.isOfCopy = exam.isOfCopy
         report.notes = notes.sorted() + (search?.runs.snapshot.coverage.map { ["the search's runs were " + $0] } ?? [])
         return report
     }
@@ -196,7 +196,7 @@ package final class VirtualExam: Sendable {
             }
 
             var subject = machine.subject(on: host, notesOutput: recordsTimeline)
-            subject.maxFreezeTime = ExamCaseRun.Subject.maxVirtualFreezeTime
+            subject.maxFreezeTime = ExamSubject.maxVirtualFreezeTime
             let run = ExamCaseRun(testCase, on: host.testbed, subject) {
                 result = $0
                 let cause = recorder.map {

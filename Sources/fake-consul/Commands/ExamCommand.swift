@@ -38,18 +38,6 @@ private enum ExamRunner {
         exam.testCases = try knownClient == nil ? cases.map { try cluster.applied(to: $0) } : cluster.applied(to: cases)
         exam.copyOf = cluster.source
         exam.seed = cluster.seed ?? exam.seed
-        exam.jobs = try call.integer("jobs") ?? 15 * Threads.processors
-        guard exam.jobs > 0 else { throw CommandError("-jobs: must be at least 1") }
-
-        if let text = call.values["baseline-duration"] {
-            guard let baselineDuration = try? GoDuration.parse(text),
-                (.seconds(1)...Duration.seconds(3_600)).contains(baselineDuration)
-            else {
-                throw CommandError("-baseline-duration: must be a duration from 1s to 1h, not \(text)")
-            }
-            exam.baselineDuration = baselineDuration
-        }
-
         try configure(&exam, from: call)
         try cluster.announceCopy(for: call)
         let reports = try ReportFiles(call, json: \ExamReport.json, html: \.html, junit: \.junit)
@@ -76,19 +64,7 @@ private enum ExamRunner {
             throw CommandError("Some test cases could not run.\(hint)")
         }
 
-        let suspects = report.testCases.filter {
-            $0.verdict?.isPass == false || $0.findings.contains { $0.severity == .warning }
-        }
-        if call.isVirtual, report.verdict.isFailure {
-            note("To repeat a run in real time, omit -virtual-time from its command.")
-        } else if !suspects.isEmpty, knownClient == nil, !call.isVirtual, !call.isReproduction {
-            let names = suspects.map(\.name).joined(separator: ",")
-            note("To rerun these: " + commandLine(["-only", names] + flags(of: call, on: cluster), for: exam))
-        }
-        if knownClient == nil, exam.stateCommand.isEmpty {
-            note("To also check the program's own state, add: -state COMMAND")
-        }
-
+        nextSteps(after: report, of: exam, for: call, on: cluster).forEach(note)
         if reports.isEmpty {
             note("For an HTML report with a diagram of each test case, add: -report exam.html")
         }
@@ -100,6 +76,31 @@ private enum ExamRunner {
         }
 
         try call.requirePass(verdict)
+    }
+
+    private static func nextSteps(
+        after report: ExamReport,
+        of exam: Exam,
+        for call: CommandCall,
+        on cluster: ClusterOptions
+    ) -> [String] {
+        guard call.values["like"] == nil else { return [] }
+
+        var steps: [String] = []
+        let suspects = report.testCases.filter {
+            $0.verdict?.isPass == false || $0.findings.contains { $0.severity == .warning }
+        }
+        if call.isVirtual, report.verdict.isFailure {
+            steps.append("To repeat a run in real time, omit -virtual-time from its command.")
+        } else if !suspects.isEmpty, !call.isVirtual, !call.isReproduction {
+            let names = suspects.map(\.name).joined(separator: ",")
+            steps.append("To rerun these: " + commandLine(["-only", names] + flags(of: call, on: cluster), for: exam))
+        }
+        if exam.stateCommand.isEmpty {
+            steps.append("To also check the program's own state, add: -state COMMAND")
+        }
+
+        return steps
     }
 
     /// The flags that apply only to a real program, not to a simulated client.
@@ -150,6 +151,18 @@ private enum ExamRunner {
     }
 
     private static func configure(_ exam: inout Exam, from call: CommandCall) throws {
+        exam.jobs = try call.integer("jobs") ?? 15 * Threads.processors
+        guard exam.jobs > 0 else { throw CommandError("-jobs: must be at least 1") }
+
+        if let text = call.values["baseline-duration"] {
+            guard let baselineDuration = try? GoDuration.parse(text),
+                (.seconds(1)...Duration.seconds(3_600)).contains(baselineDuration)
+            else {
+                throw CommandError("-baseline-duration: must be a duration from 1s to 1h, not \(text)")
+            }
+            exam.baselineDuration = baselineDuration
+        }
+
         exam.setupCommand = call.values["setup"] ?? ""
         exam.stateCommand = call.values["state"] ?? ""
         exam.tokenRules = try call.values["token-rules"].map {

@@ -39,7 +39,7 @@ struct CallRuleTests {
 
             testbed.advance(by: .seconds(existing == nil ? 0 : 20))
             let caller = ServiceCaller(misbehavior, testbed)
-            var subject = ExamCaseRun.Subject()
+            var subject = ExamSubject()
             var result: ExamReport.ExamCase?
             subject.start = { _ in caller.begin() }
             ExamCaseRun(testCase, on: testbed, subject) { result = $0 }.begin()

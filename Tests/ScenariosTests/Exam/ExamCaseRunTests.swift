@@ -243,7 +243,7 @@ struct ExamScheduleTests {
 final class ScriptedProgram {
     let testbed: EmbeddedTestbed
     let agent: Int
-    var subject = ExamCaseRun.Subject()
+    var subject = ExamSubject()
     /// The output of the state command; nil for an exam without one.
     var state: String?
     var timeout = Duration.seconds(25)
