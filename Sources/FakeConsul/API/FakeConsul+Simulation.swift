@@ -64,7 +64,7 @@ extension FakeConsul {
 
             let period = run.addTolerance(tolerance, at: callSite)
             run.evidence.addInvariant("\(GoQuote.quote(name)) (\(callSite))", at: clock.now)
-            run.addInvariant(
+            run.conditions.addInvariant(
                 orFail: { Self.violation(of: name, for: tolerance, values?(), at: callSite) },
                 tolerance == .zero ? condition : { [host = run.host] in period.accepts(condition(), at: host.now) }
             )
@@ -144,7 +144,7 @@ extension FakeConsul {
                 checkedAt = clock.now
             }
             run.evidence.closeGap(gap)
-            run.conditionWasMet()
+            run.conditions.recordSuccess()
         }
 
         /// Adds an event of your own to the timeline of a failed run, such as `becomes the leader`.
@@ -179,7 +179,7 @@ extension FakeConsul {
             }
 
             try await consul.loop.suspend(for: "a condition", isPassive: deadline == nil) { [run] _, resume in
-                run.addObserver(until: deadline) { resume(.success(())) }
+                run.conditions.addObserver(until: deadline) { resume(.success(())) }
                 return {}
             }
             return true

@@ -17,7 +17,10 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     }
 
     private enum Phase {
-        case running, ending, ended
+        case running
+        /// The tasks have been cancelled.
+        case ending(RunEnding)
+        case ended
     }
 
     let host: Host
@@ -33,19 +36,13 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     private var loop: EventLoop { host.loop }
 
     private var phase = Phase.running
-    package var isRunning: Bool { phase == .running }
-    private var failure: SimulationFailure?
+
     /// The first use of the simulation from outside. It supersedes any other failure, which may be its consequence.
     private let escape = Locked<SimulationFailure?>(nil)
     private var completion: ((SimulationOutcome) -> Void)?
     private var isSliceScheduled = false
-    private var graceTimer: EventID?
     private var bodyReturnedAt: Instant?
     var hasBodyReturned: Bool { bodyReturnedAt != nil }
-    /// The state of the run when its tasks were cancelled. What they do afterwards is not part of it.
-    private var outcome: SimulationOutcome?
-    /// The tasks that weren't waiting for the simulation at that moment.
-    private var tasksOutside: [String] = []
 
     private var lastID = 0
     /// The spawned tasks that are still running, except those of killed processes.
@@ -55,12 +52,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     private var processes: [SimulatedProcess] = []
     private var waits: [Int: Wait] = [:]
     private var activeWaitCount = 0
-    private var observers: [(deadline: Instant?, wake: () -> Void)] = []
-    private var hasMetCondition = false
-    private var invariants: [(failure: () -> SimulationFailure, holds: () -> Bool)] = []
-    /// The tolerances that are not zero.
-    private var tolerances: [InvariantTolerance] = []
-    private var isCheckingInvariants = false
+    let conditions = RunConditions()
     private var jobsLeft = SimulationRun.maxJobsPerInstant
 
     /// The stream restarts at every instant, so that a change at one instant doesn't shift all later choices.
@@ -95,6 +87,14 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         network.retries = log.retries
         let cure = "your tasks can't listen, so use a TTL check or the address of a service instance"
         probes = VirtualProbes(on: network, evidence: log.evidence, cure: cure)
+    }
+
+    package var isRunning: Bool {
+        if case .running = phase { true } else { false }
+    }
+
+    private var hasEnded: Bool {
+        if case .ended = phase { true } else { false }
     }
 
     /// Starts the run, and calls `completion` when it has ended.
@@ -163,7 +163,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         if process?.state != .dead {
             tasks[id] = (origin, handle)
         }
-        if phase != .running || process?.state == .dead {
+        if !isRunning || process?.state == .dead {
             handle.cancel()
         }
         return handle
@@ -229,7 +229,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
 
     /// Registers a wait, and returns the closure that removes it. Cancels the wait if its run or process has ended.
     func add(_ wait: Wait) -> (() -> Void)? {
-        guard phase == .running, wait.process?.state != .dead else {
+        guard isRunning, wait.process?.state != .dead else {
             wait.cancel()
             return nil
         }
@@ -255,7 +255,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     func admitsCurrentTask(_ action: String, at callSite: CallSite?) -> Bool {
         // The run calls cancellation handlers and invariants without a task.
         let isInside =
-            loop.isCurrent && (isCheckingInvariants || scheduler.isCurrent || withUnsafeCurrentTask { $0 == nil })
+            loop.isCurrent && (conditions.isChecking || scheduler.isCurrent || withUnsafeCurrentTask { $0 == nil })
         if !isInside {
             recordEscape(action, at: callSite)
         }
@@ -277,61 +277,39 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
 
     // MARK: Checks
 
-    /// Checks a condition after every job and every event from now on.
-    func addInvariant(orFail failure: @escaping () -> SimulationFailure, _ holds: @escaping () -> Bool) {
-        invariants.append((failure, holds))
-    }
-
     /// Returns the tolerance for a new invariant. The clock stops at its deadlines. A negative limit fails the run.
     func addTolerance(_ limit: Duration, at callSite: CallSite) -> InvariantTolerance {
-        let tolerance = InvariantTolerance(limit)
-        if limit > .zero {
-            tolerances.append(tolerance)
-        } else if limit < .zero {
+        if limit < .zero {
             fail(.check("the tolerance must not be negative", at: callSite.description))
         }
-        return tolerance
+        return conditions.addTolerance(limit)
     }
 
     /// The time until which invariants may take for their final evaluation; nil until the body has returned.
     private var finalDeadline: Instant? {
-        bodyReturnedAt.map { $0 + SimulationEvidence.maxEvaluationTime + (tolerances.map(\.limit).max() ?? .zero) }
+        bodyReturnedAt.map { $0 + SimulationEvidence.maxEvaluationTime + conditions.maxTolerance }
     }
 
     /// True if the body has returned, and no check is pending. Violations that began later don't count, because two
     /// conditions that alternate would keep the run from ending.
     private var isComplete: Bool {
         guard let bodyReturnedAt, !evidence.awaitsFinalEvaluation else { return false }
-        return tolerances.allSatisfy { $0.falseSince ?? .latest > bodyReturnedAt }
+        return !conditions.toleratesViolation(since: bodyReturnedAt)
     }
 
     private func checkInvariants() {
-        isCheckingInvariants = true
-        defer { isCheckingInvariants = false }
-
-        if phase == .running, let violated = invariants.first(where: { !$0.holds() }) {
-            fail(violated.failure())
+        conditions.whileChecking {
+            if isRunning, let violation = conditions.firstViolation() {
+                fail(violation)
+            }
+            evidence.checkConditions()
         }
-        evidence.checkConditions()
-    }
-
-    /// Calls `wake` when other tasks have run and all wait again, at the deadline at the latest.
-    ///
-    /// - Parameter deadline: nil for an observer that changes nothing. These run last, to see what the others did.
-    func addObserver(until deadline: Instant?, _ wake: @escaping () -> Void) {
-        observers.append((deadline, wake))
-    }
-
-    /// Makes the observers check again before the clock moves, because a task continues after its own check.
-    func conditionWasMet() {
-        hasMetCondition = true
     }
 
     /// Ends the run. Only the first failure counts.
     func fail(_ failure: SimulationFailure) {
-        if phase == .running {
-            self.failure = failure
-            scheduler.whileActive { cancelTasks() }
+        if isRunning {
+            scheduler.whileActive { cancelTasks(after: failure) }
         }
     }
 
@@ -362,7 +340,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     // MARK: Running
 
     private func scheduleSlice() {
-        if !isSliceScheduled, phase != .ended {
+        if !isSliceScheduled, !hasEnded {
             isSliceScheduled = true
             loop.later(runSlice)
         }
@@ -376,13 +354,9 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     private func runInstants() {
         for _ in 0..<Self.instantsPerSlice {
             runJobs()
-            repeat {
-                hasMetCondition = false
-                runObservers(arePassive: false)
-            } while hasMetCondition
-            runObservers(arePassive: true)
+            conditions.wakeObservers(runJobs: runJobs)
 
-            guard phase == .running else {
+            guard isRunning else {
                 isSliceScheduled = false
                 return finishIfTasksEnded()
             }
@@ -399,21 +373,8 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         loop.later(runSlice)
     }
 
-    private func runObservers(arePassive: Bool) {
-        guard !observers.isEmpty else { return }
-
-        for observer in observers.takeAll() {
-            if (observer.deadline == nil) == arePassive {
-                observer.wake()
-            } else {
-                observers.append(observer)
-            }
-        }
-        runJobs()
-    }
-
     private func runJobs() {
-        while phase != .ended {
+        while !hasEnded {
             // Jobs use the run, so the stream can't be borrowed from it.
             var random = orderRandom
             guard scheduler.runNextJob(using: &random) else { return }
@@ -421,12 +382,12 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
             checkInvariants()
 
             // Nothing obliges an unstructured task to end, so the run doesn't spend much time on those.
-            jobsLeft = (phase == .ending && tasks.isEmpty ? min(jobsLeft, Self.maxJobsForLeftovers) : jobsLeft) - 1
+            jobsLeft = (!isRunning && tasks.isEmpty ? min(jobsLeft, Self.maxJobsForLeftovers) : jobsLeft) - 1
             if jobsLeft > 0 {
                 continue
             }
 
-            if phase == .running {
+            if isRunning {
                 fail(.busyLoop(jobs: Self.maxJobsPerInstant))
             } else {
                 finish(unlessFailed: tasks.isEmpty ? nil : .ignoredCancellation(of: taskNames))
@@ -435,16 +396,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     }
 
     private func advanceClock() {
-        var wakeUp = host.clock.nextWakeUp ?? .latest
-        if !observers.isEmpty {
-            wakeUp = observers.reduce(wakeUp) { min($0, $1.deadline ?? $0) }
-        }
-        for tolerance in tolerances {
-            if let deadline = tolerance.deadline, deadline > host.now {
-                wakeUp = min(wakeUp, deadline)
-            }
-        }
-
+        let wakeUp = min(host.clock.nextWakeUp ?? .latest, conditions.nextDeadline(after: host.now))
         var next = min(wakeUp, host.world.cluster.machines.nextDeadline ?? wakeUp)
         if let finalDeadline {
             guard next <= finalDeadline else { return cancelTasks() }
@@ -455,7 +407,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
             guard next <= start + timeLimit else { return fail(.timeLimit(timeLimit, waitSummary)) }
         }
 
-        if next > host.now + .seconds(1), !observers.isEmpty || !invariants.isEmpty || evidence.hasConditions {
+        if next > host.now + .seconds(1), !conditions.isEmpty || evidence.hasConditions {
             next = nextPeriodicCheck
         }
 
@@ -496,16 +448,17 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
 
     // MARK: Ending
 
-    private func cancelTasks() {
-        phase = .ending
+    private func cancelTasks(after failure: SimulationFailure? = nil) {
+        assert(isRunning)
+        let ending = RunEnding(failure, tasksOutside: tasksWithoutWait)
+        phase = .ending(ending)
         jobsLeft = Self.maxJobsToStop * (1 + tasks.count + waits.count) + (failure == nil ? Self.maxJobsPerInstant : 0)
-        tasksOutside = tasksWithoutWait
 
         probes.close()
         network.http.closeAll()
         host.performOnNetwork = nil
 
-        outcome = log.finish()
+        ending.outcome = log.finish()
 
         host.onApplicationChange = nil
         for process in processes.takeAll() {
@@ -524,7 +477,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     }
 
     private func finishIfTasksEnded() {
-        guard phase == .ending else { return }
+        guard case .ending(let ending) = phase else { return }
 
         // A task of unknown origin may be another test's, so it is only cancelled while tasks of this run are missing.
         if scheduler.cancelTasks(where: { $0 != nil || !lifetimes.isEmpty }) {
@@ -533,30 +486,32 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
 
         // A leftover task that the scheduler has never seen is outside the simulation, such as on the main actor.
         let haveEnded = tasks.isEmpty && scheduler.knowsTasks(from: Array(lifetimes.values))
-        if haveEnded || escape({ $0 }) != nil || failure?.isCancellation == true {
+        if haveEnded || escape({ $0 }) != nil || ending.isCancellation {
             return finish(unlessFailed: nil)
         }
 
         // Real time only decides how well the failure is explained: a task outside may be about to use the simulation.
-        graceTimer =
-            graceTimer
+        ending.graceTimer =
+            ending.graceTimer
             ?? loop.schedule(after: settings.isRerun ? .zero : loop.timeouts.escapedTasks) { [self] in
                 finish(unlessFailed: .stillRunning(tasks.isEmpty ? lifetimeNames : taskNames))
             }
     }
 
     private func finish(unlessFailed lateFailure: SimulationFailure?) {
-        guard phase == .ending, var outcome else { return }
+        guard case .ending(let ending) = phase, var outcome = ending.outcome else { return }
 
         phase = .ended
-        if let graceTimer {
+        if let graceTimer = ending.graceTimer {
             loop.cancel(graceTimer)
         }
 
-        let resumedOutside = scheduler.hasForeignJob { $0 } ? SimulationFailure.resumedOutside(tasksOutside) : nil
-        let cancellation = self.failure?.isCancellation == true ? self.failure : nil
-        let failure = failure?.mentioning(unfinished: lateFailure == nil ? lifetimeNames : [])
-        let own = cancellation ?? escape { $0 } ?? resumedOutside ?? failure?.followed(by: lateFailure) ?? lateFailure
+        let own = ending.failure(
+            escape: escape { $0 },
+            hasForeignJob: scheduler.hasForeignJob { $0 },
+            late: lateFailure,
+            unfinished: lifetimeNames
+        )
         outcome.conclude(with: own, disablingRulesBy: "disabledRules: [%s]")
         if !scheduler.capturesUnstructuredTasks {
             outcome.failure = outcome.failure?.explainingUncapturedTasks
@@ -567,8 +522,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         host.completesRequestsEarly = true
         tasks = [:]
         lifetimes = [:]
-        observers = []
-        invariants = []
+        conditions.removeAll()
         completion.take()?(outcome)
     }
 }
