@@ -27,7 +27,7 @@ let package = Package(
         .executable(name: "fake-consul", targets: ["fake-consul"]),
     ],
     targets: [
-        .target(name: "CFakeConsulEpoll"),
+        .target(name: "CFakeConsulLinux"),
         .target(
             name: "CFakeConsulFiles",
             // The folders of the files that it embeds.
@@ -53,7 +53,7 @@ let package = Package(
                 "FakeConsulLibC",
                 "FakeConsulPrimitives",
                 "CFakeConsulFiles",
-                .target(name: "CFakeConsulEpoll", condition: .when(platforms: [.linux])),
+                .target(name: "CFakeConsulLinux", condition: .when(platforms: [.linux])),
             ],
             exclude: ["Shell/WebUI", "Tables", "Base/Faults/failures.json"]
                 + ["API", "Shell", "World", "Mesh", "Consul", "Base"].map { $0 + "/README.md" },

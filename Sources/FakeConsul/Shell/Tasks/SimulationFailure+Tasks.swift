@@ -71,8 +71,8 @@ extension SimulationFailure {
         Self(
             kind: .escape,
             message: (origin.map { "\($0), or a task that it started," } ?? "a task") + " slept on a real clock.\n"
-                + "Task.sleep, ContinuousClock and SuspendingClock don't follow virtual time, so a timeout on them "
-                + "would not expire. Make your code sleep on sim.clock."
+                + "Sleeps on ContinuousClock and SuspendingClock, such as Task.sleep, take real time, so a timeout "
+                + "would not expire. Make your code sleep on sim.clock.\n" + examAdvice
         )
     }
 
@@ -121,10 +121,12 @@ extension SimulationFailure {
     }
 
     private static let cure = """
-        The main actor, custom executors, Task.sleep and sockets are outside the simulation. Use default actors, sleep \
-        on sim.clock, and send requests through a transport. An actor must not be shared with tests or seeds that run \
-        at the same time: create it in the body, or pass parallel: false.
+        The main actor, custom executors, Task.sleep, signals, sockets and child processes are outside the simulation. \
+        Use default actors, sim.clock, process.onGracefulStop and a transport. An actor must not be shared with tests \
+        or seeds that run at the same time: create it in the body, or pass parallel: false.
+        \(examAdvice)
         """
+    private static let examAdvice = "If a library does that, test the whole program with: fake-consul exam -- COMMAND"
 
     private static func list(_ lines: [String]) -> String {
         let omitted = lines.count > maxLines ? ["and \(lines.count - maxLines) more"] : []

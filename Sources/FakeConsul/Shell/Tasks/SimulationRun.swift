@@ -348,7 +348,9 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
 
     private func runSlice() {
         scheduler.monitor.recordProgress(in: nil)
+        Platform.setThreadTime(host.now)
         scheduler.whileActive { runInstants() }
+        Platform.setThreadTime(nil)
     }
 
     private func runInstants() {
@@ -415,6 +417,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
             let end = finalDeadline ?? start + timeLimit
             let now = host.skip(to: next, andOverInternalEventsBefore: min(wakeUp, min(end, next + Self.maxBatchTime)))
 
+            Platform.setThreadTime(now)
             let key = host.plan.seed &+ UInt64(truncatingIfNeeded: now.nanoseconds)
             orderRandom = SeededRandom(seed: key)
             jobsLeft = Self.maxJobsPerInstant

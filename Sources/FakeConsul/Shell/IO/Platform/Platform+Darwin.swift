@@ -28,6 +28,9 @@ package enum Platform {
     static var emptySpawnActions: posix_spawn_file_actions_t? { nil }
     static var emptySpawnAttributes: posix_spawnattr_t? { nil }
 
+    /// Has no effect, because a library can't replace the functions of the system's clock here.
+    static func setThreadTime(_ time: Instant?) {}
+
     package static func modificationTime(of status: stat) -> timespec {
         status.st_mtimespec
     }

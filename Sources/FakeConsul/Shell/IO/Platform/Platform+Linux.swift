@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 #if !canImport(Darwin)
-import CFakeConsulEpoll
+import CFakeConsulLinux
 import FakeConsulLibC
 
 /// The calls and values that differ between Linux and macOS. `Platform+Darwin.swift` has the same members.
@@ -25,6 +25,11 @@ package enum Platform {
     static var emptyThread: Thread { pthread_t() }
     static var emptySpawnActions: posix_spawn_file_actions_t { posix_spawn_file_actions_t() }
     static var emptySpawnAttributes: posix_spawnattr_t { posix_spawnattr_t() }
+
+    /// Sets the time of `Date()` and `ContinuousClock.now` on the calling thread; nil for the real time.
+    static func setThreadTime(_ time: Instant?) {
+        fake_consul_set_thread_time(time?.nanoseconds ?? 0)
+    }
 
     package static func modificationTime(of status: stat) -> timespec {
         status.st_mtim

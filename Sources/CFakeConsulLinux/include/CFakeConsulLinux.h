@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* epoll, eventfd and friends, which Swift's Glibc module does not export. */
-#ifndef FAKE_CONSUL_EPOLL_H
-#define FAKE_CONSUL_EPOLL_H
+/* epoll, eventfd and friends, which Swift's Glibc module does not export, and the clock of a simulation's thread. */
+#ifndef FAKE_CONSUL_LINUX_H
+#define FAKE_CONSUL_LINUX_H
 
 #if defined(__linux__)
 #include <errno.h>
@@ -11,6 +11,9 @@
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
+
+/* Sets the time that the calling thread reads from CLOCK_REALTIME and CLOCK_BOOTTIME. Zero restores the real time. */
+void fake_consul_set_thread_time(long long nanoseconds);
 
 /* Waits for at most so many nanoseconds; negative waits for ever. Kernels before 5.11 know milliseconds only: there the
    wait is rounded up, so that a deadline is never early. */

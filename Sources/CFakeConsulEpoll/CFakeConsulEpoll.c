@@ -1,3 +1,0 @@
-/* SPDX-License-Identifier: MIT */
-/* SwiftPM wants one source file in a C target. */
-#include "CFakeConsulEpoll.h"
