@@ -38,13 +38,13 @@ extension FakeConsul.Simulation {
 
         /// Ends the process with all its tasks, like the C function `exit`. Call it from one of those tasks.
         ///
-        /// The simulation fails unless the process has a ``RestartPolicy``.
+        /// The simulation fails unless the process has a ``RestartPolicy``, or has been asked to stop.
         ///
         /// - Throws: `CancellationError`, after the run has ended.
         public func exit(_ status: Int, fileID: StaticString = #fileID, line: UInt = #line) async throws -> Never {
             let callSite = CallSite(fileID, line)
             try run.checkCurrentTask(waitingFor: "an exit", at: callSite)
-            if !mayExit {
+            if !mayExit, transport.process?.stop.hasBegun != true {
                 let message = "the process \(GoQuote.quote(name)) exited. To allow that, pass restart: to sim.process"
                 run.fail(.check(message, at: callSite.description))
             }
@@ -53,6 +53,107 @@ extension FakeConsul.Simulation {
             // The scheduler holds a task of a dead process where it suspends.
             try await clock.sleep(for: .nanoseconds(1))
             throw CancellationError()
+        }
+
+        /// Answers the agents' HTTP and TCP checks at a port of the process's machine, until the process dies.
+        ///
+        /// ```swift
+        /// process.serveHealthChecks(port: 8080) { path in await service.isReady ? 200 : 503 }
+        /// ```
+        ///
+        /// Call it inside the process. Each request runs in a task of the process, so it times out during a freeze.
+        /// The simulation fails if the port is in use on that machine.
+        ///
+        /// - Parameters:
+        ///   - port: the port in the check's definition. Its host can be `localhost`, or the node's address.
+        ///   - fileID: the caller's file, for error messages.
+        ///   - line: the caller's line, for error messages.
+        ///   - handler: gets the path without the query, and returns the HTTP status. An error becomes a 500.
+        public func serveHealthChecks(
+            port: Int,
+            fileID: StaticString = #fileID,
+            line: UInt = #line,
+            _ handler: @escaping (_ path: String) async throws -> Int
+        ) {
+            let callSite = CallSite(fileID, line)
+            guard let incarnation = incarnation(calling: "serveHealthChecks", at: callSite) else { return }
+
+            let server: HealthCheckServer
+            do throws(FakeConsulError) {
+                let owner = VirtualSocket.Owner(agent: incarnation.agent, sender: incarnation.sender)
+                server = try HealthCheckServer(id: run.nextID(), port: port, of: owner, on: run.network)
+            } catch {
+                return run.fail(.check(error.reason, at: callSite.description))
+            }
+
+            incarnation.servers.append(server)
+            run.spawn("the server at \(callSite)", as: .spawned, in: incarnation) {
+                while true {
+                    let call: HealthCheckServer.Call = try await transport.consul.loop.suspend(for: "a health check") {
+                        _,
+                        resume in
+                        server.nextCall { resume(.success($0)) }
+                        return {}
+                    }
+
+                    run.spawn("the health check at \(callSite)", as: .spawned, in: incarnation) {
+                        do {
+                            server.respond(to: call, with: try await handler(call.path))
+                        } catch let error where !isFailureOfTest(error) {
+                            server.respond(to: call, with: 500)
+                        }
+                    }
+                }
+            }
+        }
+
+        /// Calls the handler when the process is asked to stop, as by SIGTERM. Graceful restarts do that.
+        ///
+        /// ```swift
+        /// process.onGracefulStop { await serviceGroup.triggerGracefulShutdown() }
+        /// try await serviceGroup.run()
+        /// ```
+        ///
+        /// Call it inside the process. The process exits once its closure and the handler have returned, or one of them
+        /// throws. With a restart policy, it doesn't wait for the handler. After 30 seconds, it is killed. A process
+        /// without a handler is killed at once.
+        public func onGracefulStop(
+            fileID: StaticString = #fileID,
+            line: UInt = #line,
+            _ handler: @escaping () async throws -> Void
+        ) {
+            let callSite = CallSite(fileID, line)
+            guard let incarnation = incarnation(calling: "onGracefulStop", at: callSite) else { return }
+
+            incarnation.stop.addHandler()
+            run.spawn("the stop handler at \(callSite)", as: .spawned, in: incarnation) {
+                try await transport.consul.loop.suspend(for: "a graceful stop", isPassive: true) { _, resume in
+                    incarnation.stop.wait { resume(.success(())) }
+                    return {}
+                }
+                try await exitingOnError(handler)
+                incarnation.stop.finishTask()
+            }
+        }
+
+        /// Returns nil if the incarnation has died, or if the call is a mistake, which fails the run.
+        private func incarnation(calling method: String, at callSite: CallSite) -> ProcessIncarnation? {
+            guard run.admitsCurrentTask("called " + method, at: callSite) else { return nil }
+            guard let incarnation = transport.process else {
+                let message = "call \(method) inside the process's closure, so that it also applies after a restart"
+                run.fail(.check(message, at: callSite.description))
+                return nil
+            }
+            return incarnation.state == .dead ? nil : incarnation
+        }
+
+        /// Turns an error into the status 1, if the process may exit or has been asked to.
+        fileprivate func exitingOnError(_ body: () async throws -> Void) async throws {
+            do {
+                try await body()
+            } catch let error where (mayExit || transport.process?.stop.hasBegun == true) && !isFailureOfTest(error) {
+                try end(status: 1, reason: "\(error)")
+            }
         }
 
         fileprivate func end(status: Int, reason: String = "") throws(FakeConsulError) {
@@ -121,24 +222,21 @@ extension FakeConsul.Simulation {
         handle.process.supervise(in: run) { [handle] incarnation in
             var process = handle
             process.transport.process = incarnation
-            guard process.mayExit else { return try await main(process) }
-
-            do {
-                try await main(process)
-            } catch let error where !Self.isFailureOfTest(error) {
-                return try process.end(status: 1, reason: "\(error)")
-            }
+            try await process.exitingOnError { try await main(process) }
+            guard process.mayExit else { return incarnation.stop.finishTask() }
             try process.end(status: 0)
         }
+
         run.declare(handle.process, at: agent.transport.agent ?? 0, restart: restart ?? .never, callSite)
         return handle
     }
 
-    /// Returns true for an error of a test framework or of a misused simulation, which no real process could get.
-    private static func isFailureOfTest(_ error: any Error) -> Bool {
-        if let error = error as? FakeConsulError {
-            return [.invalidArgument, .inconclusive, .simulationFailed].contains(error.code)
-        }
-        return ["Testing.", "XCTest"].contains(where: String(reflecting: type(of: error)).hasPrefix)
+}
+
+/// Returns true for an error of a test framework or of a misused simulation, which no real process could get.
+private func isFailureOfTest(_ error: any Error) -> Bool {
+    if let error = error as? FakeConsulError {
+        return [.invalidArgument, .inconclusive, .simulationFailed].contains(error.code)
     }
+    return ["Testing.", "XCTest"].contains(where: String(reflecting: type(of: error)).hasPrefix)
 }

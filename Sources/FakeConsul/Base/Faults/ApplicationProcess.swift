@@ -33,8 +33,6 @@ package struct ApplicationProcess: Equatable, Sendable {
     var restart = RestartPolicy.never
     /// How the process has exited by itself. Nil once it has started again, or a fault keeps it down.
     var exit: Exit?
-    /// True if the driver can deliver SIGTERM. Otherwise, a graceful restart kills the process.
-    var receivesSignals = false
     /// True from SIGTERM until the process is dead.
     package var isTerminating = false
 
@@ -64,12 +62,6 @@ struct ApplicationProcesses {
 
     mutating func setExit(_ exit: ApplicationProcess.Exit?, of number: Int) {
         all[number - ApplicationProcess.first].exit = exit
-    }
-
-    mutating func enableSignals(of name: String) {
-        if let process = named(name) {
-            all[process.number - ApplicationProcess.first].receivesSignals = true
-        }
     }
 
     /// Marks a process as terminating, and returns it. Returns nil if it already was.

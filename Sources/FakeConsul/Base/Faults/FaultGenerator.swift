@@ -161,7 +161,7 @@ struct FaultGenerator {
             let down = pick(.seconds(1), lifetime)
             guard oneIn(3) else { return trigger(.crash, on: pickWrite(), lasting: down) }
 
-            let isGraceful = directory.applications.allSatisfy(\.receivesSignals) && signals.chance(Ratio(1, in: 2))
+            let isGraceful = signals.chance(Ratio(1, in: 2))
             return .restart(pickProcess(), graceful: isGraceful, down: down)
         case .isolation:
             return trigger(.partition, on: pickMoment(), lasting: lifetime)

@@ -287,7 +287,6 @@ final class LockstepRun {
         try fields.finish()
 
         try driver.world.perform(.addApplication(name, agent: agent.number, restart: restart))
-        cluster.applications.enableSignals(of: name)
         driver.perform()
         return [:]
     }

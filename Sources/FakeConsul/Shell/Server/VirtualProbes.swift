@@ -9,7 +9,10 @@ final class VirtualProbes {
     private var running: [ProbeID: any ExternalTask] = [:]
     /// The targets that have refused a check.
     fileprivate var refusedTargets: Set<VirtualAddress> = []
-    private var hasSkipped = false
+    /// The first check that could not run, with its agent.
+    private var skipped: String?
+
+    private static let limits = "only HTTP and TCP checks without TLS are simulated: use fake-consul exam in real time"
 
     fileprivate var driver: any WorldDriver { network.driver }
 
@@ -30,7 +33,7 @@ final class VirtualProbes {
     }
 
     private func start(_ request: ProbeRequest, as id: ProbeID) {
-        guard let agent = driver.world.cluster.probes.agent(of: id) else { return }
+        guard let agent = driver.world.cluster.probes.purpose(of: id)?.agent else { return }
 
         let context = Context(id, by: agent, timeout: request.effectiveTimeout, in: self)
         switch request.kind {
@@ -50,9 +53,8 @@ final class VirtualProbes {
 
     /// The reasons why the status of some check may not be the real one.
     var gaps: [String] {
-        let skipped = "a health check did not run, because only HTTP and TCP checks without TLS are simulated"
         let unknown = refusedTargets.filter { !network.hasHadServer(at: $0) }.map(\.text).sorted()
-        return (hasSkipped ? [skipped] : [])
+        return (skipped.map { ["a health check did not run (\($0)), because \(Self.limits)"] } ?? [])
             + unknown.map { "a health check failed because nothing in the simulation ever listened at \($0): \(cure)" }
     }
 
@@ -65,10 +67,18 @@ final class VirtualProbes {
         running.keys.sorted { $0.number < $1.number }.forEach(cancel)
     }
 
-    /// Ends a probe without a result, so that its check keeps its status.
+    /// Ends a probe that can't run. Its check keeps its status, and its output says why.
     fileprivate func skip(_ id: ProbeID) {
-        hasSkipped = true
         cancel(id)
+        guard let purpose = driver.world.cluster.probes.purpose(of: id) else { return }
+
+        let agent = driver.world.cluster.agents[purpose.agent]
+        let output = "fake-consul cannot run this check, because " + Self.limits
+        skipped = skipped ?? "\(purpose.run.checkID) on \(agent.name)"
+        // Without a result, the agent starts no further probes.
+        if let check = agent.local.state.check(purpose.run.checkID), check.output != output {
+            report(ProbeResult(status: check.status, output: output), of: id)
+        }
     }
 
     fileprivate func report(_ result: ProbeResult, of id: ProbeID) {

@@ -3,6 +3,10 @@
 /// An application process from one start until its death. Only accessed on the event loop.
 package final class ProcessIncarnation: @unchecked Sendable {
     let sender: Request.Sender
+    /// The agent on the same machine.
+    let agent: Int
+    var servers: [HealthCheckServer] = []
+    let stop = GracefulStop()
     private(set) var state = MachineCondition.running
     /// True while its tasks must not run: during a freeze, and from its death until the end of the run.
     private(set) var holdsTasks = false
@@ -10,8 +14,9 @@ package final class ProcessIncarnation: @unchecked Sendable {
     /// The jobs that its tasks get to end after the run. Those that ignore their cancellation are then abandoned.
     private var jobsLeft = 10_000
 
-    init(_ sender: Request.Sender) {
-        self.sender = sender
+    init(_ process: ApplicationProcess) {
+        sender = process.sender
+        agent = process.agent
     }
 
     var taskName: String { "the process \(GoQuote.quote(sender.process))" }
@@ -83,11 +88,21 @@ final class SimulatedProcess: @unchecked Sendable {
         guard process.state != .dead else { return kill(in: run) }
 
         if incarnation == nil {
-            let next = ProcessIncarnation(process.sender)
+            let next = ProcessIncarnation(process)
             incarnation = next
             starts.continuation.yield(next)
         }
         incarnation?.change(to: process.state)
+        if process.isTerminating, let incarnation {
+            // The host is in the middle of its effects.
+            run.host.loop.perform { [name] in
+                incarnation.stop.begin { status in
+                    if incarnation.state != .dead {
+                        _ = try? run.host.perform(.exitApplication(name, status: status, reason: ""))
+                    }
+                }
+            }
+        }
     }
 
     /// Kills the process after the run, and lets the tasks of all its incarnations end, which frees their memory.
@@ -103,7 +118,13 @@ final class SimulatedProcess: @unchecked Sendable {
         guard let killed = incarnation.take() else { return }
 
         // Closing a connection runs the host, which is in the middle of its effects.
-        run.host.loop.perform { run.cancelWaits(of: killed) }
+        run.host.loop.perform {
+            run.cancelWaits(of: killed)
+            killed.stop.cancel()
+            for server in killed.servers.takeAll() {
+                server.close()
+            }
+        }
         deadIncarnations.append(killed)
         killed.change(to: .dead)
     }

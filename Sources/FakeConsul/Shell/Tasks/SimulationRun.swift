@@ -85,7 +85,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         checkPhase = random.duration(in: .zero ..< .seconds(1))
         network = ClientNetwork(on: host, hasLatency: true)
         network.retries = log.retries
-        let cure = "your tasks can't listen, so use a TTL check or the address of a service instance"
+        let cure = "answer it with process.serveHealthChecks"
         probes = VirtualProbes(on: network, evidence: log.evidence, cure: cure)
     }
 
@@ -222,7 +222,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         )
     }
 
-    private func nextID() -> Int {
+    func nextID() -> Int {
         lastID += 1
         return lastID
     }

@@ -47,6 +47,8 @@ package final class ClientNetwork {
         let address: VirtualAddress
         let owner: VirtualSocket.Owner
         let handler: Handler
+        /// Handles a `RoutedRequest`. The completion gets nil if the server has closed.
+        var serve: ((Request, _ completion: @escaping (Response?) -> Void) -> Void)?
 
         var isUDP: Bool {
             if case .udp = handler { true } else { false }

@@ -80,12 +80,18 @@ final class RoutedRequest {
     private func arrive(at destination: ClientNetwork.Destination) {
         guard let receiver = destination.receiver else { return finish(.failure(.refused)) }
 
+        let listener: ClientNetwork.Listener? =
+            if case .port(_, let listener) = destination.kind { listener } else { nil }
         if destination.link != nil {
             let client = VirtualSocket(clientOf: connection, on: network)
-            let server = client.makePeer()
+            let server = client.makePeer(listener?.owner)
             sockets = (client, server)
             client.onEvent = { [weak self] in self?.clientReceived($0) }
             server.onEvent = { [weak self] _ in self?.serverLostConnection() }
+        }
+
+        if let serve = listener?.serve {
+            return serve(request, respond)
         }
 
         let id = driver.requests.add(to: receiver) { [self] in respond(with: $1) }

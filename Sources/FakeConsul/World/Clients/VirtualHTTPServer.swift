@@ -33,7 +33,8 @@ final class VirtualHTTPServer {
 
     private var world: World { driver.world }
     private var now: Instant { world.cluster.now }
-    private var date: [UInt8] { Array(Timestamp.httpDate(CivilTime(seconds: now.seconds)).utf8) }
+    /// The value of the `Date` header.
+    var date: [UInt8] { Array(Timestamp.httpDate(CivilTime(seconds: now.seconds)).utf8) }
 
     /// Virtual sockets have no flow control, so a connection is reset if its unread input exceeds this.
     private static let maxBufferedBytes = 64 << 20

@@ -13,7 +13,7 @@ extension Cluster {
             return stopGracefully(agents[number])
         }
 
-        if graceful, let process = applications[number], process.receivesSignals, process.state != .dead {
+        if graceful, let process = applications[number], process.state != .dead {
             faults.addRestart(restart, of: number)
             return terminateApplication(number)
         }

@@ -297,7 +297,7 @@ extension World {
     /// Returns the agent that is waiting for the result of a probe, a fetch or a command, or nil if none is.
     package func agent(running effect: Effect) -> Int? {
         switch effect {
-        case .probe(let id, _): cluster.probes.agent(of: id)
+        case .probe(let id, _): cluster.probes.purpose(of: id)?.agent
         case .fetch(let agent, _): agent
         case .command(let id, _): cluster.agent(of: id)
         default: nil

@@ -78,8 +78,7 @@ struct RecoveryFaults {
             holder.usesSessions ? [(priority, .sessionLoss, sessionLoss(of: holder), start)] : []
 
         if let process = holder.process {
-            let isGraceful = period.directory.applications.allSatisfy(\.receivesSignals)
-            let stop = Fault.restart(.named(process), graceful: isGraceful, down: SingleFaults.minOutage)
+            let stop = Fault.restart(.named(process), graceful: true, down: SingleFaults.minOutage)
             additions.append((priority, .processCrash, Injection(stop), start))
         }
         return additions

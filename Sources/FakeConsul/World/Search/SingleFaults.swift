@@ -177,9 +177,7 @@ struct SingleFaults {
             add(max(.high, noticeable), .processCrash, .restart(process, down: brief), for: brief)
             add(.low, .processCrash, .restart(process, down: long), for: long)
             add(.low, .processPause, .pause(process), for: .seconds(10))
-            if period.directory.applications.allSatisfy(\.receivesSignals) {
-                add(.normal, .processCrash, .restart(process, graceful: true, down: brief), for: brief)
-            }
+            add(.normal, .processCrash, .restart(process, graceful: true, down: brief), for: brief)
         }
         if client.usesSessions {
             add(role.isHolder ? .first : .high, .sessionLoss, .fail(.sessionGone, agent: client.agent), for: brief)

@@ -72,7 +72,6 @@ package class Testbed {
     package func addProgram(_ name: String, at agent: Int, restart: RestartPolicy) throws(FakeConsulError) {
         driver.world.socketClients[agent] = name
         try perform(.addApplication(name, agent: agent, restart: restart))
-        cluster.applications.enableSignals(of: name)
     }
 
     /// Adds an event of a program to the timeline, if there is one.

@@ -18,9 +18,9 @@ final class Probes {
         lastNumber = number
     }
 
-    /// Returns the agent whose check a probe belongs to; nil if the probe has finished.
-    func agent(of id: ProbeID) -> Int? {
-        purposes[id]?.agent
+    /// Returns the agent and the check that a probe belongs to; nil if the probe has finished.
+    func purpose(of id: ProbeID) -> Purpose? {
+        purposes[id]
     }
 
     func begin(for purpose: Purpose) -> ProbeID {
