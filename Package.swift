@@ -2,6 +2,7 @@
 import PackageDescription
 
 // Set FAKE_CONSUL_NO_UNSAFE_FLAGS=1 if your toolchain rejects one of the flags below. They only save time.
+// From tools version 6.2, SwiftPM accepts them even in a dependency on a version.
 func unsafeFlags(_ flags: [String], in configuration: BuildConfiguration) -> [SwiftSetting] {
     guard Context.environment["FAKE_CONSUL_NO_UNSAFE_FLAGS"] != "1" else { return [] }
     return [.unsafeFlags(flags, .when(configuration: configuration))]
@@ -12,6 +13,8 @@ let lean =
     unsafeFlags(["-enforce-exclusivity=unchecked"], in: .debug)
     + unsafeFlags(["-Xfrontend", "-gline-tables-only"], in: .debug)
     + unsafeFlags(["-Xfrontend", "-disable-debugger-shadow-copies"], in: .debug)
+    // Every batch parses the whole module, and checks the declarations that it uses.
+    + unsafeFlags(["-driver-batch-size-limit", "150"], in: .debug)
 let optimized = lean + unsafeFlags(["-O", "-assert-config", "Debug"], in: .debug)
 // Lets other targets specialize Raft. `-cross-module-optimization` would ignore `package` symbols. Only one target can
 // have this flag, because two would define the same specializations.
