@@ -192,8 +192,8 @@ final class StateRules {
             write(edit.original?.value, to: edit)
             edits[index].other = nil
             if edit.original != nil {
-                let cure = "name a valid one with -value \(edit.key)=VALUE"
-                report(.missesUpdates, .notChecked, "the state did not show a made-up value: \(cure)")
+                let advice = "name a valid one with -value \(edit.key)=VALUE"
+                report(.missesUpdates, .notChecked, "the state did not show a made-up value: \(advice)")
             }
         }
 

@@ -5,7 +5,7 @@ import FakeConsulLibC
 
 /// The limits of one run in virtual time.
 package struct RunRemarks: Sendable {
-    /// The reasons why the run says nothing about the program, each with its cure.
+    /// The reasons why the run says nothing about the program, each with its advice.
     package var gaps: [String]
     /// The differences from real time that rarely matter.
     package var notes: [String] = []

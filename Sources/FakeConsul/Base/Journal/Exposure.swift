@@ -89,10 +89,10 @@ package struct Exposure: Equatable, Sendable {
     package var lackOfSuccess: String? {
         guard requests > 0, succeeded == 0 || rejected >= 10 * succeeded else { return nil }
 
-        let cure =
+        let advice =
             firstRejection.map { "\($0); check its token and its URL" } ?? "let it also run before or after the faults"
         return
-            "\(counted(requests, "request")), but \(succeeded == 0 ? "none" : "only \(succeeded)") succeeded: \(cure)"
+            "\(counted(requests, "request")), but \(succeeded == 0 ? "none" : "only \(succeeded)") succeeded: \(advice)"
     }
 
     /// The signs that the code has not done its work under random faults, so that it could violate no invariant.

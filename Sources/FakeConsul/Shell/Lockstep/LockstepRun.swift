@@ -39,8 +39,8 @@ final class LockstepRun {
         network = ClientNetwork(on: driver, hasLatency: true)
         network.retries = log.retries
         network.startDNS()
-        let cure = "start that server in the test, at localhost, at its agent's address or at a declared host name"
-        probes = VirtualProbes(on: network, evidence: log.evidence, cure: cure)
+        let advice = "start that server in the test, at localhost, at its agent's address or at a declared host name"
+        probes = VirtualProbes(on: network, evidence: log.evidence, advice: advice)
         network.http.onRequest = { [world = driver.world, evidence = log.evidence] request in
             if world.lacksTelemetry(for: request) {
                 evidence.recordLimitation("\(request.rawPath) has no data without the option simulates_telemetry")

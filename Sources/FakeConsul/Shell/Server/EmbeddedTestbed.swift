@@ -59,7 +59,7 @@ package final class EmbeddedTestbed: Testbed {
         let testbed = EmbeddedTestbed(configuration, seed: seed)
         testbed.journal.assumeNoSockets()
         testbed.socketNetwork.startDNS()
-        testbed.probes.cure = "let the program listen there, or start that server in the same command"
+        testbed.probes.advice = "let the program listen there, or start that server in the same command"
         // A program may register a check at the address of a real interface.
         for address in interfaceAddresses {
             testbed.socketNetwork.hosts[address] = "localhost"
@@ -107,7 +107,7 @@ package final class EmbeddedTestbed: Testbed {
         probes = VirtualProbes(
             on: socketNetwork,
             evidence: nil,
-            cure: "use simulated service instances, or a TTL check"
+            advice: "use simulated service instances, or a TTL check"
         )
         super.init(embedded)
         embedded.onEffect = { [weak self] in self?.perform($0) }

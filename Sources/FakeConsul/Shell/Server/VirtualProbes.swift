@@ -5,7 +5,7 @@ final class VirtualProbes {
     fileprivate let network: ClientNetwork
     private let evidence: SimulationEvidence?
     /// The advice for a check whose target is not in the simulation.
-    var cure: String
+    var advice: String
     private var running: [ProbeID: any ExternalTask] = [:]
     /// The targets that have refused a check.
     fileprivate var refusedTargets: Set<VirtualAddress> = []
@@ -16,10 +16,10 @@ final class VirtualProbes {
 
     fileprivate var driver: any WorldDriver { network.driver }
 
-    init(on network: ClientNetwork, evidence: SimulationEvidence?, cure: String) {
+    init(on network: ClientNetwork, evidence: SimulationEvidence?, advice: String) {
         self.network = network
         self.evidence = evidence
-        self.cure = cure
+        self.advice = advice
     }
 
     /// Performs an effect if it concerns a probe. Otherwise returns false.
@@ -55,7 +55,9 @@ final class VirtualProbes {
     var gaps: [String] {
         let unknown = refusedTargets.filter { !network.hasHadServer(at: $0) }.map(\.text).sorted()
         return (skipped.map { ["a health check did not run (\($0)), because \(Self.limits)"] } ?? [])
-            + unknown.map { "a health check failed because nothing in the simulation ever listened at \($0): \(cure)" }
+            + unknown.map {
+                "a health check failed because nothing in the simulation ever listened at \($0): \(advice)"
+            }
     }
 
     /// Cancels all probes. Any gap makes the run inconclusive.

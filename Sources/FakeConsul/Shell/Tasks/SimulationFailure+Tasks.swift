@@ -31,7 +31,7 @@ extension SimulationFailure {
     static func deadlock(_ waits: [String]) -> Self {
         Self(
             kind: .repeatable(identity: "deadlock"),
-            message: "every task is waiting, and no event can wake one:" + list(waits) + "\n" + cure
+            message: "every task is waiting, and no event can wake one:" + list(waits) + "\n" + advice
         )
     }
 
@@ -63,7 +63,7 @@ extension SimulationFailure {
         Self(
             kind: .escape,
             message: "these tasks, or tasks that they started, did not end when they were cancelled:" + list(tasks)
-                + "\n" + cure
+                + "\n" + advice
         )
     }
 
@@ -79,14 +79,14 @@ extension SimulationFailure {
     static func escaped(_ action: String, at callSite: CallSite?, from origin: String?) -> Self {
         let place = callSite.map { " at \($0)" } ?? ""
         let parent = origin.map { " It comes from \($0)." } ?? ""
-        return Self(kind: .escape, message: "a task outside the simulation \(action)\(place).\(parent)\n" + cure)
+        return Self(kind: .escape, message: "a task outside the simulation \(action)\(place).\(parent)\n" + advice)
     }
 
     static func resumedOutside(_ suspects: [String]) -> Self {
         let hint = suspects.isEmpty ? "" : " These tasks may have been involved:" + list(suspects)
         return Self(
             kind: .escape,
-            message: "another thread resumed a task of the simulation, or called FakeConsul." + hint + "\n" + cure
+            message: "another thread resumed a task of the simulation, or called FakeConsul." + hint + "\n" + advice
         )
     }
 
@@ -120,7 +120,7 @@ extension SimulationFailure {
         return failure
     }
 
-    private static let cure = """
+    private static let advice = """
         The main actor, custom executors, Task.sleep, signals, sockets and child processes are outside the simulation. \
         Use default actors, sim.clock, process.onGracefulStop and a transport. An actor must not be shared with tests \
         or seeds that run at the same time: create it in the body, or pass parallel: false.

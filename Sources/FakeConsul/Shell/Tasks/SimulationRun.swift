@@ -85,8 +85,8 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         checkPhase = random.duration(in: .zero ..< .seconds(1))
         network = ClientNetwork(on: host, hasLatency: true)
         network.retries = log.retries
-        let cure = "answer it with process.serveHealthChecks"
-        probes = VirtualProbes(on: network, evidence: log.evidence, cure: cure)
+        let advice = "answer it with process.serveHealthChecks"
+        probes = VirtualProbes(on: network, evidence: log.evidence, advice: advice)
     }
 
     package var isRunning: Bool {

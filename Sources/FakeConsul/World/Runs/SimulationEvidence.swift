@@ -31,14 +31,14 @@ package final class SimulationEvidence {
         }
 
         fileprivate func gap(at now: Instant) -> String? {
-            let cure = "let its condition read local state, or an agent that no fault affects"
-            guard hasBeenEvaluated else { return "\(name) was never evaluated: \(cure)" }
-            guard hasFinalEvaluation else { return "\(name) was not evaluated at the end: \(cure)" }
+            let advice = "let its condition read local state, or an agent that no fault affects"
+            guard hasBeenEvaluated else { return "\(name) was never evaluated: \(advice)" }
+            guard hasFinalEvaluation else { return "\(name) was not evaluated at the end: \(advice)" }
 
             // In a short run, a shorter wait already hides most of it.
             let half: Duration = (now - start) / 2
             guard longest > min(SimulationEvidence.maxEvaluationTime, max(.seconds(1), half)) else { return nil }
-            return "\(name) was stuck for \(GoDuration.format(.milliseconds(longest.milliseconds))): \(cure)"
+            return "\(name) was stuck for \(GoDuration.format(.milliseconds(longest.milliseconds))): \(advice)"
         }
     }
 

@@ -101,21 +101,21 @@ struct GossipHarness {
     /// When each observer came to see a member so, in order.
     func times(of subject: Int, _ status: Member.Status, by observers: [Int]? = nil) -> [Double] {
         seen
-            .filter { events in
-                events.subject == subject && events.status == status && events.observer != subject
-                    && (observers?.contains(events.observer) ?? true)
+            .filter { event in
+                event.subject == subject && event.status == status && event.observer != subject
+                    && (observers?.contains(event.observer) ?? true)
             }
             .map(\.after)
     }
 
     private mutating func note() {
-        for events in pool.takeMemberEvents() {
+        for event in pool.takeMemberEvents() {
             let after = Double((now - marked).nanoseconds) / 1e9
             seen.append(
                 Seen(
-                    observer: events.observer,
-                    subject: events.subject,
-                    status: events.status,
+                    observer: event.observer,
+                    subject: event.subject,
+                    status: event.status,
                     after: after
                 )
             )

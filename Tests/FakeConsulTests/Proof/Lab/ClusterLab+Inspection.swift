@@ -17,11 +17,10 @@ extension ClusterLab {
         return cluster.agentsByServerID[leader]
     }
 
-    /// The server that both itself and a majority consider the leader; nil if there is none.
+    /// The live server with the highest term that considers itself the leader; nil if there is none.
     var leader: Int? {
         let leaders = liveServers.filter { cluster.agents[$0].server?.isLeader == true }
-        guard let newest = leaders.max(by: { term(of: $0) < term(of: $1) }) else { return nil }
-        return newest
+        return leaders.max { term(of: $0) < term(of: $1) }
     }
 
     func term(of server: Int) -> Term {

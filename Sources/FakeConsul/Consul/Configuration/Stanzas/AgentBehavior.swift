@@ -56,21 +56,20 @@ extension AgentConfiguration {
         var reapInterval = Duration.seconds(30)
     }
 
-    // swift-format-ignore
     static let checkKeys: [ConfigurationKey<Self>] = [
-.duration("check_update_interval", \.checks.updateInterval),
-.int("check_output_max_size", \.checks.outputMaxSize),
-.bool("discard_check_output", \.checks.discardOutput),
-.custom("enable_script_checks", .bool, \.checks.enableScripts) {
+        .duration("check_update_interval", \.checks.updateInterval),
+        .int("check_output_max_size", \.checks.outputMaxSize),
+        .bool("discard_check_output", \.checks.discardOutput),
+        .custom("enable_script_checks", .bool, \.checks.enableScripts) {
             $0.read("enable_script_checks", into: &$1.checks.enableScripts)
             $1.checks.enableLocalScripts = $1.checks.enableScripts
         },
-.bool("enable_local_script_checks", \.checks.enableLocalScripts),
-.custom("check", .record(.check), \.nodeChecks),
-.custom("checks", .records(.check), \.nodeChecks),
-.custom("service", .record(.service), \.services),
-.custom("services", .records(.service), \.services),
-]
+        .bool("enable_local_script_checks", \.checks.enableLocalScripts),
+        .custom("check", .record(.check), \.nodeChecks),
+        .custom("checks", .records(.check), \.nodeChecks),
+        .custom("service", .record(.service), \.services),
+        .custom("services", .records(.service), \.services),
+    ]
 
     package struct Log: Sendable, Equatable {
         /// The level as configured. An unknown level is an error at startup, but only a warning on reload.

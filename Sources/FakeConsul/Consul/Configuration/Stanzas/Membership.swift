@@ -33,37 +33,36 @@ extension AgentConfiguration {
         }
     }
 
-    // swift-format-ignore
     static let identityKeys: [ConfigurationKey<Self>] = [
-.string("node_name", \.identity.nodeName),
-.custom("node_id", .string, \.identity.nodeID) {
-$1.identity.nodeID = $0.tree.string("node_id")?.lowercased() ?? ""
-},
-.map("node_meta", \.identity.nodeMeta),
-.custom("datacenter", .string, \.identity.datacenter) {
-$1.identity.datacenter = $0.tree.string("datacenter")?.lowercased() ?? ""
-},
-.custom("primary_datacenter", .string, \.identity.primaryDatacenter),
-.string("data_dir", \.identity.dataDirectory),
-.string("pid_file", \.identity.pidFile),
-.bool("disable_host_node_id", \.identity.disableHostNodeID),
-.strings("experiments", \.identity.experiments, .noGRPC),
-.custom(
-"locality",
-.record(Stanza { [.strings("region", "zone")] }),
-\.identity.locality
-) { root, settings in
+        .string("node_name", \.identity.nodeName),
+        .custom("node_id", .string, \.identity.nodeID) {
+            $1.identity.nodeID = $0.tree.string("node_id")?.lowercased() ?? ""
+        },
+        .map("node_meta", \.identity.nodeMeta),
+        .custom("datacenter", .string, \.identity.datacenter) {
+            $1.identity.datacenter = $0.tree.string("datacenter")?.lowercased() ?? ""
+        },
+        .custom("primary_datacenter", .string, \.identity.primaryDatacenter),
+        .string("data_dir", \.identity.dataDirectory),
+        .string("pid_file", \.identity.pidFile),
+        .bool("disable_host_node_id", \.identity.disableHostNodeID),
+        .strings("experiments", \.identity.experiments, .noGRPC),
+        .custom(
+            "locality",
+            .record(Stanza { [.strings("region", "zone")] }),
+            \.identity.locality
+        ) { root, settings in
             let tree = root.tree.table("locality")
             settings.identity.locality = Locality(
-region: tree.string("region") ?? "",
-zone: tree.string("zone") ?? ""
-)
+                region: tree.string("region") ?? "",
+                zone: tree.string("zone") ?? ""
+            )
         },
-.ignored("read_replica", .bool, .asInConsul, aliases: "non_voting_server"),
-.custom("segment", .string, \.identity.hasSegments),
-.custom("segments", .records(.segment), \.identity.hasSegments),
-.ignored("partition", .string, .asInConsul),
-]
+        .ignored("read_replica", .bool, .asInConsul, aliases: "non_voting_server"),
+        .custom("segment", .string, \.identity.hasSegments),
+        .custom("segments", .records(.segment), \.identity.hasSegments),
+        .ignored("partition", .string, .asInConsul),
+    ]
 
     package struct Join: Sendable, Equatable {
         package var lan: [String] = []

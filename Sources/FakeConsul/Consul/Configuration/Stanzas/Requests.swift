@@ -73,19 +73,18 @@ extension AgentConfiguration {
             var readRate = RateLimit.unlimited
             var writeRate = RateLimit.unlimited
 
-            // swift-format-ignore
             static let keys: [ConfigurationKey<Self>] = [
-.custom("mode", .string, \.mode) { stanza, requests in
+                .custom("mode", .string, \.mode) { stanza, requests in
                     guard let mode = stanza.tree.string("mode"), !mode.isEmpty else { return }
                     requests.mode = mode
                     if ["disabled", "permissive", "enforcing"].contains(mode) {
-return
-}
+                        return
+                    }
                     stanza.report.fail("limits.request_limits.mode: invalid mode: \(GoQuote.quote(mode))")
                 },
-.rate("read_rate", \.readRate),
-.rate("write_rate", \.writeRate),
-]
+                .rate("read_rate", \.readRate),
+                .rate("write_rate", \.writeRate),
+            ]
         }
 
         static let keys: [ConfigurationKey<Self>] = [

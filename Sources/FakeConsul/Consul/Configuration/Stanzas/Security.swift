@@ -198,23 +198,23 @@ package struct AgentTokens: Sendable, Equatable, ConfigurationPart {
 }
 
 extension AgentConfiguration.Audit.Sink: ConfigurationPart {
-    // swift-format-ignore
     static let keys: [ConfigurationKey<Self>] = [
-.string("path", \.path),
-.int("rotate_bytes", \.rotateBytes),
-.duration("rotate_duration", \.rotateDuration),
-.int("rotate_max_files", \.rotateMaxFiles),
-.custom("mode", .string, \.mode) { stanza, sink in
+        .string("path", \.path),
+        .int("rotate_bytes", \.rotateBytes),
+        .duration("rotate_duration", \.rotateDuration),
+        .int("rotate_max_files", \.rotateMaxFiles),
+        .custom("mode", .string, \.mode) { stanza, sink in
             guard let mode = stanza.tree.string("mode").flatMap({ Int($0, radix: 8) }),
-(0...0o777).contains(mode) else {
-return
-}
+                (0...0o777).contains(mode)
+            else {
+                return
+            }
             sink.mode = mode
         },
-.custom("type", .string, \.path),
-.custom("format", .string, \.path),
-.ignored("delivery_guarantee", .string, .unnecessary("Audit events are always written on a best-effort basis")),
-]
+        .custom("type", .string, \.path),
+        .custom("format", .string, \.path),
+        .ignored("delivery_guarantee", .string, .unnecessary("Audit events are always written on a best-effort basis")),
+    ]
 
     /// Returns nil, with a warning, if the sink is not supported.
     fileprivate init?(name: String, reading stanza: StanzaReader) {

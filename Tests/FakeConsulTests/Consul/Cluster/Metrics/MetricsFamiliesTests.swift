@@ -17,9 +17,9 @@ struct MetricsFamiliesTests {
         var all: [String: Recorded] = [:]
         let lines = SourceFile.text(at: "fixtures/facts/metrics.txt").split(separator: "\n")
         for line in lines where !line.hasPrefix("#") {
-            let message = line.split(separator: " ").map(String.init)
-            let labels = message.count > 3 ? message[3].split(separator: ",").map(String.init) : []
-            all[message[0]] = Recorded(type: message[1], agents: message[2], labels: Set(labels))
+            let fields = line.split(separator: " ").map(String.init)
+            let labels = fields.count > 3 ? fields[3].split(separator: ",").map(String.init) : []
+            all[fields[0]] = Recorded(type: fields[1], agents: fields[2], labels: Set(labels))
         }
 
         return all
