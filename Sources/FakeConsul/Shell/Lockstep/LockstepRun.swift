@@ -242,7 +242,8 @@ final class LockstepRun {
             terminating.insert(process.number)
             emit("signal", ["name": process.name, "signal": "SIGTERM"])
         case .adjustApplication(let process):
-            emit("process", ["name": process.name, "state": "\(process.state)"])
+            let hasLostPower = cluster.faults.cutsPower(of: process.agent)
+            emit("process", ["name": process.name, "state": "\(process.state)", "power_loss": hasLostPower])
             if process.state == .dead {
                 terminating.remove(process.number)
                 closeSockets { $0.sender == process.sender }

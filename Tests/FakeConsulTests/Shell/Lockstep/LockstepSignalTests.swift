@@ -35,6 +35,15 @@ struct LockstepSignalTests {
         expectEqual(try driver.read(), "")
     }
 
+    @Test(arguments: ["worker", "machine:c2"])
+    func death_tellsWhetherTheMachineHasLostPower(_ selector: String) throws {
+        try driver.inject(#"{"kind": "crash", "selector": "\#(selector)"}"#)
+
+        let isMachine = selector != "worker"
+        let event = #"{"event":"process","name":"worker","state":"dead","power_loss":\#(isMachine)}"#
+        expectEqual(try driver.next().orderedJSON, event)
+    }
+
     @Test func process_isKilled_afterTheGracePeriod() throws {
         try driver.inject(#"{"kind": "pause", "selector": "worker"}"#)
         try driver.inject(#"{"kind": "restart", "selector": "worker", "graceful": true}"#)
