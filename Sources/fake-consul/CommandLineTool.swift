@@ -79,12 +79,7 @@ enum CommandLineTool {
             )
             return 1
         case .unknown:
-            let usage = usage(of: commands)
-            if arguments == ["help"] {
-                Terminal.print(usage)
-                return 0
-            }
-            Terminal.printError(usage)
+            Terminal.printError(usage(of: commands))
             return 127
         }
     }
@@ -95,10 +90,22 @@ enum CommandLineTool {
         return 1
     }
 
+    private static let introduction = """
+        fake-consul is a Consul simulator for tests. It starts in milliseconds, and fails on demand.
+
+        Start here:
+            fake-consul agent -dev              Serves Consul's API at 127.0.0.1:8500
+            fake-consul run -- TEST_COMMAND     Gives an existing test suite its own Consul
+            fake-consul exam -- PROGRAM         Reports how a program handles Consul's failures
+            fake-consul help COMMAND            Describes a command and its options
+
+        Usage: fake-consul [--version] [--help] <command> [<args>]
+        """
+
     static func usage(of commands: [Subcommand]) -> String {
         let own = Subcommand.own.map(\.name)
         let others = commands.filter { !$0.name.contains(" ") && !own.contains($0.name) }.sorted { $0.name < $1.name }
-        return "Usage: fake-consul [--version] [--help] <command> [<args>]\n\n"
+        return introduction + "\n\n"
             + list([("Simulation commands", Subcommand.own), ("Consul's commands", others)]) + "\n"
     }
 

@@ -211,6 +211,11 @@ enum Invocation: Equatable {
 
     /// - Parameter commands: the names of all commands. A subcommand's name includes its parent's: `sim crash`.
     init(_ arguments: [String], commands: [String]) {
+        if arguments.first == "help" {
+            self.init(["-help"] + arguments.drop { $0 == "help" }, commands: commands)
+            return
+        }
+
         let considered = arguments.prefix { $0 != "--" }
         let start = considered.firstIndex { !$0.isEmpty && !$0.hasPrefix("-") }
         let leading = considered[..<(start ?? considered.endIndex)]
