@@ -7,14 +7,11 @@ in IGNORED, and rejects keys that it does not know.
 
 import itertools
 import os
-import re
 import shlex
 import shutil
 import string
 import subprocess
 import time
-
-import yaml
 
 IGNORED = {"image", "ports", "container_name", "restart"}
 KNOWN = {

@@ -168,7 +168,9 @@ def main():
                 agent.put("/v1/agent/service/register", json.dumps(service))
 
         for name, request in LOADS.items():
-            rates = medians(options.rounds, lambda each: each.rate(request, options.seconds), agents)
+            rates = medians(
+                options.rounds, lambda each: each.rate(request, options.seconds), agents
+            )
             print_row(f"{name}, requests per second", rates)
 
     print_row("Memory of an idle agent, MiB", sizes)

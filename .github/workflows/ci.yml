@@ -47,6 +47,17 @@ jobs:
           .ci/run ${OPTION:+"$OPTION"} | tee "$RUNNER_TEMP/log"
           ! grep -E '^SKIPPED: .*(micromamba|unavailable)' "$RUNNER_TEMP/log"
 
+  new-seeds:
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-24.04
+    container: swift:6.3-bookworm
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - run: FAKE_CONSUL_EFFORT=100 FAKE_CONSUL_SEED=$(date -d 00:00 +%s) .ci/run new-seeds
+
   oldest-swift:
     runs-on: ubuntu-24.04
     container: swift:6.2-bookworm

@@ -48,7 +48,18 @@ def hold(kind, folder):
     if kind in CONSUL:
         flags += ["-state", f'read -r line < "{state}.$EXAM_PORT" && echo "$line"']
     report = os.path.join(folder, kind + ".json")
-    command = [BINARY, "exam", "-report", report, *flags, "--", sys.executable, PROGRAM, kind, state]
+    command = [
+        BINARY,
+        "exam",
+        "-report",
+        report,
+        *flags,
+        "--",
+        sys.executable,
+        PROGRAM,
+        kind,
+        state,
+    ]
     return report, subprocess.Popen(
         command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True
     )

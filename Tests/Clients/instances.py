@@ -22,7 +22,6 @@ import urllib.request
 from concurrent import futures
 
 import grpc
-
 from simulated_cluster import PROCESS_TIMEOUT, Cluster, free_ports, wait_for
 
 # `large` accepts DNS responses of any size. `web` has the default settings, and gets three of the

@@ -18,7 +18,6 @@ import time
 
 import kombu
 from consul import ConsulException
-
 from simulated_cluster import Cluster
 
 

@@ -14,7 +14,6 @@ import sys
 import time
 
 import consul
-
 from simulated_cluster import Cluster
 
 

@@ -168,9 +168,9 @@ struct RecordedScenarioTests {
         "db",
     ]
 
-    @Test(arguments: Effort.seeds(1))
-    func anyRecording_becomesAScenario_thatRuns(seed: UInt64) throws {
-        let recorded = try RecordedWorld(Self.clusters[Int(seed % 4)], seed: seed)
+    @Test(arguments: clusters, Effort.seeds(1))
+    func anyRecording_becomesAScenario_thatRuns(cluster: String, seed: UInt64) throws {
+        let recorded = try RecordedWorld(cluster, seed: seed)
         var random = SeededRandom(seed: seed)
         let scales = ["web", "db", "web@dc2"].flatMap { name in (0..<5).map { Fault.scale(name, to: $0, creates: true) }
         }

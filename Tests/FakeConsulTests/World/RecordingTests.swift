@@ -15,9 +15,9 @@ struct RecordingTests {
         return replay
     }
 
-    @Test(arguments: Effort.seeds(1))
-    func randomRun_replaysToTheSameState(seed: UInt64) throws {
-        let recorded = try RecordedWorld(seed % 3 == 0 ? "" : Self.cluster, seed: seed)
+    @Test(arguments: ["", cluster], Effort.seeds(1))
+    func randomRun_replaysToTheSameState(configuration: String, seed: UInt64) throws {
+        let recorded = try RecordedWorld(configuration, seed: seed)
         recorded.runRandomActions(600, seed: seed)
         recorded.world.world.recorder?.end()
         let replay = try replay(recorded.bytes)

@@ -9,7 +9,7 @@ import Testing
 /// Clusters under crashes, freezes, partitions, message loss, compaction, leadership transfers and membership changes.
 struct RaftSimulationTests {
     /// Each block has 15 seeds.
-    static let blocks = 0..<UInt64(Effort.rounds(2))
+    static let blocks = Effort.seeds(2)
 
     @Test(arguments: Self.blocks)
     func threeServers_keepAllInvariants(block: UInt64) {
