@@ -11,6 +11,7 @@ let package = Package(
         // The code under test doesn't depend on fake-consul.
         .target(name: "ConsulExamples"),
         .target(name: "Settings"),
+        .executableTarget(name: "orders", dependencies: ["ConsulExamples"]),
         .testTarget(
             name: "ConsulExamplesTests",
             dependencies: [

@@ -15,7 +15,14 @@ public struct HTTPRequest: Sendable {
     /// The percent-encoded path and query.
     public var target: String
     /// The request's body.
-    public var body: [UInt8] = []
+    public var body: [UInt8]
+
+    /// Creates a request.
+    public init(method: String, target: String, body: [UInt8] = []) {
+        self.method = method
+        self.target = target
+        self.body = body
+    }
 }
 
 /// A response from Consul's HTTP API.

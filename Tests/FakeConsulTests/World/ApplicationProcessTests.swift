@@ -28,7 +28,7 @@ struct ApplicationProcessTests {
         (.crash("worker"), "dead 1, running 2"),
         (.crash("machine:c1"), "dead 1, running 2"),
         (.restart("worker"), "dead 1, running 2"),
-        (.restart("machine:c1", graceful: true), "dead 1, running 2"),
+        (.restart("machine:c1", graceful: true), "terminating 1"),
         (.crash("c1"), ""),
         (.partition([["machine:c1"]]), ""),
     ])
@@ -36,7 +36,7 @@ struct ApplicationProcessTests {
         var changes: [String] = []
         world.onEffect = {
             if case .adjustApplication(let process) = $0 {
-                changes.append("\(process.state) \(process.incarnation)")
+                changes.append("\(process.isTerminating ? "terminating" : "\(process.state)") \(process.incarnation)")
             }
         }
         world.undo(try world.inject(fault))

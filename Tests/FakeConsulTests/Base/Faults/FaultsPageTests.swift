@@ -48,7 +48,7 @@ struct FaultsPageTests {
     }
 
     /// Replaces the rows of the table that has this header.
-    private static func replaceRows(under header: String, with rows: [String], in page: inout String) throws {
+    static func replaceRows(under header: String, with rows: [String], in page: inout String) throws {
         var lines: [String] = page.components(separatedBy: "\n")
         let headerLine: Int = try require(lines.firstIndex(of: header))
         let start = headerLine + 2
