@@ -8,13 +8,15 @@ public struct ExamReport: Sendable {
     public struct ExamCase: Sendable {
         enum Outcome {
             /// `run` is the verdict apart from the rules. Its evidence becomes that of the test case.
-            case evaluated([RuleFinding], run: Verdict)
+            case evaluated([RuleFinding], run: Verdict?)
             case skipped(String)
             /// The faults affected none of the program's requests.
             case unaffected([RuleFinding])
             case couldNotRun(String)
             case idle
             case overloaded
+            /// The run was not evaluated, and a gap has replaced its reason.
+            case discarded(because: String)
         }
 
         /// The test case's name.
@@ -24,19 +26,27 @@ public struct ExamReport: Sendable {
         /// Passed if the faults affected the program, and it violated no rule; nil if it was skipped.
         public private(set) var verdict: Verdict?
         /// True if the test case ran to its end.
-        public private(set) var wasEvaluated = false
+        public var wasEvaluated: Bool {
+            if case .evaluated = outcome { true } else { false }
+        }
         /// The violations, the warnings, and what was not checked.
         public private(set) var findings: [RuleFinding] = []
         /// The reason why the test case does not apply to the program; nil if it does.
-        public private(set) var skipReason: String?
+        public var skipReason: String? {
+            switch outcome {
+            case .skipped(let reason): reason
+            case .unaffected: "the fault affected none of the program's requests"
+            default: nil
+            }
+        }
         /// The reason why the test case could not run, for example because the program did not start; nil if it ran.
-        public private(set) var failure: String?
-        private(set) var wasOverloaded = false
-        private(set) var wasUnaffected = false
-        private var lacksEvidence = false
+        public var failure: String? {
+            if case .couldNotRun(let reason) = outcome { reason } else { nil }
+        }
+
+        private var outcome: Outcome
+        private let startsDuringFaults: Bool
         let hasFaults: Bool
-        /// True if the program started during the faults, and never sent a request.
-        private(set) var wasIdleAfterFaults = false
         var failedExpectations: [String] = []
         var diagram = JSONValue.null
         /// The cluster's `raft_multiplier`; nil for a single agent, or if the test case did not run.
@@ -51,34 +61,49 @@ public struct ExamReport: Sendable {
             summary = testCase.summary
             hasFaults = name == ExamSearch.name || testCase.steps.contains(where: \.action.isDisruptive)
 
+            startsDuringFaults = testCase.programStartTime != nil
+            self.outcome = outcome
+            apply(outcome)
+        }
+
+        fileprivate mutating func apply(_ outcome: Outcome) {
+            self.outcome = outcome
             switch outcome {
             case .evaluated(let findings, let run):
-                evaluate(findings, run: run)
-            case .skipped(let reason):
-                skipReason = reason
+                let violated = findings.filter { $0.severity == .violation }.map(\.rule.name).unique
+                let reasons = violated + [run].compactMap { $0?.isFailure == true ? $0?.reason : nil }
+                self.findings = findings
+                verdict = reasons.isEmpty ? run : .failed(reasons.joined(separator: ", "))
+            case .skipped:
+                break
             case .unaffected(let findings):
                 self.findings = findings
-                wasUnaffected = true
-                skipReason = "the fault affected none of the program's requests"
             case .couldNotRun(let reason):
-                failure = reason
                 verdict = .inconclusive("could not run: \(reason)")
             case .idle:
-                wasIdleAfterFaults = testCase.programStartTime != nil
                 verdict = .inconclusive("the program sent no request: make it use CONSUL_HTTP_ADDR or CONSUL_DNS_ADDR")
             case .overloaded:
-                wasOverloaded = true
                 verdict = .inconclusive("the machine was overloaded: repeat the exam when it is less busy")
+            case .discarded(let reason):
+                verdict = .inconclusive(reason)
             }
         }
 
-        fileprivate mutating func evaluate(_ findings: [RuleFinding], run: Verdict?) {
-            let violated = findings.filter { $0.severity == .violation }.map(\.rule.name).unique
-            let reasons = violated + [run].compactMap { $0?.isFailure == true ? $0?.reason : nil }
-            self.findings = findings
-            wasEvaluated = true
-            lacksEvidence = run.map { !$0.isPass && !$0.isFailure } ?? false
-            verdict = reasons.isEmpty ? run : .failed(reasons.joined(separator: ", "))
+        var wasOverloaded: Bool {
+            if case .overloaded = outcome { true } else { false }
+        }
+
+        var wasUnaffected: Bool {
+            if case .unaffected = outcome { true } else { false }
+        }
+
+        /// True if the program started during the faults, and never sent a request.
+        var wasIdleAfterFaults: Bool {
+            if case .idle = outcome { startsDuringFaults } else { false }
+        }
+
+        private var lacksEvidence: Bool {
+            if case .evaluated(_, .inconclusive?) = outcome { true } else { false }
         }
 
         var violatedRules: Set<ClientRule> { Set(findings.filter { $0.severity == .violation }.map(\.rule)) }
@@ -86,10 +111,8 @@ public struct ExamReport: Sendable {
         /// Makes the test case inconclusive, and its violations warnings.
         mutating func discardVerdict(because reason: String) {
             findings = findings.map(\.asWarning)
+            guard wasEvaluated else { return apply(.discarded(because: reason)) }
             verdict = .inconclusive(reason)
-            skipReason = nil
-            failure = nil
-            wasIdleAfterFaults = false
         }
 
         /// The reason for the verdict in one line.
@@ -142,7 +165,7 @@ public struct ExamReport: Sendable {
             var testCase = testCase
             if usesConsul, testCase.wasIdleAfterFaults {
                 let message = "the program sends no request after its agent has refused the first ones"
-                testCase.evaluate([RuleFinding(.recoversSlowly, .violation, message)], run: nil)
+                testCase.apply(.evaluated([RuleFinding(.recoversSlowly, .violation, message)], run: nil))
             }
             return testCase
         }
@@ -154,7 +177,7 @@ public struct ExamReport: Sendable {
     /// The rules without a finding that some test case could not check.
     public var notChecked: [Finding] { allFindings.filter { $0.severity == .notChecked } }
 
-    private var allFindings: [Finding] {
+    var allFindings: [Finding] {
         var all: [Finding] = []
         for severity in RuleFinding.Severity.allCases {
             for rule in ClientRule.all where !all.contains(where: { $0.rule == rule }) {
@@ -216,11 +239,6 @@ public struct ExamReport: Sendable {
             "\(unaffected.joined(separator: ", ")) affected no request: give the program more work, or select other test cases"
         ]
     }
-
-    private var raftMultipliers: [Int] { testCases.compactMap(\.raftMultiplier) }
-
-    /// The clusters' `raft_multiplier` as a string; nil if every test case had a single agent.
-    private var timing: String? { raftMultipliers.isEmpty ? nil : ScenarioRun.timing(raftMultipliers) }
 
     private static func testCases(of baseline: String) throws(FakeConsulError) -> [JSONValue] {
         let found = JSONValue.reading(Array(baseline.utf8))?["test_cases"]?.elements ?? []
@@ -285,143 +303,5 @@ extension ExamReport.ExamCase {
                     $0 == .violation || $0 == finding.severity
                 }
         }
-    }
-}
-
-extension ExamReport: CustomStringConvertible {
-    private static let lineWidth = 80
-
-    /// The report for a terminal: the findings with their advice, followed by a line for each test case.
-    public var description: String {
-        var lines: [String] = []
-        func add(_ text: String, after head: String = "") {
-            let parts = wrapped(text, width: max(30, Self.lineWidth - max(2, head.count)))
-            lines += parts.enumerated().map { ($0 == 0 ? head : pad("", to: max(2, head.count))) + $1 }
-        }
-
-        var shown: [Cause] = []
-        for finding in allFindings {
-            let label =
-                finding.severity == .violation ? "FAIL" : finding.severity == .warning ? "Warning" : "Not checked"
-            add("\(label): \(finding.rule.name) (\(finding.testCases.joined(separator: ", ")))")
-            add(finding.message.prefix(1).uppercased() + finding.message.dropFirst() + ".", after: "  ")
-            if finding.severity != .notChecked {
-                add(finding.rule.reason, after: "  ")
-                add(finding.rule.advice, after: "  ")
-            }
-            if let cause = finding.cause {
-                lines +=
-                    (shown.contains(cause) ? [] : [""] + cause.lines.map { "  " + $0 }) + [
-                        "  Repeat it with: " + cause.command
-                    ]
-                shown.append(cause)
-            }
-            lines.append("")
-        }
-
-        let evaluated = testCases.filter(\.wasEvaluated)
-        let width = evaluated.map(\.name.count).max() ?? 0
-        for testCase in evaluated {
-            add(testCase.message, after: "\(pad(testCase.name, to: width))  \(testCase.verdict?.label ?? "")  ")
-        }
-
-        let others = Dictionary(grouping: testCases.filter { !$0.wasEvaluated }, by: \.message)
-        for (reason, group) in others.sorted(by: { $0.key < $1.key }) {
-            add("\(group[0].verdict?.label ?? "Skipped") \(group.map(\.name).joined(separator: ", ")): \(reason)")
-        }
-        for note in notes {
-            add("Note: \(note).")
-        }
-        if let reducedJobs {
-            add("Because of an overload, test cases were repeated, at most \(reducedJobs) at a time.")
-        }
-        if let timing {
-            add("Clusters ran with \(timing).")
-        }
-
-        lines.append("")
-        add(verdict.description)
-        return lines.joined(separator: "\n")
-    }
-
-    /// The report as JSON. A later exam can use it as its baseline; see ``regressions(since:)``.
-    public var json: String { value.compact }
-
-    /// A self-contained HTML report with a diagram of each test case.
-    public var html: String { HTMLReport.html("exam.html", json: value.compact) }
-
-    /// The report in the JUnit XML format, for CI systems.
-    public var junit: String {
-        let checks = testCases.map { testCase in
-            let details = testCase.findings.filter { $0.severity != .notChecked }
-                .map { finding in
-                    let cause = testCase.causes[finding.rule].map { $0.lines + [$0.command] } ?? []
-                    let lines = ["\(finding.rule.name): \(finding.message)", finding.rule.reason, finding.rule.advice]
-                    return (lines + cause).joined(separator: "\n")
-                }
-            return JUnit.Check(
-                testCase.name,
-                testCase.verdict,
-                details: testCase.skipReason ?? details.joined(separator: "\n\n")
-            )
-        }
-
-        return JUnit.xml(
-            "exam of \(program)",
-            raftMultipliers: raftMultipliers,
-            isOfCopy: isOfCopy,
-            allowsInconclusive: allowsInconclusive && testCases.allSatisfy { $0.failure == nil },
-            // CI systems take a suite with only skipped tests for a success.
-            testCases.allSatisfy { $0.verdict == nil } ? checks + [JUnit.Check("exam", verdict)] : checks
-        )
-    }
-
-    private var value: JSONValue {
-        let testCases = testCases.map { testCase -> JSONValue in
-            let findings = testCase.findings.map { finding -> JSONValue in
-                [
-                    "rule": .string(finding.rule.name), "severity": .string(finding.severity.rawValue),
-                    "message": .string(finding.message),
-                ]
-            }
-            return [
-                "name": .string(testCase.name),
-                "summary": .string(testCase.summary),
-                "verdict": testCase.verdict.map { JSONValue.string($0.name) } ?? .null,
-                "reason": .string(testCase.verdict?.reason ?? testCase.message),
-                "skipped": .bool(testCase.skipReason != nil),
-                "message": .string(testCase.message),
-                "failed_expectations": .array(testCase.failedExpectations.map(JSONValue.string)),
-                "findings": .array(findings),
-                "run": testCase.diagram,
-            ]
-        }
-
-        func value(of finding: Finding) -> JSONValue {
-            [
-                "rule": .string(finding.rule.name),
-                "severity": .string(finding.severity.rawValue),
-                "message": .string(finding.message),
-                "reason": .string(finding.rule.reason),
-                "advice": .string(finding.rule.advice),
-                "test_cases": .array(finding.testCases.map { .string($0) }),
-                "cause": .array(finding.cause?.lines.map(JSONValue.string) ?? []),
-                "command": finding.cause.map { JSONValue.string($0.command) } ?? .null,
-            ]
-        }
-
-        return [
-            "program": .string(program),
-            "verdict": .string(verdict.name),
-            "reason": .string(verdict.reason),
-            "seconds": .seconds(duration),
-            "reduced_jobs": reducedJobs.map { .number($0) } ?? .null,
-            "timing": timing.map(JSONValue.string) ?? .null,
-            "warning": isOfCopy ? .string(DatacenterCopy.reportWarning) : .null,
-            "findings": .array(findings.map(value)),
-            "not_checked": .array(notChecked.map(value)),
-            "notes": .array(notes.map(JSONValue.string)),
-            "test_cases": .array(testCases),
-        ]
     }
 }

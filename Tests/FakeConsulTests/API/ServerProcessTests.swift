@@ -118,8 +118,8 @@ struct ServerProcessTests {
         }
     }
 
-    #if os(Linux)
-    @Test func deadlineFromDate_expires_forAnInvariantToo() async throws {
+    @Test(.enabled(if: Platform.hasThreadTime))
+    func deadlineFromDate_expires_forAnInvariantToo() async throws {
         let error = try await simulationError { sim in
             let expiry = Date() + 600
             sim.always("the lease is valid") { Date() < expiry }
@@ -135,5 +135,5 @@ struct ServerProcessTests {
             await expectAtLeast(consul.run { _ in Date() }, before)
         }
     }
-    #endif
+
 }

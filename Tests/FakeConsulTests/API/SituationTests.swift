@@ -121,9 +121,9 @@ struct SituationTests {
             try await process.clock.sleep(for: .milliseconds(7_500))
             times += [Int(-date.timeIntervalSinceNow), Int((.now - instant).components.seconds)]
         }
-        #if os(Linux)
-        expectEqual(times, [7, 7, 7, 7])
-        #endif
+        if Platform.hasThreadTime {
+            expectEqual(times, [7, 7, 7, 7])
+        }
     }
 
     /// Setting a variable would race with other tests, so this compares where the processes keep one.

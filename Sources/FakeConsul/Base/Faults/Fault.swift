@@ -7,7 +7,7 @@
 /// its agents are running again.
 ///
 /// `crash`, `restart`, `pause` and `resume` also apply to the processes that a simulation test declares. Select these
-/// by name or with their machine. They get no SIGTERM: a graceful restart kills them, too.
+/// by name or with their machine. A graceful restart asks them to stop, and kills them 30 seconds later.
 public enum Fault: Hashable, Sendable {
     /// Kills agents: their ports close and open connections are reset. Undoing the fault starts them again with their
     /// data.

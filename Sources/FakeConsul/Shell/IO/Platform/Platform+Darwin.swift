@@ -18,6 +18,7 @@ package enum Platform {
     /// Sockets have `SO_NOSIGPIPE` instead.
     static let sendFlags: Int32 = 0
     static let hasAbstractSockets = false
+    static let hasThreadTime = false
     static let sharesPortsWithWildcard = true
     static let openFilesResource = RLIMIT_NOFILE
     /// macOS does not enforce these limits for allocations.

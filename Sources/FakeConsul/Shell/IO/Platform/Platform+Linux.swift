@@ -12,6 +12,8 @@ package enum Platform {
     static let keepAliveIdleOption = TCP_KEEPIDLE
     /// The flags for `send` that turn SIGPIPE into an error.
     static let sendFlags = Int32(MSG_NOSIGNAL)
+    /// True if `setThreadTime` has an effect.
+    static let hasThreadTime = true
     /// True if a Unix socket can have a name outside the file system.
     static let hasAbstractSockets = true
     /// True if a socket with `SO_REUSEADDR` can bind to a port on which another one listens at the wildcard address.

@@ -1,33 +1,5 @@
 // SPDX-License-Identifier: MIT
 
-/// The pace of a loop that replicates one kind of data from the primary datacenter: one round a second with a burst of
-/// five, and an exponential backoff after errors (`consul agent/consul/replication.go`, `leader.go runACLReplicator`).
-struct ReplicationLoop {
-    /// The primary datacenter's index in the last successful round.
-    private(set) var index: UInt64 = 0
-    private var failures = 0
-    private var limiter = TokenBucket(rate: .perSecond(1), burst: 5)
-    private let backoff: ClosedRange<Duration>
-
-    init(backoff: ClosedRange<Duration>) {
-        self.backoff = backoff
-    }
-
-    /// True unless the last round has failed.
-    var isHealthy: Bool { failures == 0 }
-
-    /// The index for the next round's blocking query. After an error, the round compares all data at once.
-    var minIndex: UInt64 { isHealthy ? index : 0 }
-
-    /// Records a round's index, or nil for an error. Returns the delay before the next round.
-    mutating func endRound(at index: UInt64?, now: Instant) -> Duration {
-        let delay = index == nil ? min(backoff.lowerBound * (1 << min(failures, 16)), backoff.upperBound) : .zero
-        failures = index == nil ? failures + 1 : 0
-        self.index = index.map { max(1, $0) } ?? self.index
-        return delay + limiter.reserve(at: now + delay)
-    }
-}
-
 /// The ACL records that a secondary datacenter replicates. The raw value is the plural in Consul's messages.
 enum ReplicatedACLs: String, CaseIterable {
     case policies, roles, tokens
@@ -216,68 +188,5 @@ struct ACLReplicationStatus: Sendable, JSONWritable {
     /// Formats a time to the second, as Consul does.
     private static func text(_ time: Instant?) -> String {
         time.map { Timestamp.rfc3339(nanoseconds: $0.seconds &* 1_000_000_000) } ?? Timestamp.zero
-    }
-}
-
-/// Writes the configured bootstrap entries in the primary datacenter, and replicates all entries from there to a
-/// secondary one (`consul agent/consul/config_replication.go`).
-final class ConfigReplicator: LeaderRoutine {
-    private unowned let leader: any Leader
-    private(set) var loop = ReplicationLoop(backoff: .seconds(1) ... .seconds(120))
-
-    init(of leader: any Leader) {
-        self.leader = leader
-    }
-
-    func begin() {
-        if leader.isInPrimaryDatacenter {
-            writeBootstrapEntries()
-        } else {
-            replicate()
-        }
-    }
-
-    /// Creates the configured entries that don't exist. A reload of the leader does this again.
-    func writeBootstrapEntries() {
-        guard leader.isInPrimaryDatacenter else { return }
-
-        for document in leader.configuration.configEntries.bootstrap {
-            guard let entry = try? ConfigEntry.bootstrap(document, leader.store.release),
-                leader.store.configEntries[entry.kind, entry.name] == nil
-            else {
-                continue
-            }
-            leader.propose(.configEntry(ConfigEntryCommand(.upsert, entry, isConditional: true)))
-        }
-    }
-
-    private func replicate() {
-        leader.primary.readConfigEntries(beyond: loop.minIndex) { [weak self] outcome in
-            guard let self else { return }
-            let result = try? outcome.get()
-            if let result {
-                // After a restore in the primary datacenter, the indexes no longer tell what has changed.
-                copy(result.entries, beyond: result.index < loop.minIndex ? 0 : loop.minIndex)
-            }
-            leader.runAfter(loop.endRound(at: result?.index, now: leader.now), owner: self) { $0.replicate() }
-        }
-    }
-
-    /// Copies the primary datacenter's entries, except for `exported-services`, which is local to each datacenter.
-    private func copy(_ entries: [ConfigEntry], beyond index: UInt64) {
-        let known = leader.store.configEntries
-        let remote = Set(entries.map(\.key))
-        for entry in known.all where entry.kind != .exportedServices && !remote.contains(entry.key) {
-            leader.propose(.configEntry(ConfigEntryCommand(.delete, entry)))
-        }
-
-        for entry in entries where entry.kind != .exportedServices {
-            if let own = known[entry.kind, entry.name],
-                entry.indexes.modify <= index || (own.hash == entry.hash && entry.hash != 0)
-            {
-                continue
-            }
-            leader.propose(.configEntry(ConfigEntryCommand(.upsert, entry)))
-        }
     }
 }

@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+import FakeConsulLibC
+
+/// Returns the process group that may read from our terminal; nil if we have no terminal.
+func terminalForegroundGroup() -> pid_t? {
+    let terminal = open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC)
+    guard terminal >= 0 else { return nil }
+    defer { closeDescriptor(terminal) }
+    return tcgetpgrp(terminal)
+}
+
+/// A program and its children.
+///
+/// They have their own process group, unless they share our terminal: its input and Ctrl-C reach only one group.
+final class RunningProgram: ReadinessHandler, ProgramHandle {
+    private let loop: EventLoop
+    private var onExit: ((Int32, String) -> Void)?
+    private var child: ChildProcess?
+    private var isOutputOpen = false
+    private var output: ProgramOutput
+    private(set) var hasExited = false
+    /// The environment variable that identifies the program's children in our process group; nil if it has its own.
+    private var marker: String?
+
+    var hasProcesses: Bool { !hasExited || !members.isEmpty }
+    var isFinished: Bool { !isOutputOpen && !hasProcesses }
+
+    var processID: String? { hasExited ? nil : child.map { String($0.id) } }
+
+    init(on loop: EventLoop, output: ProgramOutput, _ onExit: @escaping (Int32, String) -> Void) {
+        self.output = output
+        self.loop = loop
+        self.onExit = onExit
+    }
+
+    func start(_ command: [String], _ environment: [String], inheritsStreams: Bool) {
+        do throws(IOError) {
+            if inheritsStreams {
+                marker = terminalForegroundGroup().map { _ in
+                    "FAKE_CONSUL_PROGRAM_\(UInt64.random(in: 0...UInt64.max))=1"
+                }
+                let variables = environment + [marker].compactMap { $0 }
+                child = try ChildProcess(inForeground: command, environment: variables, hasOwnGroup: marker == nil)
+            } else {
+                let child = try ChildProcess(command, environment: environment)
+                self.child = child
+                isOutputOpen = loop.watch(child.output, self)
+            }
+
+            poll(after: .milliseconds(1))
+        } catch {
+            output.append(Array(error.message.utf8))
+            loop.later { [self] in finish(127) }
+        }
+    }
+
+    private func poll(after delay: Duration) {
+        guard !hasExited else { return }
+
+        loop.schedule(after: delay) { [self] in
+            collect()
+            poll(after: min(delay * 2, .milliseconds(50)))
+        }
+    }
+
+    func collect() {
+        guard !hasExited, let status = child?.collectStatus() else { return }
+
+        // Children may keep the output open for longer.
+        read()
+        finish(status)
+    }
+
+    private func finish(_ status: Int32) {
+        hasExited = true
+        onExit.take()?(status, output.finish())
+    }
+
+    func ready(_ readiness: Readiness) {
+        read()
+    }
+
+    private func read() {
+        for _ in 0..<16 {
+            guard isOutputOpen, let bytes = child?.read(maxBytes: 16 << 10) else { return }
+            if bytes.isEmpty {
+                return closeOutput()
+            }
+            output.append(bytes)
+        }
+
+        // A program that prints continuously must not starve the simulation.
+        loop.later { [self] in read() }
+    }
+
+    private func closeOutput() {
+        guard isOutputOpen, let child else { return }
+        isOutputOpen = false
+        loop.close(child.output)
+    }
+
+    /// The running processes of the program. Only Linux lists them.
+    private var members: [pid_t] {
+        guard let child else { return [] }
+
+        let group = marker == nil ? child.id : getpgrp()
+        guard killpg(group, 0) == 0 else { return [] }
+
+        return ((try? Files.names(in: "/proc")) ?? []).compactMap { pid_t($0) }.filter { id in
+            // A zombie has no environment.
+            guard getpgid(id) == group, let bytes = try? Files.read("/proc/\(id)/environ") else { return false }
+            return marker.map { bytes.split(separator: 0).contains(ArraySlice($0.utf8)) } ?? !bytes.isEmpty
+        }
+    }
+
+    func send(_ signal: Int32) {
+        guard let child else { return }
+
+        for id in marker == nil ? [-child.id] : Set(members + (hasExited ? [] : [child.id])).sorted() {
+            ChildProcess.send(signal, to: id)
+        }
+    }
+
+    func setFrozen(_ isFrozen: Bool) {
+        send(isFrozen ? SIGSTOP : SIGCONT)
+    }
+
+    func terminate() {
+        if let child, !hasExited {
+            ChildProcess.send(SIGTERM, to: child.id)
+        }
+    }
+
+    func kill() {
+        send(SIGKILL)
+        closeOutput()
+    }
+}
