@@ -46,7 +46,7 @@ struct FakeConsulTimeoutTests {
 
             let socket = try TestClient(port: TestClient.port(of: consul.address))
             try socket.sendRequest("\(method) \(target)")
-            while !TestClient.wait(socket.descriptor, Int32(POLLIN), 0) {
+            while !TestClient.wait(socket.descriptor, Int32(POLLIN), 1) {
                 try await yield(times: 1)
             }
 

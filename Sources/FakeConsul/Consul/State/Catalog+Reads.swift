@@ -229,7 +229,7 @@ extension StateStore {
     }
 
     /// Cached until the service, its nodes or its checks change.
-    private func health(ofService name: String) -> [InstanceHealth] {
+    func health(ofService name: String) -> [InstanceHealth] {
         let key = name.lowercased()
         if let cached = healthCache[key] {
             return cached

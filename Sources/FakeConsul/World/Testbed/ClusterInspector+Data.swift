@@ -146,9 +146,13 @@ extension ClusterInspector {
 
     /// Returns the names of a service's simulated instances whose checks all pass.
     package func passingInstances(of service: String, in datacenter: String) -> [String] {
-        let catalog = cluster.newestStore(of: datacenter)?.catalog
+        let passing = cluster.newestStore(of: datacenter)?.health(ofService: service).filter { $0.isPassing } ?? []
+        let nodes = Dictionary(grouping: passing) { $0.service.id }
         return cluster.members(of: Instances.Group(service: service, datacenter: datacenter))
-            .filter { cluster.health(of: $0, in: catalog).status == .passing }
+            .filter { instance in
+                let node = instance.externalNode ?? cluster.agents[instance.agent].identity.nodeName
+                return nodes[instance.serviceID]?.contains { $0.node.value.name.isSameName(as: node) } == true
+            }
             .map(\.name)
     }
 }
