@@ -58,6 +58,8 @@ type Config struct {
 	Clients int
 	// Instances is the number of simulated instances of each service.
 	Instances map[string]int
+	// InstanceTags holds the tags of each service's instances. For their other settings, use an instances block in HCL.
+	InstanceTags map[string][]string
 	// ConsulVersion is the Consul release to simulate, such as "1.20".
 	ConsulVersion string
 	// ACL enables ACLs with this default policy, "deny" or "allow".
@@ -99,10 +101,11 @@ type Cluster struct {
 	// Clock is the cluster's virtual clock.
 	Clock Clock
 
-	client http.Client
-	log    binary.Output
-	exited chan struct{}
-	status error // valid once exited is closed
+	controlAddr string
+	client      http.Client
+	log         binary.Output
+	exited      chan struct{}
+	status      error // valid once exited is closed
 }
 
 // Start starts a cluster on free ports, and returns when it has a leader. It calls t.Fatal if that fails.
@@ -111,9 +114,7 @@ type Cluster struct {
 // to have touched nothing. Start changes no global state, so it works in parallel tests.
 func Start(t testing.TB, config Config) *Cluster {
 	t.Helper()
-	c := &Cluster{client: http.Client{Transport: &http.Transport{}, Timeout: requestTimeout}, exited: make(chan struct{})}
-	c.Control = NewControl(t, c.send)
-	c.Clock = Clock{c.Control}
+	c := newCluster(t)
 	if err := c.start(config); err != nil {
 		t.Fatalf("fakeconsul: %v", err)
 	}
@@ -125,6 +126,30 @@ func Start(t testing.TB, config Config) *Cluster {
 		t.Helper()
 		c.finish(config)
 	})
+	return c
+}
+
+// Attach returns the cluster of a running agent that other code has started, such as Consul's package sdk/testutil.
+// That agent needs the flag -sim-ready-file with this path. Attach calls t.Fatal if it can't read the file.
+//
+// The fields Token, Env and Seed are not set. Nothing happens when the test ends, so use [Control.Gaps] to check that
+// the faults have touched a request.
+func Attach(t testing.TB, readyFile string) *Cluster {
+	t.Helper()
+	c := newCluster(t)
+	t.Cleanup(c.client.CloseIdleConnections)
+	if err := c.readReadyFile(readyFile); err != nil {
+		t.Fatalf("fakeconsul: %v. Start fake-consul with -sim-ready-file=%s first.", err, readyFile)
+	}
+	firstClient := slices.IndexFunc(c.Agents, func(a Agent) bool { return !a.Server })
+	c.Addr = c.Agents[max(firstClient, 0)].Addr
+	return c
+}
+
+func newCluster(t testing.TB) *Cluster {
+	c := &Cluster{client: http.Client{Transport: &http.Transport{}, Timeout: requestTimeout}, exited: make(chan struct{})}
+	c.Control = &Control{t: t, send: c.send}
+	c.Clock = Clock{c.Control}
 	return c
 }
 
@@ -148,6 +173,7 @@ func (c *Cluster) start(config Config) error {
 		Servers:        config.Servers,
 		Clients:        config.Clients,
 		Instances:      config.Instances,
+		InstanceTags:   config.InstanceTags,
 		ConsulVersion:  config.ConsulVersion,
 		ACL:            config.ACL,
 		HCL:            config.HCL,
@@ -170,8 +196,7 @@ func (c *Cluster) start(config Config) error {
 		return fmt.Errorf("the cluster did not start (%v): %s", c.status, c.log.Reason())
 	}
 	c.Addr, c.Token = c.getenv("CONSUL_HTTP_ADDR"), c.getenv("CONSUL_HTTP_TOKEN")
-	c.Agents, err = readAgents(readyFile)
-	return err
+	return c.readReadyFile(readyFile)
 }
 
 func pickSeed(configured uint64) (uint64, error) {
@@ -242,21 +267,27 @@ func (l listener) agent() Agent {
 	return agent
 }
 
-func readAgents(readyFile string) ([]Agent, error) {
-	text, err := os.ReadFile(readyFile)
+func (c *Cluster) readReadyFile(path string) error {
+	text, err := os.ReadFile(path)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	var ready struct{ Agents []listener }
+	var ready struct {
+		Agents      []listener
+		ControlAddr string `json:"sim_addr"`
+	}
 	if err := json.Unmarshal(text, &ready); err != nil {
-		return nil, err
+		return err
+	}
+	if len(ready.Agents) == 0 || ready.ControlAddr == "" {
+		return fmt.Errorf("%s lacks the agents or the control address", path)
 	}
 
-	var agents []Agent
+	c.controlAddr = ready.ControlAddr
 	for _, l := range ready.Agents {
-		agents = append(agents, l.agent())
+		c.Agents = append(c.Agents, l.agent())
 	}
-	return agents, nil
+	return nil
 }
 
 // finish checks the evidence of a test that has passed, and describes one that has failed.
@@ -301,7 +332,7 @@ func (c *Cluster) send(ctx context.Context, method, target string, body []byte) 
 	default:
 	}
 
-	request, err := http.NewRequestWithContext(ctx, method, "http://"+c.getenv("CONSUL_SIM_ADDR")+target, bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, method, "http://"+c.controlAddr+target, bytes.NewReader(body))
 	if err != nil {
 		return 0, nil, err
 	}

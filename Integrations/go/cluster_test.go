@@ -128,6 +128,11 @@ func TestConfig(t *testing.T) {
 	}
 }
 
+func TestACLsInHCLGetAToken(t *testing.T) {
+	c := Start(t, Config{HCL: `acl { enabled = true }`})
+	expectResponse(t, c, "GET", "/v1/acl/tokens", "", 200, "global-management")
+}
+
 func TestAgentOfLargeCluster(t *testing.T) {
 	c := Start(t, Config{Clients: 100})
 	c.Addr = c.Agent("c99").Addr
@@ -163,6 +168,7 @@ func TestFaults(t *testing.T) {
 		"fail no-leader":       Fail("no-leader"),
 		"delay":                Delay("/v1/kv/*", time.Second),
 		"reset, path /v1/kv/*": Reset("/v1/kv/*"),
+		"750ms":                {"kind": "slow_disk", "selector": "s1", "latency": 750 * time.Millisecond},
 		"disk":                 {"kind": "fill_disk", "selector": "c1"},
 	} {
 		if got := c.Inject(fault).Summary; !strings.Contains(got, summary) {

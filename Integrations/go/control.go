@@ -12,6 +12,8 @@ import (
 	"slices"
 	"sync"
 	"testing"
+
+	"fakeconsul/internal/control"
 )
 
 // Control injects faults into a cluster, and inspects it. It uses the control API, which no fault affects.
@@ -20,19 +22,14 @@ import (
 // goroutine. Other goroutines can use [Control.Do].
 type Control struct {
 	t    testing.TB
-	send SendFunc
+	send control.SendFunc
 
 	mu       sync.Mutex
 	injected []string // the IDs of the faults that must touch a request
 }
 
-// A SendFunc sends one request to the control API, and returns the response's status and body.
-type SendFunc func(ctx context.Context, method, target string, body []byte) (int, []byte, error)
-
-// NewControl returns a Control that sends its requests with send. Tests don't need it, because [Cluster] and
-// [fakeconsul/consulsim.T] already have one.
-func NewControl(t testing.TB, send SendFunc) *Control {
-	return &Control{t: t, send: send}
+func init() {
+	control.New = func(t testing.TB, send control.SendFunc) any { return &Control{t: t, send: send} }
 }
 
 // A StatusError is an error response from the control API.

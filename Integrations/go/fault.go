@@ -3,7 +3,9 @@
 package fakeconsul
 
 import (
+	"encoding/json"
 	"maps"
+	"reflect"
 	"time"
 )
 
@@ -17,11 +19,33 @@ import (
 // test.
 type Fault map[string]any
 
-// With returns a copy of the fault with one more field. A [time.Duration] is converted to the text that the API expects.
-func (f Fault) With(field string, value any) Fault {
+// MarshalJSON converts each [time.Duration] to the text that the API expects, also in nested maps and slices.
+func (f Fault) MarshalJSON() ([]byte, error) { return json.Marshal(formatDurations(map[string]any(f))) }
+
+func formatDurations(value any) any {
 	if duration, ok := value.(time.Duration); ok {
-		value = duration.String()
+		return duration.String()
 	}
+
+	switch v := reflect.ValueOf(value); {
+	case v.Kind() == reflect.Map && v.Type().Key().Kind() == reflect.String && !v.IsNil():
+		fields := map[string]any{}
+		for name, field := range v.Seq2() {
+			fields[name.String()] = formatDurations(field.Interface())
+		}
+		return fields
+	case v.Kind() == reflect.Slice && v.Type().Elem().Kind() != reflect.Uint8 && !v.IsNil():
+		elements := make([]any, v.Len())
+		for i := range elements {
+			elements[i] = formatDurations(v.Index(i).Interface())
+		}
+		return elements
+	}
+	return value
+}
+
+// With returns a copy of the fault with one more field.
+func (f Fault) With(field string, value any) Fault {
 	changed := Fault{}
 	maps.Copy(changed, f)
 	changed[field] = value
@@ -85,7 +109,7 @@ func Respond(path string, status int, body string) Fault {
 
 // Delay delays each request for a path, in which * is a wildcard.
 func Delay(path string, by time.Duration) Fault {
-	return wireRule(path, "delay", map[string]any{"fixed": by.String()})
+	return wireRule(path, "delay", map[string]any{"fixed": by})
 }
 
 // Reset resets the connection of each request for a path, in which * is a wildcard. The request is not executed.

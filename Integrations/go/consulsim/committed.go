@@ -24,6 +24,15 @@ type Instance struct {
 	Host     string // its own address, or else that of its node
 	Port     int
 	Passing  bool // true if all of its checks and those of its node pass
+	Tags     []string
+	Checks   []Check // those of its node, and then its own
+}
+
+// A Check is a health check in the catalog.
+type Check struct {
+	ID     string
+	Status string // "passing", "warning" or "critical"
+	Output string
 }
 
 type committed struct {
@@ -49,7 +58,7 @@ func (c CommittedData) Pairs(prefix string) []Pair { return c.read(object{"prefi
 
 // Instances returns the instances of a service, including those that are unhealthy.
 func (c CommittedData) Instances(service string) []Instance {
-	return c.read(object{"service": service}).Instances
+	return c.read(object{"service": service, "details": true}).Instances
 }
 
 // Sessions returns the IDs of all sessions.

@@ -108,7 +108,8 @@ func TestEvidence(t *testing.T) {
 }
 
 func TestCommitted(t *testing.T) {
-	Test(t, Config{Instances: map[string]int{"web": 2}}, func(t *T) {
+	config := Config{Instances: map[string]int{"web": 2}, InstanceTags: map[string][]string{"web": {"urlprefix-/", "v2"}}}
+	Test(t, config, func(t *T) {
 		session, err := request("PUT", agentURL+"/v1/session/create", "")
 		check(t, err)
 		id := t.Committed().Sessions()[0]
@@ -124,6 +125,9 @@ func TestCommitted(t *testing.T) {
 			web := t.Committed().Instances("web")
 			return len(web) == 2 && web[0].Passing && web[1].Passing
 		})
+		web := t.Committed().Instances("web")[0]
+		equal(t, strings.Join(web.Tags, " "), "urlprefix-/ v2")
+		equal(t, web.Checks[1].ID+" "+web.Checks[1].Status, "service:web-1 passing")
 		equal(t, len(t.Requests(fakeconsul.Match{Path: "/v1/kv/*"})), 2)
 	})
 }

@@ -38,6 +38,8 @@ type Config struct {
 	Clients int
 	// Instances is the number of simulated instances of each service.
 	Instances map[string]int
+	// InstanceTags holds the tags of each service's instances. For their other settings, use an instances block in HCL.
+	InstanceTags map[string][]string
 	// ConsulVersion is the Consul release to simulate, such as "1.20".
 	ConsulVersion string
 	// ACL enables ACLs with this default policy, "deny" or "allow".
@@ -70,6 +72,7 @@ func (c Config) flags() []string {
 		Servers:        c.Servers,
 		Clients:        c.Clients,
 		Instances:      c.Instances,
+		InstanceTags:   c.InstanceTags,
 		ConsulVersion:  c.ConsulVersion,
 		ACL:            c.ACL,
 		HCL:            c.HCL,

@@ -56,9 +56,9 @@ const (
 	RestartNever     RestartCondition = "never"
 )
 
-// Restart lets the process exit: when its function returns, with status 1 after an error, or with [os.Exit]. If the
+// RestartPolicy lets the process exit: when its function returns, with status 1 after an error, or with [os.Exit]. If the
 // condition holds, the process starts again after the delay.
-func Restart(condition RestartCondition, delay time.Duration) ProcessOption {
+func RestartPolicy(condition RestartCondition, delay time.Duration) ProcessOption {
 	return func(p *Process) { p.restart, p.restartDelay = condition, delay }
 }
 
@@ -74,7 +74,7 @@ func TokenRules(rules string) ProcessOption {
 // A graceful restart cancels ctx, sends SIGTERM to the channels of [os/signal.Notify], and allows main 30 seconds to
 // return. A killed process runs no more code, not even deferred calls.
 //
-// Without the option [Restart], the goroutines outlive a main that returns nil. An error or an exit then fails the run,
+// Without the option [RestartPolicy], the goroutines outlive a main that returns nil. An error or an exit then fails the run,
 // unless it follows SIGTERM. A panic always fails the run.
 func (t *T) Process(name string, on Agent, main func(ctx context.Context) error, options ...ProcessOption) *Process {
 	t.Helper()
@@ -311,7 +311,7 @@ func (p *incarnation) exit(status int, identity, reason string) {
 	} else if p.Name == "" {
 		p.run.fail(identity, fmt.Sprintf("%v %s", p, reason))
 	} else {
-		p.run.fail(identity, fmt.Sprintf("%v %s\nTo let it exit, pass the option consulsim.Restart.", p, reason))
+		p.run.fail(identity, fmt.Sprintf("%v %s\nTo let it exit, pass the option consulsim.RestartPolicy.", p, reason))
 	}
 	select {}
 }

@@ -73,7 +73,7 @@ func TestExitAndRestart(t *testing.T) {
 					starts.Add(1)
 					time.AfterFunc(time.Second, func() { t.Error("a goroutine has outlived its process") })
 					return c.main()
-				}, Restart(c.condition, 10*time.Second))
+				}, RestartPolicy(c.condition, 10*time.Second))
 
 				time.Sleep(25 * time.Second)
 				equal(t, starts.Load(), c.starts)
@@ -166,7 +166,7 @@ func TestProcessSignalsItself(t *testing.T) {
 					signal.Stop(signals)
 					check(t, send())
 					select {}
-				}, Restart(RestartNever, 0))
+				}, RestartPolicy(RestartNever, 0))
 
 				time.Sleep(time.Second)
 				equal(t, app.Running(), true)

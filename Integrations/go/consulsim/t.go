@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"fakeconsul"
+	"fakeconsul/internal/control"
 )
 
 const maxNoteBytes = 2000
@@ -47,7 +48,7 @@ type Agent = fakeconsul.Agent
 func newT(r *run, real *testing.T) *T {
 	t := &T{TB: real, run: r, helpers: map[string]bool{}}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
-	t.Control = fakeconsul.NewControl(t, t.send)
+	t.Control = control.New(t, t.send).(*fakeconsul.Control)
 	return t
 }
 

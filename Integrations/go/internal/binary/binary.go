@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 )
@@ -57,6 +58,7 @@ type Cluster struct {
 	DefaultServers   int
 	Servers, Clients int
 	Instances        map[string]int
+	InstanceTags     map[string][]string
 	ConsulVersion    string
 	ACL, HCL         string
 	Args             []string
@@ -77,6 +79,13 @@ func (c Cluster) Flags(prefix string) []string {
 			counts = append(counts, fmt.Sprintf("%s=%d", service, c.Instances[service]))
 		}
 		flags = append(flags, prefix+"instances="+strings.Join(counts, ","))
+	}
+	for _, service := range slices.Sorted(maps.Keys(c.InstanceTags)) {
+		var tags []string
+		for _, tag := range c.InstanceTags[service] {
+			tags = append(tags, strconv.Quote(tag))
+		}
+		flags = append(flags, fmt.Sprintf("-hcl=simulation { instances %q { tags = [%s] } }", service, strings.Join(tags, ", ")))
 	}
 	if c.ConsulVersion != "" {
 		flags = append(flags, prefix+"consul-version="+c.ConsulVersion)
