@@ -11,7 +11,8 @@
 // test itself.
 //
 // The overlay consists of edited copies of some files of your Go installation, which doesn't change. It is kept in the
-// user's cache folder.
+// user's cache folder. With a newer release of Go than this module knows, both commands print a warning, and run a
+// self-test once.
 package main
 
 import (
@@ -96,5 +97,10 @@ func generate() (overlay.Overlay, overlay.Toolchain, error) {
 	}
 
 	generated, err := overlay.Write(filepath.Join(cache, "fake-consul", "overlays"), toolchain, overlay.Edits)
+	if err == nil && !toolchain.IsTested() {
+		log.Printf("warning: this release of fake-consul has not been tested with %s. It continues if a self-test passes, "+
+			"which takes a minute or two the first time.", toolchain.GOVERSION)
+		err = generated.SelfTest(toolchain, overlay.Edits)
+	}
 	return generated, toolchain, err
 }

@@ -8,7 +8,7 @@ import "runtime"
 type Edit struct {
 	Reason string
 	// Test is a test of the package consulsim that fails without the edit. `Integrations/test-go BINARY GO_VERSION edits`
-	// checks that for all edits.
+	// checks that for all edits. Together, these tests are the self-test for a new release of Go.
 	Test    string
 	changes []change
 }
@@ -17,11 +17,22 @@ type Edit struct {
 // that stack traces stay correct.
 type change struct {
 	file, pattern, replacement string
-	everyMatch                 bool // otherwise, there must be exactly one
+	everyMatch                 bool   // otherwise, there must be exactly one
+	movedTo                    string // replaces file in the releases that lack that
 }
 
 func replace(file, pattern, replacement string) change {
 	return change{file: file, pattern: pattern, replacement: replacement}
+}
+
+func replaceAll(file, pattern, replacement string) change {
+	return change{file: file, pattern: pattern, replacement: replacement, everyMatch: true}
+}
+
+// orIn names the file to which a later release has moved the code.
+func (c change) orIn(file string) change {
+	c.movedTo = file
+	return c
 }
 
 // prepend inserts a statement at the start of the function whose declaration begins with the pattern.
@@ -53,7 +64,7 @@ var Edits = []Edit{
 		Test:   "TestSeedDecides/initialization",
 		changes: []change{
 			prepend("runtime/time.go", `time_runtimeNow`, "if simInitializing { return simStart, 0, 0 }"),
-			replace("runtime/proc.go", `\bclose\(main_init_done\)`, "$0; simInitializing = false"),
+			replace("runtime/proc.go", `\bclose\((main_init_done|mainInitDoneChan)\)`, "$0; simInitializing = false"),
 		},
 	},
 
@@ -65,7 +76,7 @@ var Edits = []Edit{
 		changes: []change{
 			replace("runtime/rand.go", `globalRand\.state\.Init\(\*seed\)`, "simSeedHashes(seed); $0"),
 			// Go 1.26 has drawn the heap's address by then, except with -race. That must not change the keys.
-			{"runtime/alg.go", `\bbootstrapRand\(\)`, "simHashKey(i)", true},
+			replace("runtime/proc.go", `(?m)^\t(alginit|maps\.AlgInit)\(\)`, "simReseedHashes(); $0"),
 			prepend("runtime/rand.go", `rand`, "if simSeed != 0 { return simRandOfInstant() }"),
 		},
 	},
@@ -115,7 +126,7 @@ var Edits = []Edit{
 		Reason: "A seed must have the same trace with -race, which otherwise shuffles the run queue.",
 		Test:   "TestGoroutinesStartInOrder",
 		changes: []change{
-			{"runtime/proc.go", `\bif randomizeScheduler\b`, "if randomizeScheduler && simSeed == 0", true},
+			replaceAll("runtime/proc.go", `\bif randomizeScheduler\b`, "if randomizeScheduler && simSeed == 0"),
 		},
 	},
 	{
@@ -209,7 +220,7 @@ var Edits = []Edit{
 		changes: []change{
 			prepend("net/sock_posix.go", `socket`, "if simIsRunning() { return simOpen(ctx, net, laddr, raddr) }"),
 			prepend("net/fd_unix.go", `\(fd \*netFD\) accept`, "if fd.sim != nil { return fd.simAccept() }"),
-			{"net/fd_posix.go", `\bfd\.pfd\.`, "fd.simIO().", true},
+			replaceAll("net/fd_posix.go", `\bfd\.pfd\.`, "fd.simIO()."),
 			replace("net/writev_unix.go", `\bfd\.pfd\.`, "fd.simIO()."),
 		},
 	},
@@ -244,8 +255,8 @@ var Edits = []Edit{
 		Reason: "Programs register an address of their interfaces, which must be that of their simulated machine.",
 		Test:   "TestInterfaces",
 		changes: []change{
-			{"net/interface.go", `\binterfaceTable\(`, "simInterfaces(", true},
-			{"net/interface.go", `\binterfaceAddrTable\(`, "simInterfaceAddrs(", true},
+			replaceAll("net/interface.go", `\binterfaceTable\(`, "simInterfaces("),
+			replaceAll("net/interface.go", `\binterfaceAddrTable\(`, "simInterfaceAddrs("),
 		},
 	},
 	{
@@ -262,7 +273,8 @@ var Edits = []Edit{
 		Reason: "HTTP/2 has a pool of its own.",
 		Test:   "TestProcessesShareNoHTTP2Connection",
 		changes: []change{
-			prepend("net/http/h2_bundle.go", `http2authorityAddr`, "defer func() { addr = simProcessKey() + addr }()"),
+			prepend("net/http/h2_bundle.go", `(http2)?authorityAddr`, "defer func() { addr = simProcessKey() + addr }()").
+				orIn("net/http/internal/http2/transport.go"),
 		},
 	},
 }

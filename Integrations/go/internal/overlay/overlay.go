@@ -46,6 +46,20 @@ func CurrentToolchain() (Toolchain, error) {
 	return toolchain, json.Unmarshal(output, &toolchain)
 }
 
+// release returns a name such as "go1.26", or "" if the version has an unknown format.
+func (t Toolchain) release() string {
+	name, _, _ := strings.Cut(t.GOVERSION, " ")
+	return version.Lang(name)
+}
+
+// IsTested reports whether the edits have been tested with this release. Otherwise, call [Overlay.SelfTest].
+func (t Toolchain) IsTested() bool { return slices.Contains(releases, t.release()) }
+
+func (t Toolchain) unsupported(reason error) error {
+	return fmt.Errorf("simulation tests don't support %s: %w\nSelect %s with GOTOOLCHAIN, as in GOTOOLCHAIN=%s.0",
+		t.GOVERSION, reason, strings.Join(releases, " or "), releases[len(releases)-1])
+}
+
 // An Overlay is a generated overlay.
 type Overlay struct {
 	// File is the value of the flag -overlay.
@@ -65,24 +79,22 @@ func (o Overlay) Command(subcommand string, args ...string) *exec.Cmd {
 // Write generates an overlay in a subfolder of cache, unless an equal one is already there. Several processes may call
 // it at once.
 func Write(cache string, toolchain Toolchain, edits []Edit) (Overlay, error) {
-	name, _, _ := strings.Cut(toolchain.GOVERSION, " ")
-	if !slices.Contains(releases, version.Lang(name)) {
-		return Overlay{}, fmt.Errorf("simulation tests don't support %s, only %s. Select one of those with GOTOOLCHAIN, "+
-			"as in GOTOOLCHAIN=%s.0", toolchain.GOVERSION, strings.Join(releases, " and "), releases[len(releases)-1])
+	if version.Compare(toolchain.release(), releases[0]) < 0 {
+		return Overlay{}, toolchain.unsupported(fmt.Errorf("they need %s or later", releases[0]))
 	}
 
 	files, err := generate(filepath.Join(toolchain.GOROOT, "src"), edits)
 	if err != nil {
-		return Overlay{}, fmt.Errorf("simulation tests don't support this build of %s: %w", toolchain.GOVERSION, err)
+		return Overlay{}, toolchain.unsupported(err)
 	}
 
 	hash := sha256.Sum256(fmt.Append(nil, toolchain, files))
-	folder := filepath.Join(cache, fmt.Sprintf("%s-%x", name, hash[:8]))
+	folder := filepath.Join(cache, fmt.Sprintf("%s-%x", toolchain.release(), hash[:8]))
 	overlay := Overlay{File: filepath.Join(folder, "overlay.json"), GOROOT: toolchain.GOROOT}
 	if path, err := filepath.Rel(toolchain.GOMODCACHE, toolchain.GOROOT); err == nil && filepath.IsLocal(path) {
 		overlay.GOROOT = filepath.Join(folder, "goroot")
 	}
-	if _, err := os.Stat(overlay.File); err == nil {
+	if exists(overlay.File) {
 		return overlay, nil
 	}
 	return overlay, overlay.store(files, toolchain)
@@ -97,6 +109,9 @@ func generate(src string, edits []Edit) (map[string]string, error) {
 
 	files := map[string]string{}
 	for _, c := range changes {
+		if c.movedTo != "" && !exists(filepath.Join(src, c.file)) {
+			c.file = c.movedTo
+		}
 		if _, ok := files[c.file]; !ok {
 			text, err := os.ReadFile(filepath.Join(src, c.file))
 			if err != nil {
@@ -116,8 +131,12 @@ func generate(src string, edits []Edit) (map[string]string, error) {
 		if err != nil || entry.IsDir() {
 			return err
 		}
+		target := strings.TrimPrefix(path, "_std/")
+		if !exists(filepath.Join(src, filepath.Dir(target))) {
+			return nil // Only other releases have this package.
+		}
 		text, err := additions.ReadFile(path)
-		files[strings.TrimPrefix(path, "_std/")] = string(text)
+		files[target] = string(text)
 		return err
 	})
 }
@@ -157,8 +176,13 @@ func (o Overlay) store(files map[string]string, toolchain Toolchain) error {
 	}
 
 	err = os.Rename(draft, folder)
-	if _, missing := os.Stat(o.File); missing == nil {
+	if exists(o.File) {
 		return nil // Another process may have been faster.
 	}
 	return err
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
 }

@@ -30,10 +30,39 @@ func expectError(t *testing.T, err error, part string) {
 	}
 }
 
-func TestUnknownReleaseIsRejectedByName(t *testing.T) {
-	for _, release := range []string{"go1.24.9", "go1.99.0", "devel go1.26-abcdef"} {
+func TestOldOrUnknownReleaseIsRejectedByName(t *testing.T) {
+	for _, release := range []string{"go1.24.9", "devel go1.26-abcdef"} {
 		_, err := Write(t.TempDir(), Toolchain{GOVERSION: release}, Edits)
 		expectError(t, err, "don't support "+release)
+	}
+}
+
+func TestNewReleaseNeedsTheSelfTest(t *testing.T) {
+	t.Setenv("FAKE_CONSUL_SEEDS", "for the user's tests")
+	future := toolchain(t)
+	future.GOVERSION = "go1.99rc1"
+	generated, err := Write(t.TempDir(), future, Edits)
+	if err != nil || future.IsTested() {
+		t.Fatalf("got the error %v, and IsTested is %v", err, future.IsTested())
+	}
+
+	missing := []Edit{{Test: "TestMissing"}}
+	expectError(t, generated.SelfTest(future, missing), "the self-test lacks TestMissing")
+	broken := Overlay{File: generated.File + ".missing", GOROOT: generated.GOROOT}
+	expectError(t, broken.SelfTest(future, Edits), "don't support go1.99rc1: the self-test failed")
+	if err := generated.SelfTest(future, Edits[:1]); err != nil {
+		t.Fatal(err)
+	}
+	if err := generated.SelfTest(future, missing); err != nil {
+		t.Fatalf("the pass was not remembered: %v", err)
+	}
+}
+
+func TestEditFollowsMovedCode(t *testing.T) {
+	moved := prepend("os/former.go", "Exit", "edited()").orIn("os/proc.go")
+	files, err := generate(filepath.Join(toolchain(t).GOROOT, "src"), []Edit{{changes: []change{moved}}})
+	if err != nil || !strings.Contains(files["os/proc.go"], "edited()") {
+		t.Fatalf("the file was not edited: %v", err)
 	}
 }
 

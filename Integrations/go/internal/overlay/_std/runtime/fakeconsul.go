@@ -76,11 +76,12 @@ func simSeedHashes(seed *[32]byte) {
 	}
 }
 
-func simHashKey(i int) uint64 {
-	if simSeed == 0 {
-		return bootstrapRand()
+func simReseedHashes() {
+	if simSeed != 0 {
+		var seed [32]byte
+		simSeedHashes(&seed)
+		globalRand.state.Init(seed)
 	}
-	return simMix(simMix(simSeed) + uint64(i))
 }
 
 // simRandOfInstant returns a number that depends only on the seed and the virtual time. Maps must not draw from a
