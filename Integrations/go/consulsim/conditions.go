@@ -49,11 +49,12 @@ func (t *T) Sometimes(name string, isTrue func() bool) {
 // Eventually waits until the condition is true, and fails the run if that takes more than the given virtual time.
 //
 // The condition is checked after every event. It may block or send requests; then it is checked every 100 ms.
+// A failure lists where the goroutines wait.
 func (t *T) Eventually(name string, within time.Duration, isTrue func() bool) {
 	r, place := t.run, t.place()
 	done := r.require(fmt.Sprintf("%q (%s) was not true yet when the test returned", name, place))
 	message := fmt.Sprintf("%q was still false after %v (%s)", name, within, place)
-	alarm := time.AfterFunc(max(within, 1), func() { r.fail(message, message) })
+	alarm := time.AfterFunc(max(within, 1), func() { r.failWithWaits(message, message) })
 	defer alarm.Stop()
 
 	for start := time.Now(); !isTrue(); start = time.Now() {
@@ -141,7 +142,7 @@ func (c *checker) check() {
 		if g.id == c.goroutineID {
 			c.run.failLocked("blocked "+c.evaluating.String(), fmt.Sprintf("the condition %v blocked (%s) at %s. Let it "+
 				"read an atomic value or t.Committed, or lock a mutex that no goroutine holds while it waits.",
-				c.evaluating, g.state, g.stack.place()))
+				c.evaluating, g.state, g.stack().place()))
 		}
 	}
 	c.run.failLocked("Goexit", fmt.Sprintf("the condition %v has ended its goroutine", c.evaluating))

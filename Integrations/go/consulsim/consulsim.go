@@ -64,6 +64,7 @@ type Config struct {
 
 	seeds      []int         // replaces Seeds in this package's tests
 	stallLimit time.Duration // replaces both limits for a stall in this package's tests
+	deadline   time.Time     // replaces that of go test in this package's tests
 }
 
 func (c Config) flags() []string {
@@ -83,7 +84,8 @@ func (c Config) flags() []string {
 func (c Config) timeLimit() time.Duration { return cmp.Or(c.TimeLimit, time.Hour) }
 
 // Test calls body once for each seed, and several more times to shrink a failure. It calls t.Fatal if a run fails, or
-// if the test is inconclusive. Runs use all cores, and the first one that fails is reported.
+// if the test is inconclusive. Runs use all cores, and the first one that fails is reported. The test also fails
+// shortly before the -timeout of go test, with the number of runs that have passed.
 //
 // Each run has a new cluster, and a new process of the test binary. That process executes TestMain and the test function
 // up to this call, in real time, without other tests or subtests. It then calls body, skips the rest of the test

@@ -270,3 +270,28 @@ func TestGarbageIsCollected(t *testing.T) {
 		}
 	})
 }
+
+func TestSetupSeesTheStart(t *testing.T) {
+	before := time.Now()
+	time.Sleep(time.Millisecond)
+	equal(t, time.Since(before) >= time.Millisecond, true)
+	Test(t, lenient, func(t *T) { equal(t, time.Since(before), 0) })
+}
+
+func TestEachRunHasItsOwnTemporaryFolder(t *testing.T) {
+	parent := t.TempDir()
+	if os.Getenv(runVariable) == "" {
+		t.Setenv("TMPDIR", parent)
+	}
+	body := func(t *T) {
+		_, err := os.MkdirTemp("", "")
+		check(t, err)
+		check(t, put("key", rand.Int()))
+	}
+
+	first, second := expect(t, lenient, body, "passed"), expect(t, lenient, body, "passed")
+	equal(t, first.traces[0], second.traces[0])
+	left, err := os.ReadDir(parent)
+	check(t, err)
+	equal(t, len(left), 0)
+}

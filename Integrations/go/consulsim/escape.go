@@ -3,12 +3,15 @@
 package consulsim
 
 import (
+	"bytes"
 	"fmt"
 	"net/netip"
 	"runtime/debug"
 	"slices"
 	"syscall"
 )
+
+const avoidTLS = "Consul's TLS is not simulated. Connect with http:// to port 8500, without CONSUL_HTTP_SSL, or " + useExam
 
 // An escape is an attempt to leave the simulation. It fails the run, even if the code handles the error.
 type escape struct {
@@ -22,12 +25,31 @@ func (e escape) failure() *failure {
 	return &failure{fmt.Sprintf("the code at %s %s. %s", place, e.action, e.cure), "escape at " + place}
 }
 
-func outsideAddress(verb string, address netip.AddrPort, stack []byte) escape {
+func outsideAddress(address netip.AddrPort, stack []byte) escape {
 	cure := "Start that server in the test, or replace it with a fake."
 	if slices.Contains([]uint16{443, 8501}, address.Port()) {
-		cure = "Consul's TLS is not simulated. Connect with http:// in this test, to port 8500."
+		cure = avoidTLS
 	}
-	return escape{address, fmt.Sprintf("%s %v, which is outside the simulation", verb, address), cure, stack}
+	return escape{address, fmt.Sprintf("connected to %v, which is outside the simulation", address), cure, stack}
+}
+
+// recordDroppedDatagram doesn't fail the run, because metrics and logs need no receiver. On the sender's own machine, the
+// port is simply closed. The caller must hold r.mu.
+func (r *run) recordDroppedDatagram(to netip.AddrPort) {
+	if sender := r.datagramStacks[to]; len(sender) > 0 && to.Addr() != localhost {
+		place := parseStack(string(sender)).place()
+		r.addCaveat(caveat{place: place, message: fmt.Sprintf(
+			"the code at %s sent a datagram to %v, which is outside the simulation, so it was dropped.", place, to)})
+		r.datagramStacks[to] = []byte{} // Once is enough.
+	}
+}
+
+// startsTLSWithAgent returns true if these first bytes of a connection are a TLS handshake with an agent's HTTP port.
+func (s *socket) startsTLSWithAgent(data []byte) bool {
+	const handshakeRecord = "\x16\x03"
+	return bytes.HasPrefix(data, []byte(handshakeRecord)) && slices.ContainsFunc(s.run.description.Agents, func(a *agentDescription) bool {
+		return s.remote.Port() == a.Port && (s.remote.Addr() == localhost || s.remote.Addr() == a.Host)
+	})
 }
 
 // An outsider holds the hooks that also apply to goroutines from before the run.
@@ -60,5 +82,5 @@ func (o outsider) RejectSocket(network string) error {
 
 // RejectSubprocess is called instead of starting a real process.
 func (o outsider) RejectSubprocess(name string) error {
-	return o.reject("started the subprocess "+name, "Use a fake, or t.Process.")
+	return o.reject("started the subprocess "+name, "Use a fake or t.Process, or "+useExam)
 }

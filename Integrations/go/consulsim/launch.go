@@ -5,6 +5,7 @@ package consulsim
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -56,8 +57,9 @@ type assignment struct {
 // An outcome is what the process of a run reports.
 type outcome struct {
 	ending
-	Skipped    bool
-	SkipReason string
+	Skipped       bool
+	SkipReason    string
+	PerProcessUse perProcessUse
 	// Error says why the test can't continue.
 	Error string
 }
@@ -69,8 +71,9 @@ func init() {
 	}
 }
 
-// launch performs a run in a new process, and returns its outcome and the end of its output.
-func launch(conn *connection, assigned assignment) (reported outcome, output string, err error) {
+// launch performs a run in a new process, and returns its outcome and the end of its output. If ctx ends first,
+// it kills the process.
+func launch(ctx context.Context, conn *connection, assigned assignment) (reported outcome, output string, err error) {
 	executable, err := os.Executable()
 	if err != nil {
 		return reported, "", err
@@ -84,6 +87,12 @@ func launch(conn *connection, assigned assignment) (reported outcome, output str
 		return reported, "", err
 	}
 	defer func() { err = errors.Join(err, collectCoverage()) }()
+	// The names of temporary files depend on the seed, so a run must not see those of another one.
+	tempDir, err := os.MkdirTemp("", "run")
+	if err != nil {
+		return reported, "", err
+	}
+	defer os.RemoveAll(tempDir)
 	reader, writer, err := os.Pipe()
 	if err != nil {
 		return reported, "", err
@@ -91,8 +100,8 @@ func launch(conn *connection, assigned assignment) (reported outcome, output str
 	defer reader.Close()
 
 	var log binary.Output
-	cmd := exec.Command(executable, runArgs(assigned.Call.Test, coverage)...)
-	cmd.Dir, cmd.Env = initialFolder, runEnv(assigned.Run)
+	cmd := exec.CommandContext(ctx, executable, runArgs(assigned.Call.Test, coverage)...)
+	cmd.Dir, cmd.Env = initialFolder, runEnv(assigned.Run, tempDir)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(input), &log, &log
 	cmd.ExtraFiles = []*os.File{conn.socket, writer}
 	cmd.WaitDelay = time.Minute // for subprocesses of TestMain that keep the output open
@@ -112,6 +121,8 @@ func launch(conn *connection, assigned assignment) (reported outcome, output str
 	output, teardown, _ := strings.Cut(log.String(), endOfOutput)
 
 	switch {
+	case ctx.Err() != nil:
+		return reported, "", ctx.Err()
 	case !hasStarted:
 		return reported, "", fmt.Errorf("a new process of the test binary did not reach this call of Test (%v). Its "+
 			"setup must work in several processes at once, or set Sequential. Its output:\n%s",
@@ -151,9 +162,10 @@ func runArgs(test, coverage string) []string {
 	return slices.Concat(os.Args[1:end], overrides, os.Args[end:])
 }
 
-func runEnv(run *runDescription) []string {
+func runEnv(run *runDescription, tempDir string) []string {
 	return append(slices.Clone(initialEnv),
 		fmt.Sprintf("%s=%d,%s", runVariable, run.Start.Unix(), run.Seed),
+		"TMPDIR="+tempDir,
 		"GOMAXPROCS=1",
 		// The collector would reorder goroutines, so the run collects while all of them wait.
 		"GOGC=off",

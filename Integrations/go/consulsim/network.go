@@ -101,9 +101,6 @@ func (n *network) isTaken(s *socket) bool {
 }
 
 func (n *network) handle(e event) {
-	if e.Event == "outside" {
-		n.recordEscape(outsideAddress("sent a datagram to", e.address(), n.datagramStacks[e.address()]))
-	}
 	s := n.sockets[e.Socket]
 	if s == nil {
 		if e.Event == "accepted" { // The listener was closed at the same instant.
@@ -130,7 +127,7 @@ func (n *network) handle(e event) {
 	case "refused":
 		s.fail(syscall.ECONNREFUSED, e.TimedOut)
 		if e.Outside {
-			n.recordEscape(outsideAddress("connected to", s.remote, s.stack))
+			n.recordEscape(outsideAddress(s.remote, s.stack))
 		}
 	case "unreachable":
 		if s.remote.IsValid() {
@@ -177,7 +174,7 @@ func (p *incarnation) InterfaceAddress() netip.Addr {
 }
 
 // privateAddress returns a second address for a machine with a loopback address, which programs skip when they look for
-// their own. That of 127.0.0.4 is 10.127.0.4.
+// their own. That of 127.64.0.4 is 10.191.0.4. Machines have such addresses only if service instances share them.
 func (n *network) privateAddress(host netip.Addr) netip.Addr {
 	if !host.Is4() || !host.IsLoopback() {
 		return host

@@ -212,14 +212,21 @@ func TestCheckReachesListener(t *testing.T) {
 
 // Frameworks register the first private address that they find, with a check on it.
 func TestInterfaces(t *testing.T) {
-	for name, listensOnAll := range map[string]bool{"all addresses": true, "its own address": false} {
+	for name, c := range map[string]struct {
+		listensOnAll bool
+		hcl          string
+	}{
+		"all addresses":                     {listensOnAll: true},
+		"its own address":                   {},
+		"a machine with a loopback address": {hcl: `simulation { instances "db" { address = "" } }`},
+	} {
 		t.Run(name, func(t *testing.T) {
-			Test(t, Config{Clients: 2}, func(t *T) {
+			Test(t, Config{Clients: 2, HCL: c.hcl}, func(t *T) {
 				var listener atomic.Value
 				for i, agent := range t.Clients() {
 					start(t, "web-"+agent.Name, i, func() {
 						host := privateAddress(t)
-						l, err := net.Listen("tcp", map[bool]string{false: host}[listensOnAll]+":8080")
+						l, err := net.Listen("tcp", map[bool]string{false: host}[c.listensOnAll]+":8080")
 						check(t, err)
 						listener.Store(l)
 						_, err = request("PUT", "http://"+host+":8500/v1/agent/service/register", fmt.Sprintf(
@@ -377,5 +384,34 @@ func TestAgentGetsNewAddress(t *testing.T) {
 		time.Sleep(time.Second)
 		_, err = request("GET", fmt.Sprintf("http://%s:8500/v1/agent/self", host.Load()), "")
 		check(t, err)
+	})
+}
+
+func TestDatagramWithoutReceiverIsDropped(t *testing.T) {
+	Test(t, lenient, func(t *T) {
+		for _, statsd := range []string{"127.0.0.1:8125", "192.0.2.1:8125"} {
+			conn, err := net.Dial("udp", statsd)
+			check(t, err)
+			_, err = conn.Write([]byte("requests:1|c"))
+			check(t, err)
+		}
+		time.Sleep(time.Second)
+	})
+}
+
+func TestMachineHasOneAddress(t *testing.T) {
+	Test(t, Config{}, func(t *T) {
+		own := privateAddress(t)
+		self, err := request("GET", agentURL+"/v1/agent/self", "")
+		check(t, err)
+		equal(t, strings.Contains(self, `"`+own+`"`), true)
+
+		addresses, err := net.LookupHost("c1")
+		check(t, err)
+		equal(t, addresses[0], own)
+
+		conn, err := net.Dial("udp", "192.0.2.1:53")
+		check(t, err)
+		equal(t, conn.LocalAddr().(*net.UDPAddr).IP.String(), own)
 	})
 }

@@ -6,22 +6,15 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"regexp"
 	"slices"
 	"strconv"
-	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
 
 // firstPID is above the limit of Linux, so no real process can be mistaken for a simulated one.
 const firstPID = 5_000_000
-
-const sharedGlobals = "The processes of a run share global variables, which also survive a restart."
-
-// secondRegistration matches the errors of global registries, such as those of flag, net/http, expvar and Prometheus.
-var secondRegistration = regexp.MustCompile(
-	`(?i)duplicate.*regist|already registered|multiple registrations|called twice|redefined|conflicts with pattern|reuse of`)
 
 // fatalSignals end a Go program that doesn't handle them.
 var fatalSignals = []syscall.Signal{
@@ -120,52 +113,9 @@ func (p *Process) follow(state string) {
 	}
 	p.latest.state = state
 	p.latest.goroutines.SetStopped(state != running)
-}
-
-// A PerProcess holds a value for each process, such as its worker, for conditions to read. It skips the leftover state
-// of frozen and dead processes. Its zero value is ready to use, inside a run.
-type PerProcess[V any] struct {
-	mu     sync.Mutex
-	owners []*incarnation
-	values []V
-}
-
-// Set stores the value of the calling process, until that dies.
-func (p *PerProcess[V]) Set(value V) {
-	owner := caller()
-	if owner == nil || owner.Name == "" {
-		panic("consulsim: PerProcess.Set must be called by a process")
+	if state == dead {
+		p.latest.unlockFiles()
 	}
-
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if i := slices.Index(p.owners, owner); i >= 0 {
-		p.values[i] = value
-	} else {
-		p.owners, p.values = append(p.owners, owner), append(p.values, value)
-	}
-}
-
-// Running returns the values of the processes that are neither frozen nor dead.
-func (p *PerProcess[V]) Running() (values []V) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for i, owner := range p.owners {
-		if owner.isRunning() {
-			values = append(values, p.values[i])
-		}
-	}
-	return values
-}
-
-// CountRunning returns the number of running processes whose value satisfies f.
-func (p *PerProcess[V]) CountRunning(f func(V) bool) (count int) {
-	for _, value := range p.Running() {
-		if f(value) {
-			count++
-		}
-	}
-	return count
 }
 
 // The states of a process in the protocol
@@ -179,11 +129,14 @@ const (
 type incarnation struct {
 	*Process
 	outsider
+	fileTable
 	goroutines goroutineGroup
 	pid        int
 	ctx        context.Context
 	cancel     context.CancelFunc
 	env        *environment // nil for the test, which has the real one
+	// hasPartialLine is true if the output so far does not end with a newline.
+	hasPartialLine atomic.Bool
 
 	// The run's mutex guards these.
 	state          string
@@ -283,18 +236,6 @@ func (p *incarnation) Kill(pid int, signal syscall.Signal) error {
 		p.exit(128+int(signal), reason, reason)
 	}
 	return nil
-}
-
-// advice explains a panic or an error that only occurs because processes share global variables. Otherwise, it is empty.
-func (p *incarnation) advice(problem any) string {
-	p.run.mu.Lock()
-	hasOthers := len(p.run.incarnations) > 2 // The test has one too.
-	p.run.mu.Unlock()
-
-	if !hasOthers || !secondRegistration.MatchString(fmt.Sprint(problem)) {
-		return ""
-	}
-	return "\n" + sharedGlobals + " Register that once, before t.Process, or create a registry in the process."
 }
 
 // exit ends the process, or fails the run if the process must not exit. It doesn't return.

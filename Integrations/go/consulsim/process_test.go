@@ -225,3 +225,39 @@ func TestTokenRules(t *testing.T) {
 		time.Sleep(5 * time.Second)
 	}, "failed", `the process app lacks 'key:write' on "b"`)
 }
+
+func TestOutputNamesItsProcess(t *testing.T) {
+	got := expect(t, lenient, func(t *T) {
+		start(t, "app", 0, func() {
+			log.SetFlags(0)
+			log.Print("one\ntwo")
+			fmt.Print("three, ")
+			fmt.Println("four")
+		})
+		time.Sleep(time.Second)
+		fmt.Println("five")
+		t.Fail()
+	}, "failed")
+	equal(t, got.output, "[app] one\n[app] two\n[app] three, four\nfive")
+}
+
+func TestPerProcessMustBeSetInSomeRun(t *testing.T) {
+	body := func(t *T) {
+		var values PerProcess[int]
+		if t.Seed() == 1 {
+			start(t, "app", 0, func() { values.Set(1); check(t, put("app", "")) })
+		}
+		t.Always("at most one", func() bool { return len(values.Running()) <= 1 })
+		check(t, put("key", ""))
+		time.Sleep(time.Second)
+	}
+	expect(t, Config{Servers: 1, Clients: 1}, body, "inconclusive", `read at process_test.go:\d+ was never set`)
+	expect(t, Config{Servers: 1, Clients: 1, Seeds: 3}, body, "passed")
+}
+
+func TestACLsInHCLGetAToken(t *testing.T) {
+	Test(t, Config{HCL: `acl { enabled = true }`}, func(t *T) {
+		_, err := request("GET", agentURL+"/v1/acl/tokens?token="+t.Token(), "")
+		check(t, err)
+	})
+}

@@ -35,6 +35,8 @@ type (
 	runtimeHooks interface {
 		NewProcess(owner any) any
 		Owner() any
+		OwnerOf(goroutineID uint64) any
+		VisitMutexWaits(visit func(waiter, holder any, stack [32]uintptr, isGlobal bool))
 		SetOutsider(outsider any)
 		NextTimer(limit int64) int64
 		DisablePreemption(duration int64)
@@ -74,6 +76,9 @@ type run struct {
 	unfinished   []string      // the calls that must return before the test does
 	hasEnded     bool          // true after the body and its cleanup
 	hasReturned  bool
+	listsWaits   bool // true if the failure needs a list of the goroutines
+	caveats      []caveat
+	reads        []perProcessRead
 	outcome      outcome
 }
 
@@ -121,14 +126,15 @@ func (r *run) drive(t *testing.T, body func(*T), feedWatchdog func()) {
 		r.changed.Broadcast()
 		r.settle()
 
+		r.checkMutexes()
 		if timers.isExceeded(r.elapsed()) {
 			message := fmt.Sprintf("a busy loop: timers fired %d times in one virtual second", maxTimersPerSecond)
-			r.fail("busy loop", message+describeWaits())
+			r.failWithWaits("busy loop", message)
 		}
 		if r.elapsed() >= r.config.timeLimit()+time.Duration(r.recoveryTime.Load()) {
 			message := fmt.Sprintf("the test did not return within %v of virtual time. If it needs more, set TimeLimit.",
 				r.config.timeLimit())
-			r.fail("time limit", message+describeWaits())
+			r.failWithWaits("time limit", message)
 		}
 		if r.isOver() {
 			break
@@ -227,6 +233,8 @@ func (r *run) deliver() {
 			r.processes[e.Name].latest.terminate()
 		case "address":
 			r.agent(e.Name).Host = e.address().Addr()
+		case "outside":
+			r.recordDroppedDatagram(e.address())
 		default:
 			r.network.handle(e)
 		}
@@ -288,6 +296,14 @@ func (r *run) fail(identity, message string) {
 	r.failLocked(identity, message)
 }
 
+// failWithWaits is like fail, and lists the goroutines once all of them wait.
+func (r *run) failWithWaits(identity, message string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.listsWaits = r.listsWaits || r.outcome.Failure == nil
+	r.failLocked(identity, message)
+}
+
 func (r *run) failLocked(identity, message string) {
 	r.outcome.Failure = cmp.Or(r.outcome.Failure, &failure{message, identity})
 }
@@ -317,12 +333,16 @@ func (r *run) finish() {
 	// A connection to the outside may have caused the other failure.
 	if len(r.escapes) > 0 {
 		r.outcome.Failure = r.escapes[0].failure()
+	} else if r.listsWaits {
+		r.outcome.Failure.Message += describeWaits()
 	}
 	if !r.outcome.Skipped {
 		if !r.hasReturned {
 			r.failLocked("Goexit", "the body has ended its goroutine without returning")
 		}
 		r.outcome.Gaps = append(r.outcome.Gaps, r.unfinished...)
+		r.outcome.PerProcessUse = summarizeReads(r.reads)
+		r.reportCaveats()
 	}
 	r.checker.summarize(&r.outcome.ending)
 }

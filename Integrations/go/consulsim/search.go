@@ -4,6 +4,7 @@ package consulsim
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -24,6 +25,8 @@ const (
 	maxJobs          = 32
 	maxOutputLines   = 40
 	progressInterval = 10 * time.Second
+	// maxDeadlineMargin is how long before the timeout of go test a search ends, so that it can report.
+	maxDeadlineMargin = 5 * time.Second
 
 	advice = "Look for state outside the process, such as files or metrics of CPU and memory, for goroutines that " +
 		"packages start in their initialization, and for maps with pointers as keys."
@@ -42,18 +45,22 @@ func (r result) isSkipped() bool { return len(r.skipReasons) == len(r.traces) }
 
 // A coordinator performs the runs that the simulator asks for. The simulator picks the seeds, and shrinks a failure.
 type coordinator struct {
+	ctx    context.Context
 	t      *testing.T
 	call   callID
 	config Config
 
-	mu         sync.Mutex
-	stallLimit time.Duration
-	changed    *sync.Cond
-	progress   int // increases whenever a waiting job may get a run
-	loggedAt   time.Time
-	finished   bool
-	result     result
-	err        error
+	mu            sync.Mutex
+	stallLimit    time.Duration
+	changed       *sync.Cond
+	progress      int // increases whenever a waiting job may get a run
+	loggedAt      time.Time
+	status        string // the simulator's latest text about the progress
+	firstFailure  string
+	perProcessUse perProcessUse
+	finished      bool
+	result        result
+	err           error
 }
 
 func search(t *testing.T, call callID, config Config) (result, error) {
@@ -74,7 +81,17 @@ func search(t *testing.T, call callID, config Config) (result, error) {
 		return result{}, err
 	}
 
-	c := &coordinator{t: t, loggedAt: time.Now(), call: call, config: config, stallLimit: cmp.Or(config.stallLimit, defaultStallLimit)}
+	ctx, cancel := searchContext(t, config)
+	defer cancel()
+	c := &coordinator{
+		ctx:           ctx,
+		t:             t,
+		call:          call,
+		config:        config,
+		stallLimit:    cmp.Or(config.stallLimit, defaultStallLimit),
+		loggedAt:      time.Now(),
+		perProcessUse: perProcessUse{},
+	}
 	c.changed = sync.NewCond(&c.mu)
 	var first proceeding
 	c.err = simulator.connections[0].call(object{
@@ -90,7 +107,9 @@ func search(t *testing.T, call callID, config Config) (result, error) {
 		"disabled_rules":      config.DisabledRules,
 		"rules_option":        "DisabledRules: []string{%s}",
 		"simulates_telemetry": config.SimulatesTelemetry,
+		"private_addresses":   true,
 	}, &first)
+	c.status = first.Progress
 	if c.err == nil {
 		var all sync.WaitGroup
 		for _, conn := range simulator.connections[1:] {
@@ -105,6 +124,33 @@ func search(t *testing.T, call callID, config Config) (result, error) {
 	}
 	for _, note := range simulator.log.Notes() {
 		t.Log(note)
+	}
+	return c.conclude()
+}
+
+// searchContext returns a context that ends shortly before go test would panic because of its -timeout.
+func searchContext(t *testing.T, config Config) (context.Context, context.CancelFunc) {
+	deadline, _ := t.Deadline()
+	if deadline = cmp.Or(config.deadline, deadline); deadline.IsZero() {
+		return context.WithCancel(t.Context())
+	}
+	return context.WithDeadline(t.Context(), deadline.Add(-min(time.Until(deadline)/5, maxDeadlineMargin)))
+}
+
+// conclude adds what only the driver knows to the simulator's result, after all jobs have ended.
+func (c *coordinator) conclude() (result, error) {
+	if errors.Is(c.err, context.DeadlineExceeded) {
+		const reason = "the search was stopped, because the -timeout of go test is about to expire"
+		if c.firstFailure != "" {
+			return c.result, fmt.Errorf("%s. Raise it to get the report of this failure: %s", reason, c.firstFailure)
+		}
+		return c.result, fmt.Errorf("%s: %s passed. Raise it, or set FAKE_CONSUL_TIME to a shorter time", reason, c.status)
+	}
+
+	if places := c.perProcessUse.neverSet(); len(places) > 0 && c.result.Verdict == "passed" {
+		c.result.Verdict = "inconclusive"
+		c.result.Message = fmt.Sprintf("INCONCLUSIVE: the PerProcess that is read at %s was never set, so its conditions "+
+			"have checked nothing. Call its Set in each process.", places[0])
 	}
 	return c.result, c.err
 }
@@ -139,7 +185,7 @@ func (c *coordinator) perform(conn *connection, run *runDescription) (next proce
 		return next, errFinished
 	}
 
-	outcome, output, err := launch(conn, assigned)
+	outcome, output, err := launch(c.ctx, conn, assigned)
 	if err != nil {
 		return next, err
 	}
@@ -148,6 +194,13 @@ func (c *coordinator) perform(conn *connection, run *runDescription) (next proce
 	err = conn.call(outcome.ending, &next)
 	c.update(func() {
 		c.result.traces = append(c.result.traces, next.Trace)
+		c.status = cmp.Or(next.Progress, c.status)
+		c.perProcessUse.add(outcome.PerProcessUse)
+		if outcome.Failure != nil {
+			c.firstFailure = cmp.Or(c.firstFailure, outcome.Failure.Message)
+		} else if next.Rule != "" {
+			c.firstFailure = cmp.Or(c.firstFailure, fmt.Sprintf("the rule %q was violated", next.Rule))
+		}
 		if next.Progress != "" && time.Since(c.loggedAt) >= progressInterval {
 			c.loggedAt = time.Now()
 			fmt.Fprintln(c.t.Output(), next.Progress)

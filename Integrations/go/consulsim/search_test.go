@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -80,4 +81,20 @@ func TestParkedWatchNeedsTimeout(t *testing.T) {
 	}
 	expect(t, config, body(330*time.Second), "passed")
 	expect(t, config, body(0), "failed", `"the new value" was still false`)
+}
+
+func TestSearchEndsBeforeTheTimeout(t *testing.T) {
+	_, err := search(t, identify(t), Config{Seeds: 20, deadline: time.Now()})
+	if err == nil || !strings.Contains(err.Error(), "about to expire: 0 of 20 runs passed") {
+		t.Fatalf("got the error %v", err)
+	}
+}
+
+func TestVariableSelectsTheSeeds(t *testing.T) {
+	t.Setenv("FAKE_CONSUL_SEEDS", "1000..1001")
+	got := expect(t, lenient, func(t *T) {
+		equal(t, t.Seed() >= 1000, true)
+		check(t, put("key", ""))
+	}, "passed")
+	equal(t, len(got.traces), 2)
 }

@@ -39,6 +39,7 @@ type socket struct {
 	privateNumber               int // of a listener at its machine's private address, or 0
 	local, remote               netip.AddrPort
 	isConnected, isClosed       bool
+	hasSent                     bool
 	readDeadline, writeDeadline time.Time
 	stack                       []byte // of the call that has opened the connection
 
@@ -190,6 +191,12 @@ func (s *socket) Send(p []byte, to netip.AddrPort) (int, error) {
 	if s.isUDP {
 		return s.sendDatagram(p, cmp.Or(to, s.remote))
 	}
+	if !s.hasSent && s.startsTLSWithAgent(p) {
+		found := escape{action: fmt.Sprintf("started a TLS handshake with the agent at %v", s.remote), cure: avoidTLS, stack: s.stack}
+		s.run.outcome.Failure = cmp.Or(s.run.outcome.Failure, found.failure())
+	}
+
+	s.hasSent = true
 	for chunk := range slices.Chunk(p, maxUnsentBytes) {
 		s.act(action{Action: "send", Data: slices.Clone(chunk)})
 		if s.run.unsentBytes += len(chunk); s.run.unsentBytes >= maxUnsentBytes {

@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 )
@@ -41,9 +42,13 @@ type frame struct {
 type stack []frame
 
 // callers returns the caller's stack, without its ancestors.
-func callers() (s stack) {
+func callers() stack {
 	var pcs [64]uintptr
-	for frames := runtime.CallersFrames(pcs[:runtime.Callers(2, pcs[:])]); ; {
+	return stackOf(pcs[:runtime.Callers(2, pcs[:])])
+}
+
+func stackOf(pcs []uintptr) (s stack) {
+	for frames := runtime.CallersFrames(pcs); ; {
 		f, more := frames.Next()
 		s = append(s, frame{f.Function, fmt.Sprintf("%s:%d", f.File, f.Line)})
 		if !more {
@@ -65,12 +70,16 @@ func parseStack(text string) (s stack) {
 
 // isUsers returns true for a frame in the module under test.
 func (f frame) isUsers() bool {
-	if strings.Contains(f.location, "_test.go:") {
+	if f.isInTestFile() {
 		return true
 	}
 	module := buildInfo().Main.Path
 	return !f.isOurs() && (strings.HasPrefix(f.function, module+".") || strings.HasPrefix(f.function, module+"/"))
 }
+
+func (f frame) isInTestFile() bool { return strings.Contains(f.location, "_test.go:") }
+
+func (f frame) isOnce() bool { return strings.HasPrefix(f.function, "sync.(*Once).") }
 
 func (f frame) isOurs() bool {
 	return strings.HasPrefix(f.function, ownPackage+".") || strings.HasPrefix(f.function, ownModule+".")
@@ -116,9 +125,12 @@ func (s stack) excerpt() string {
 type goroutine struct {
 	id, state string
 	// isBusy is true if the goroutine keeps virtual time from passing.
-	isBusy bool
-	stack  stack
+	isBusy         bool
+	own, ancestors stack
+	process        *incarnation // nil for the driver, and outside the run
 }
+
+func (g goroutine) stack() stack { return slices.Concat(g.own, g.ancestors) }
 
 // goroutines returns the goroutines of the run, or else all others. It leaves out the caller.
 func goroutines(ofRun bool) (all []goroutine) {
@@ -126,8 +138,17 @@ func goroutines(ofRun bool) (all []goroutine) {
 	for _, text := range strings.Split(string(buffer[:runtime.Stack(buffer, true)]), "\n\n")[1:] {
 		header, _, _ := strings.Cut(text, "\n")
 		if match := headerPattern.FindStringSubmatch(header); match != nil && strings.Contains(header, "synctest bubble") == ofRun {
-			state := strings.TrimSuffix(match[2], " (durable)")
-			all = append(all, goroutine{match[1], state, !strings.Contains(header, "(durable)"), parseStack(text)})
+			id, _ := strconv.ParseUint(match[1], 10, 64) // The pattern matches only digits.
+			process, _ := simRuntime.OwnerOf(id).(*incarnation)
+			own, ancestors, _ := strings.Cut(text, "\ncreated by ")
+			all = append(all, goroutine{
+				id:        match[1],
+				state:     strings.TrimSuffix(match[2], " (durable)"),
+				isBusy:    !strings.Contains(header, "(durable)"),
+				own:       parseStack(own),
+				ancestors: parseStack(ancestors),
+				process:   process,
+			})
 		}
 	}
 	return all
@@ -138,14 +159,15 @@ func goroutineID() string {
 }
 
 // describeWaits lists where the goroutines of the user's code and its libraries wait, first those that need a mutex.
+// It leaves out dead processes. The caller must hold the run's mutex.
 func describeWaits() string {
 	var mutexes, others []string
 	for _, g := range goroutines(true) {
-		if !g.stack.hasOwner() {
+		if g.process == nil || g.process.state == dead || !g.own.hasOwner() {
 			continue
 		}
 
-		line := fmt.Sprintf("\n  a goroutine waits (%s) at %s", g.state, g.stack.place())
+		line := fmt.Sprintf("\n  %v waits (%s) at %s", g.process, g.state, g.stack().place())
 		if strings.Contains(g.state, "Mutex") {
 			mutexes = append(mutexes, line)
 		} else if !slices.Contains(others, line) {
@@ -160,8 +182,8 @@ func describeWaits() string {
 func describeBusy(ofRun bool) string {
 	var lines []string
 	for _, g := range goroutines(ofRun) {
-		if g.isBusy && g.stack.hasOwner() {
-			lines = append(lines, fmt.Sprintf("\n  a goroutine (%s) is at %s", g.state, g.stack.place()))
+		if g.isBusy && g.stack().hasOwner() {
+			lines = append(lines, fmt.Sprintf("\n  a goroutine (%s) is at %s", g.state, g.stack().place()))
 		}
 	}
 	return strings.Join(lines[:min(len(lines), maxListedGoroutines)], "")

@@ -22,7 +22,10 @@ import (
 	"fakeconsul/internal/control"
 )
 
-const maxNoteBytes = 2000
+const (
+	maxNoteBytes     = 2000
+	maxFurtherErrors = 10
+)
 
 // A T is one run of a simulation test. It implements [testing.TB], so that assertion libraries work with it. A failure
 // ends only this run, which is then shrunk. Unlike with a [testing.T], every goroutine of the run may call Fatal.
@@ -37,8 +40,9 @@ type T struct {
 	cancel context.CancelFunc
 
 	// The run's mutex guards these.
-	helpers  map[string]bool
-	cleanups []func()
+	helpers       map[string]bool
+	cleanups      []func()
+	furtherErrors int
 }
 
 // An Agent is a simulated Consul agent. Its addresses change if a fault replaces its machine. A process should use
@@ -249,7 +253,11 @@ func (t *T) log(text string) {
 func (t *T) Output() io.Writer { return os.Stdout }
 
 // Fail fails the run, which ends as soon as all goroutines wait.
-func (t *T) Fail() { t.fail("the test called Fail") }
+func (t *T) Fail() {
+	if !t.Failed() {
+		t.fail("the test called Fail")
+	}
+}
 
 // FailNow is like [T.Fail], and ends the calling goroutine.
 func (t *T) FailNow() {
@@ -285,7 +293,14 @@ func (t *T) Fatalf(format string, args ...any) {
 // fail identifies the failure by its place, because a message may differ between runs that fail in the same way.
 func (t *T) fail(message string) {
 	place := t.place()
-	t.run.fail(place, place+": "+message)
+	t.run.mu.Lock()
+	defer t.run.mu.Unlock()
+
+	if first := t.run.outcome.Failure; first == nil {
+		t.run.failLocked(place, place+": "+message)
+	} else if t.furtherErrors++; t.furtherErrors <= maxFurtherErrors {
+		first.Message += "\n" + place + ": " + message
+	}
 }
 
 // SkipNow ends the run, without a failure. The test is skipped if all of its runs are.

@@ -67,6 +67,11 @@ var Edits = []Edit{
 			replace("runtime/proc.go", `\bclose\((main_init_done|mainInitDoneChan)\)`, "$0; simInitializing = false"),
 		},
 	},
+	{
+		Reason:  "The test's setup must see the date of the run's start. Its timeouts need the real monotonic clock.",
+		Test:    "TestSetupSeesTheStart",
+		changes: []change{replace("runtime/time.go", `(?m)^\treturn time_now\(\)`, "if simSeed != 0 { return simStart, 0, nanotime() }; $0")},
+	},
 
 	// Randomness
 
@@ -185,6 +190,30 @@ var Edits = []Edit{
 			prepend("syscall/env_unix.go", `Clearenv`, "if e := simEnvironment(); e != nil { e.Clearenv(); return }"),
 			prepend("syscall/env_unix.go", `Environ`, "if e := simEnvironment(); e != nil { return e.Environ() }"),
 		},
+	},
+	{
+		Reason: "A process that waits for the mutex of another one must be reported.",
+		Test:   "TestSharedMutex",
+		changes: []change{
+			prepend("sync/mutex.go", `\(m \*Mutex\) Lock`, "m.sim().Request(); defer m.sim().Acquire()"),
+			prepend("sync/mutex.go", `\(m \*Mutex\) Unlock`, "m.sim().Release()"),
+			replace("sync/mutex.go", `(TryLock\(\)) bool \{`, "$1 (ok bool) { defer m.sim().AcquireIf(&ok);"),
+			replaceAll("sync/rwmutex.go", `\*RWMutex\) R?Lock\(\) \{`, "$0 rw.sim().Request(); defer rw.sim().Acquire();"),
+			replaceAll("sync/rwmutex.go", `\*RWMutex\) R?Unlock\(\) \{`, "$0 rw.sim().Release();"),
+			replaceAll("sync/rwmutex.go", `(TryR?Lock\(\)) bool \{`, "$1 (ok bool) { defer rw.sim().AcquireIf(&ok);"),
+		},
+	},
+	{
+		Reason: "The death of a process must release its file locks.",
+		Test:   "TestFileLockLastsUntilDeath",
+		changes: []change{
+			replace("os/file_unix.go", `(?m)^(func newFile\(.*\)) \*File \{$`, "$1 (opened *File) { defer func() { simAddFile(opened) }();"),
+		},
+	},
+	{
+		Reason:  "Each line of output must name its process, whichever logger has written it.",
+		Test:    "TestOutputNamesItsProcess",
+		changes: []change{prepend("os/file.go", `\(f \*File\) Write`, "if f.simIsOutput() { return f.simWriteOutput(b) }")},
 	},
 	{
 		Reason: "Signal handlers must get the simulation's SIGTERM, and no real signals.",

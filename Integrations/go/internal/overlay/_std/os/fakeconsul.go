@@ -8,6 +8,8 @@ type simHooks interface {
 	Exit(status int)
 	Hostname() string
 	PID() int
+	AddFile(*File)
+	LabelOutput([]byte) []byte
 }
 
 func simProcess() simHooks {
@@ -20,4 +22,20 @@ func simRejectSubprocess(name string) error {
 		return owner.RejectSubprocess(name)
 	}
 	return nil
+}
+
+func simAddFile(f *File) {
+	if p := simProcess(); p != nil {
+		p.AddFile(f)
+	}
+}
+
+// simIsOutput returns true for the standard output and the standard error of a simulated process.
+func (f *File) simIsOutput() bool { return simProcess() != nil && f != nil && f.stdoutOrErr }
+
+func (f *File) simWriteOutput(b []byte) (int, error) {
+	if _, err := f.write(simProcess().LabelOutput(b)); err != nil {
+		return 0, f.wrapErr("write", err)
+	}
+	return len(b), nil
 }

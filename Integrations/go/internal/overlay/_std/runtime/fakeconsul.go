@@ -186,6 +186,89 @@ func simPanic(value any) {
 	}
 }
 
+// Mutexes
+
+// A SimMutex records which processes hold a mutex, and which wait for it. That happens in the runtime, because the race
+// detector would take the driver's own locking for synchronization between all users of all mutexes.
+type SimMutex struct{ Address unsafe.Pointer }
+
+// A simClaim lasts from a call of Lock or RLock until the matching unlock.
+type simClaim struct {
+	next    *simClaim
+	mutex   SimMutex
+	process *simProcess
+	waiter  *g          // nil once the mutex is held
+	stack   [32]uintptr // only set if the mutex had another claim
+}
+
+// These are linked lists, because the race detector observes append.
+var simClaims, simFreeClaims *simClaim
+
+// Request records that the caller may have to wait.
+func (m SimMutex) Request() {
+	gp := getg()
+	if gp.bubble == nil || gp.simProcess == nil {
+		return
+	}
+
+	claim := simFreeClaims
+	if claim == nil {
+		claim = new(simClaim)
+	} else {
+		simFreeClaims = claim.next
+	}
+	*claim = simClaim{mutex: m, process: gp.simProcess, waiter: gp}
+	if m.find(func(*simClaim) bool { return true }) != nil {
+		callers(1, claim.stack[:])
+	}
+	claim.next, simClaims = simClaims, claim
+}
+
+// Acquire records that the caller's request has succeeded.
+func (m SimMutex) Acquire() {
+	if link := m.find(func(c *simClaim) bool { return c.waiter == getg() }); link != nil {
+		(*link).waiter = nil
+	}
+}
+
+// AcquireIf records the result of TryLock.
+func (m SimMutex) AcquireIf(ok *bool) {
+	if *ok {
+		m.Request()
+		m.Acquire()
+	}
+}
+
+// Release removes a claim of the caller's process, or else of any holder, because every goroutine may unlock a mutex.
+func (m SimMutex) Release() {
+	link := m.find(func(c *simClaim) bool { return c.waiter == nil && c.process == getg().simProcess })
+	if link == nil {
+		link = m.find(func(c *simClaim) bool { return c.waiter == nil })
+	}
+	if link != nil {
+		claim := *link
+		*link = claim.next
+		claim.next, simFreeClaims = simFreeClaims, claim
+	}
+}
+
+// find returns the link to the mutex's newest matching claim, or nil.
+func (m SimMutex) find(matches func(*simClaim) bool) **simClaim {
+	for link := &simClaims; *link != nil; link = &(*link).next {
+		if (*link).mutex == m && matches(*link) {
+			return link
+		}
+	}
+	return nil
+}
+
+func (m SimMutex) isGlobal() bool {
+	address, module := uintptr(m.Address), &firstmoduledata
+	within := func(start, end uintptr) bool { return start <= address && address < end }
+	return within(module.data, module.edata) || within(module.noptrdata, module.enoptrdata) ||
+		within(module.bss, module.ebss) || within(module.noptrbss, module.enoptrbss)
+}
+
 // The driver
 
 // FakeConsul returns the driver's interface to the runtime. It is a method of an arbitrary type, so that the driver can
@@ -199,6 +282,28 @@ func (*simDriver) NewProcess(owner any) any { return &simProcess{owner: owner} }
 func (*simDriver) Owner() any { return SimOwner() }
 
 func (*simDriver) SetOutsider(outsider any) { simOutsider = outsider }
+
+// OwnerOf returns the driver's object for a goroutine of the run, or nil.
+func (*simDriver) OwnerOf(id uint64) (owner any) {
+	forEachG(func(gp *g) {
+		if gp.goid == id && gp.bubble != nil && gp.simProcess != nil {
+			owner = gp.simProcess.owner
+		}
+	})
+	return owner
+}
+
+// VisitMutexWaits calls visit for each goroutine of a running process that waits for the mutex of another process.
+func (*simDriver) VisitMutexWaits(visit func(waiter, holder any, stack [32]uintptr, isGlobal bool)) {
+	for claim := simClaims; claim != nil; claim = claim.next {
+		if claim.waiter == nil || claim.process.stopped {
+			continue
+		}
+		if link := claim.mutex.find(func(c *simClaim) bool { return c.waiter == nil && c.process != claim.process }); link != nil {
+			visit(claim.process.owner, (*link).process.owner, claim.stack, claim.mutex.isGlobal())
+		}
+	}
+}
 
 // NextTimer returns the nanoseconds until the bubble's next timer, but at most limit. It can be too early.
 func (*simDriver) NextTimer(limit int64) int64 {
