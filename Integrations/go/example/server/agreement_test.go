@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"path/filepath"
 	"regexp"
 	"testing"
 	"time"
@@ -89,7 +88,10 @@ func TestVirtualTimeAgreesWithRealSockets(t *testing.T) {
 			t.Parallel()
 
 			// The run is a subprocess, so it returns its observations in a file. Its parent's PID is in the name.
-			file := func(pid int) string { return filepath.Join(os.TempDir(), fmt.Sprint("fake-consul ", pid, " ", name)) }
+			// The file is next to the test binary, because the run has its own temporary folder.
+			executable, err := os.Executable()
+			require.NoError(t, err)
+			file := func(pid int) string { return fmt.Sprint(executable, " ", pid, " ", name) }
 			consulsim.Test(t, consulsim.Config{AllowInconclusive: true}, func(t *consulsim.T) {
 				watch, write := observe(t, t.Control, t.Clients()[0].Addr, fault)
 				text, err := json.Marshal([]observation{watch, write})
