@@ -207,6 +207,14 @@ func (t *T) Cleanup(f func()) {
 	t.cleanups = append(t.cleanups, f)
 }
 
+// Setenv sets a variable in the environment of the calling process, or of the test. Unlike that of a [testing.T], it
+// also works in a parallel test, and in several goroutines.
+func (t *T) Setenv(name, value string) {
+	if err := os.Setenv(name, value); err != nil {
+		t.Fatalf("Setenv: %v", err)
+	}
+}
+
 // Helper marks the calling function as a helper, so that failures name the line of its caller.
 func (t *T) Helper() {
 	var pc [1]uintptr
