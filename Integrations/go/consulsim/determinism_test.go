@@ -39,7 +39,7 @@ func numbers(n int) map[string]int {
 // Each source must give one value for one seed, and another value for another seed.
 func TestSeedDecides(t *testing.T) {
 	for name, source := range map[string]func() any{
-		"initialization": func() any { return fmt.Sprint(initializedAt.UnixNano(), initialNumber) },
+		"initialization": func() any { return fmt.Sprint(initializedAt, initialNumber) },
 		"rand":           func() any { return fmt.Sprint(oldrand.Int(), rand.Int()) },
 		"crypto":         func() any { return cryptorand.Text() },
 		"map": func() any {
