@@ -38,6 +38,8 @@ type Config struct {
 	Clients int
 	// Instances is the number of simulated instances of each service.
 	Instances map[string]int
+	// InstanceTags holds the tags of each service's instances. For their other settings, use an instances block in HCL.
+	InstanceTags map[string][]string
 	// ConsulVersion is the Consul release to simulate, such as "1.20".
 	ConsulVersion string
 	// ACL enables ACLs with this default policy, "deny" or "allow".
@@ -62,6 +64,7 @@ type Config struct {
 
 	seeds      []int         // replaces Seeds in this package's tests
 	stallLimit time.Duration // replaces both limits for a stall in this package's tests
+	deadline   time.Time     // replaces that of go test in this package's tests
 }
 
 func (c Config) flags() []string {
@@ -70,6 +73,7 @@ func (c Config) flags() []string {
 		Servers:        c.Servers,
 		Clients:        c.Clients,
 		Instances:      c.Instances,
+		InstanceTags:   c.InstanceTags,
 		ConsulVersion:  c.ConsulVersion,
 		ACL:            c.ACL,
 		HCL:            c.HCL,
@@ -80,7 +84,8 @@ func (c Config) flags() []string {
 func (c Config) timeLimit() time.Duration { return cmp.Or(c.TimeLimit, time.Hour) }
 
 // Test calls body once for each seed, and several more times to shrink a failure. It calls t.Fatal if a run fails, or
-// if the test is inconclusive. Runs use all cores, and the first one that fails is reported.
+// if the test is inconclusive. Runs use all cores, and the first one that fails is reported. The test also fails
+// shortly before the -timeout of go test, with the number of runs that have passed.
 //
 // Each run has a new cluster, and a new process of the test binary. That process executes TestMain and the test function
 // up to this call, in real time, without other tests or subtests. It then calls body, skips the rest of the test

@@ -39,7 +39,7 @@ func numbers(n int) map[string]int {
 // Each source must give one value for one seed, and another value for another seed.
 func TestSeedDecides(t *testing.T) {
 	for name, source := range map[string]func() any{
-		"initialization": func() any { return fmt.Sprint(initializedAt.UnixNano(), initialNumber) },
+		"initialization": func() any { return fmt.Sprint(initializedAt, initialNumber) },
 		"rand":           func() any { return fmt.Sprint(oldrand.Int(), rand.Int()) },
 		"crypto":         func() any { return cryptorand.Text() },
 		"map": func() any {
@@ -269,4 +269,29 @@ func TestGarbageIsCollected(t *testing.T) {
 			t.Fatalf("the heap has %d bytes", stats.HeapAlloc)
 		}
 	})
+}
+
+func TestSetupSeesTheStart(t *testing.T) {
+	before := time.Now()
+	time.Sleep(time.Millisecond)
+	equal(t, time.Since(before) >= time.Millisecond, true)
+	Test(t, lenient, func(t *T) { equal(t, time.Since(before), 0) })
+}
+
+func TestEachRunHasItsOwnTemporaryFolder(t *testing.T) {
+	parent := t.TempDir()
+	if os.Getenv(runVariable) == "" {
+		t.Setenv("TMPDIR", parent)
+	}
+	body := func(t *T) {
+		_, err := os.MkdirTemp("", "")
+		check(t, err)
+		check(t, put("key", rand.Int()))
+	}
+
+	first, second := expect(t, lenient, body, "passed"), expect(t, lenient, body, "passed")
+	equal(t, first.traces[0], second.traces[0])
+	left, err := os.ReadDir(parent)
+	check(t, err)
+	equal(t, len(left), 0)
 }

@@ -19,9 +19,13 @@ import (
 	"time"
 
 	"fakeconsul"
+	"fakeconsul/internal/control"
 )
 
-const maxNoteBytes = 2000
+const (
+	maxNoteBytes     = 2000
+	maxFurtherErrors = 10
+)
 
 // A T is one run of a simulation test. It implements [testing.TB], so that assertion libraries work with it. A failure
 // ends only this run, which is then shrunk. Unlike with a [testing.T], every goroutine of the run may call Fatal.
@@ -36,8 +40,9 @@ type T struct {
 	cancel context.CancelFunc
 
 	// The run's mutex guards these.
-	helpers  map[string]bool
-	cleanups []func()
+	helpers       map[string]bool
+	cleanups      []func()
+	furtherErrors int
 }
 
 // An Agent is a simulated Consul agent. Its addresses change if a fault replaces its machine. A process should use
@@ -47,7 +52,7 @@ type Agent = fakeconsul.Agent
 func newT(r *run, real *testing.T) *T {
 	t := &T{TB: real, run: r, helpers: map[string]bool{}}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
-	t.Control = fakeconsul.NewControl(t, t.send)
+	t.Control = control.New(t, t.send).(*fakeconsul.Control)
 	return t
 }
 
@@ -202,6 +207,14 @@ func (t *T) Cleanup(f func()) {
 	t.cleanups = append(t.cleanups, f)
 }
 
+// Setenv sets a variable in the environment of the calling process, or of the test. Unlike that of a [testing.T], it
+// also works in a parallel test, and in several goroutines.
+func (t *T) Setenv(name, value string) {
+	if err := os.Setenv(name, value); err != nil {
+		t.Fatalf("Setenv: %v", err)
+	}
+}
+
 // Helper marks the calling function as a helper, so that failures name the line of its caller.
 func (t *T) Helper() {
 	var pc [1]uintptr
@@ -248,7 +261,11 @@ func (t *T) log(text string) {
 func (t *T) Output() io.Writer { return os.Stdout }
 
 // Fail fails the run, which ends as soon as all goroutines wait.
-func (t *T) Fail() { t.fail("the test called Fail") }
+func (t *T) Fail() {
+	if !t.Failed() {
+		t.fail("the test called Fail")
+	}
+}
 
 // FailNow is like [T.Fail], and ends the calling goroutine.
 func (t *T) FailNow() {
@@ -284,7 +301,14 @@ func (t *T) Fatalf(format string, args ...any) {
 // fail identifies the failure by its place, because a message may differ between runs that fail in the same way.
 func (t *T) fail(message string) {
 	place := t.place()
-	t.run.fail(place, place+": "+message)
+	t.run.mu.Lock()
+	defer t.run.mu.Unlock()
+
+	if first := t.run.outcome.Failure; first == nil {
+		t.run.failLocked(place, place+": "+message)
+	} else if t.furtherErrors++; t.furtherErrors <= maxFurtherErrors {
+		first.Message += "\n" + place + ": " + message
+	}
 }
 
 // SkipNow ends the run, without a failure. The test is skipped if all of its runs are.

@@ -8,7 +8,7 @@ import "runtime"
 type Edit struct {
 	Reason string
 	// Test is a test of the package consulsim that fails without the edit. `Integrations/test-go BINARY GO_VERSION edits`
-	// checks that for all edits.
+	// checks that for all edits. Together, these tests are the self-test for a new release of Go.
 	Test    string
 	changes []change
 }
@@ -17,11 +17,22 @@ type Edit struct {
 // that stack traces stay correct.
 type change struct {
 	file, pattern, replacement string
-	everyMatch                 bool // otherwise, there must be exactly one
+	everyMatch                 bool   // otherwise, there must be exactly one
+	movedTo                    string // replaces file in the releases that lack that
 }
 
 func replace(file, pattern, replacement string) change {
 	return change{file: file, pattern: pattern, replacement: replacement}
+}
+
+func replaceAll(file, pattern, replacement string) change {
+	return change{file: file, pattern: pattern, replacement: replacement, everyMatch: true}
+}
+
+// orIn names the file to which a later release has moved the code.
+func (c change) orIn(file string) change {
+	c.movedTo = file
+	return c
 }
 
 // prepend inserts a statement at the start of the function whose declaration begins with the pattern.
@@ -53,8 +64,13 @@ var Edits = []Edit{
 		Test:   "TestSeedDecides/initialization",
 		changes: []change{
 			prepend("runtime/time.go", `time_runtimeNow`, "if simInitializing { return simStart, 0, 0 }"),
-			replace("runtime/proc.go", `\bclose\(main_init_done\)`, "$0; simInitializing = false"),
+			replace("runtime/proc.go", `\bclose\((main_init_done|mainInitDoneChan)\)`, "$0; simInitializing = false"),
 		},
+	},
+	{
+		Reason:  "The test's setup must see the date of the run's start. Its timeouts need the real monotonic clock.",
+		Test:    "TestSetupSeesTheStart",
+		changes: []change{replace("runtime/time.go", `(?m)^\treturn time_now\(\)`, "if simSeed != 0 { return simStart, 0, nanotime() }; $0")},
 	},
 
 	// Randomness
@@ -65,7 +81,7 @@ var Edits = []Edit{
 		changes: []change{
 			replace("runtime/rand.go", `globalRand\.state\.Init\(\*seed\)`, "simSeedHashes(seed); $0"),
 			// Go 1.26 has drawn the heap's address by then, except with -race. That must not change the keys.
-			{"runtime/alg.go", `\bbootstrapRand\(\)`, "simHashKey(i)", true},
+			replace("runtime/proc.go", `(?m)^\t(alginit|maps\.AlgInit)\(\)`, "simReseedHashes(); $0"),
 			prepend("runtime/rand.go", `rand`, "if simSeed != 0 { return simRandOfInstant() }"),
 		},
 	},
@@ -115,7 +131,7 @@ var Edits = []Edit{
 		Reason: "A seed must have the same trace with -race, which otherwise shuffles the run queue.",
 		Test:   "TestGoroutinesStartInOrder",
 		changes: []change{
-			{"runtime/proc.go", `\bif randomizeScheduler\b`, "if randomizeScheduler && simSeed == 0", true},
+			replaceAll("runtime/proc.go", `\bif randomizeScheduler\b`, "if randomizeScheduler && simSeed == 0"),
 		},
 	},
 	{
@@ -176,6 +192,30 @@ var Edits = []Edit{
 		},
 	},
 	{
+		Reason: "A process that waits for the mutex of another one must be reported.",
+		Test:   "TestSharedMutex",
+		changes: []change{
+			prepend("sync/mutex.go", `\(m \*Mutex\) Lock`, "m.sim().Request(); defer m.sim().Acquire()"),
+			prepend("sync/mutex.go", `\(m \*Mutex\) Unlock`, "m.sim().Release()"),
+			replace("sync/mutex.go", `(TryLock\(\)) bool \{`, "$1 (ok bool) { defer m.sim().AcquireIf(&ok);"),
+			replaceAll("sync/rwmutex.go", `\*RWMutex\) R?Lock\(\) \{`, "$0 rw.sim().Request(); defer rw.sim().Acquire();"),
+			replaceAll("sync/rwmutex.go", `\*RWMutex\) R?Unlock\(\) \{`, "$0 rw.sim().Release();"),
+			replaceAll("sync/rwmutex.go", `(TryR?Lock\(\)) bool \{`, "$1 (ok bool) { defer rw.sim().AcquireIf(&ok);"),
+		},
+	},
+	{
+		Reason: "The death of a process must release its file locks.",
+		Test:   "TestFileLockLastsUntilDeath",
+		changes: []change{
+			replace("os/file_unix.go", `(?m)^(func newFile\(.*\)) \*File \{$`, "$1 (opened *File) { defer func() { simAddFile(opened) }();"),
+		},
+	},
+	{
+		Reason:  "Each line of output must name its process, whichever logger has written it.",
+		Test:    "TestOutputNamesItsProcess",
+		changes: []change{prepend("os/file.go", `\(f \*File\) Write`, "if f.simIsOutput() { return f.simWriteOutput(b) }")},
+	},
+	{
 		Reason: "Signal handlers must get the simulation's SIGTERM, and no real signals.",
 		Test:   "TestSignalHandler",
 		changes: []change{
@@ -209,7 +249,7 @@ var Edits = []Edit{
 		changes: []change{
 			prepend("net/sock_posix.go", `socket`, "if simIsRunning() { return simOpen(ctx, net, laddr, raddr) }"),
 			prepend("net/fd_unix.go", `\(fd \*netFD\) accept`, "if fd.sim != nil { return fd.simAccept() }"),
-			{"net/fd_posix.go", `\bfd\.pfd\.`, "fd.simIO().", true},
+			replaceAll("net/fd_posix.go", `\bfd\.pfd\.`, "fd.simIO()."),
 			replace("net/writev_unix.go", `\bfd\.pfd\.`, "fd.simIO()."),
 		},
 	},
@@ -244,8 +284,8 @@ var Edits = []Edit{
 		Reason: "Programs register an address of their interfaces, which must be that of their simulated machine.",
 		Test:   "TestInterfaces",
 		changes: []change{
-			{"net/interface.go", `\binterfaceTable\(`, "simInterfaces(", true},
-			{"net/interface.go", `\binterfaceAddrTable\(`, "simInterfaceAddrs(", true},
+			replaceAll("net/interface.go", `\binterfaceTable\(`, "simInterfaces("),
+			replaceAll("net/interface.go", `\binterfaceAddrTable\(`, "simInterfaceAddrs("),
 		},
 	},
 	{
@@ -262,7 +302,8 @@ var Edits = []Edit{
 		Reason: "HTTP/2 has a pool of its own.",
 		Test:   "TestProcessesShareNoHTTP2Connection",
 		changes: []change{
-			prepend("net/http/h2_bundle.go", `http2authorityAddr`, "defer func() { addr = simProcessKey() + addr }()"),
+			prepend("net/http/h2_bundle.go", `(http2)?authorityAddr`, "defer func() { addr = simProcessKey() + addr }()").
+				orIn("net/http/internal/http2/transport.go"),
 		},
 	},
 }
