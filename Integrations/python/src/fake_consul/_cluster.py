@@ -303,7 +303,7 @@ class FakeConsul(Cluster):
     def wait_until(self, condition: Callable[[], object], timeout: float = 30) -> None:
         """Waits until the condition is true. Raises `TimeoutError` after `timeout` real seconds.
 
-        The condition returns a Boolean, or has assertions and returns nothing. On a running asyncio
+        The condition returns a Boolean. A failed assertion counts as false. On a running asyncio
         loop, this raises `FakeConsulError`: use `wait_until_async`.
         """
         require_no_loop("wait_until")

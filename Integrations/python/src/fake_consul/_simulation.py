@@ -8,7 +8,7 @@ import inspect
 import math
 import os
 from collections.abc import Awaitable, Iterable, Mapping
-from contextlib import closing, suppress
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from typing import Any, Callable, Literal, TypeVar
@@ -16,12 +16,12 @@ from typing import Any, Callable, Literal, TypeVar
 from ._cluster import Agent, Cluster
 from ._conditions import Condition
 from ._control import Json
+from ._eventually import Eventually
 from ._http import Response
 from ._values import duration_text, kind_list
-from ._virtual.current import current_process
 from ._virtual.failures import CallSite, Failure
 from ._virtual.incarnation import Incarnation
-from ._virtual.loop import Loop
+from ._virtual.loop import Loop, run_on_new_loop
 from ._virtual.processes import run_main
 from ._virtual.run import Run
 from ._virtual.scheduler import SECOND
@@ -33,7 +33,6 @@ __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
 T = TypeVar("T")
 
-_POLL_INTERVAL = 0.1
 # The virtual seconds for which `kv` and `register` wait for a working cluster.
 _HELPER_TIMEOUT = 180
 _HELPER_INTERVAL = 0.5
@@ -180,8 +179,8 @@ class Simulation(Cluster):
         """Fails the run as soon as the condition is false or raises.
 
         From now on, it is checked whenever a task or a thread waits, after every event, and every
-        second. It must not sleep or send requests. Like every condition, it returns a Boolean, or
-        has assertions and returns nothing.
+        second. It must not sleep or send requests. Like every condition, it returns a Boolean, and
+        a failed assertion counts as false. It runs on the test's thread.
 
         After a violation, the report shows the result of `showing`, such as `lambda: leaders`.
 
@@ -193,7 +192,8 @@ class Simulation(Cluster):
         if not 0 <= tolerance < math.inf:
             raise ValueError("The tolerance must be finite, and must not be negative.")
 
-        site, checked, scheduler = CallSite(), Condition(condition), self._scheduler
+        site, scheduler = CallSite(), self._scheduler
+        checked = Condition(condition, site.traceback)
         message = f'"{name}" was violated' + (f" for {tolerance:g}s" if tolerance else "")
         period = round(tolerance * SECOND)
 
@@ -223,8 +223,9 @@ class Simulation(Cluster):
         Use it to check that the test covers the case that it was written for. The condition is
         checked like that of `always`.
         """
-        goals, goal = self._run.goals, CallSite().describe(f'"{name}"')
-        checked = Condition(condition)
+        site = CallSite()
+        goals, goal = self._run.goals, site.describe(f'"{name}"')
+        checked = Condition(condition, site.traceback)
 
         def check() -> None:
             goals[goal] = goals[goal] or checked.is_true(_NOT_ASYNC)
@@ -250,57 +251,12 @@ class Simulation(Cluster):
         checked every 100 ms. On an event loop, await the result. Elsewhere, the call blocks.
         """
         self._run.require_inside()
-        site, checked = CallSite(), Condition(condition)
+        site = CallSite()
+        checked = Condition(condition, site.traceback)
         failure = site.failure(f'"{name}" was still false after {within:g}s')
         gap = site.describe(f'"{name}"') + " was never true: await it in the test"
-        is_async = running_loop() is not None
-        return self._required(gap, partial(self._wait_until, checked, within, failure, is_async))
-
-    async def _wait_until(
-        self, condition: Condition, limit: float, failure: Failure, is_async: bool
-    ) -> None:
-        alarm = partial(self._fail, failure, condition)
-        self._scheduler.alarms[alarm] = self._scheduler.now + round(limit * SECOND)
-        try:
-            # The condition of a plain test may run an event loop of its own.
-            result = is_async and condition.start()
-            if result is False:
-                result = await self._observe(condition, alarm)
-            while not await condition.finish(result):
-                await asyncio.sleep(_POLL_INTERVAL)
-                result = condition.start()
-        finally:
-            self._scheduler.alarms.pop(alarm, None)
-
-    async def _observe(self, condition: Condition, alarm: Callable[[], None]) -> object:
-        """Returns the condition's first result that is true or awaitable.
-
-        Another thread evaluates it, because a synchronous call may block this loop for a long time.
-        """
-        scheduler = self._scheduler
-        found = asyncio.get_running_loop().create_future()
-
-        def observe() -> None:
-            while not found.done():
-                start, result = scheduler.now, condition.start()
-                if result is not False:
-                    if result is True:
-                        scheduler.alarms.pop(alarm, None)
-                    if not found.done():
-                        found.set_result(result)
-                elif scheduler.now > start:
-                    scheduler.sleep(_POLL_INTERVAL)
-                else:
-                    scheduler.wait_for_change()
-
-        def target() -> None:
-            try:
-                observe()
-            except BaseException as error:
-                scheduler.end(Failure.raised(error, "a condition"))
-
-        self._run.start_thread(target, current_process(), "the condition").is_observer = True
-        return await found
+        wait = Eventually(self._run, checked, within, partial(self._fail, failure, checked))
+        return self._required(gap, wait.on_loop if running_loop() else wait.blocking)
 
     def random_faults(
         self, *kinds: str | Json, without: Iterable[str | Json] = (), seconds: float
@@ -333,7 +289,7 @@ class Simulation(Cluster):
         gap = CallSite().describe("random_faults") + " did not finish: await it in the test"
         return self._required(gap, play)
 
-    def _required(self, gap: str, work: Callable[[], Awaitable[Any]]) -> Any:
+    def _required(self, gap: str, work: Callable[[], Any]) -> Any:
         """Makes the run inconclusive unless the work completes, even if it never starts."""
 
         async def complete() -> None:
@@ -343,8 +299,9 @@ class Simulation(Cluster):
         self._run.gaps.append(gap)
         if running_loop():
             return complete()
-        with closing(Loop()) as loop:
-            return loop.run_until_complete(complete())
+        if inspect.isawaitable(result := work()):
+            run_on_new_loop(result)
+        self._run.gaps.remove(gap)
 
     def _until_available(self, request: Callable[[], Response]) -> Response:
         end = self._scheduler.now + _HELPER_TIMEOUT * SECOND

@@ -1,7 +1,10 @@
 # SPDX-License-Identifier: MIT
-"""What a condition may return."""
+"""What a condition may return, and where it runs."""
 
 import asyncio
+import os
+import sqlite3
+import threading
 import time
 from functools import partial
 
@@ -10,6 +13,7 @@ import pytest
 from fake_consul import SimulationFailed, simulate
 
 run = partial(simulate, servers=1, allow_inconclusive=True)
+simulation = pytest.mark.consul_simulation(servers=1, allow_inconclusive=True)
 
 
 class Lease:
@@ -18,24 +22,18 @@ class Lease:
 
     def check_valid(self):
         assert time.monotonic() < self.end, "expired"
+        return True
 
     def check_expired(self):
         assert time.monotonic() >= self.end, "still valid"
+        return True
 
     async def check_expired_async(self):
-        self.check_expired()
-
-    def raise_if_expired(self):
-        if time.monotonic() >= self.end:
-            raise AssertionError("expired")
+        return self.check_expired()
 
     def raise_if_negative(self):
         if self.end < 0:
             raise ValueError("negative")
-
-    def get(self):
-        """Has the name of a method of `dict`."""
-        assert self.end
 
     def holder(self):
         assert self.end
@@ -53,6 +51,7 @@ class Lease:
         ("always", lambda: None),
         ("always", lambda: {}.get("web")),
         ("always", Lease().forget_return),
+        ("always", Lease().raise_if_negative),
         ("sometimes", lambda: "false"),
         ("sometimes", Lease().holder),
         ("eventually", lambda: Lease().holder()),
@@ -66,23 +65,13 @@ def test_another_result_than_a_boolean_is_an_error(method, condition):
         else:
             getattr(sim, method)("x", condition)
 
-    with pytest.raises(SimulationFailed, match="not a Boolean"):
+    with pytest.raises(SimulationFailed, match=r"\(test_conditions.py:\d+\).*not a Boolean"):
         run(body)
 
 
-@pytest.mark.parametrize(
-    "bind",
-    [
-        lambda lease: lease.check_valid,
-        lambda lease: lease.raise_if_expired,
-        lambda lease: lambda: lease.check_valid(),
-        lambda lease: partial(Lease.check_valid, lease),
-    ],
-)
-def test_an_invariant_holds_until_its_assertion_fails(bind):
+def test_an_invariant_holds_until_its_assertion_fails():
     async def body(sim):
-        sim.always("positive", Lease().raise_if_negative)
-        sim.always("valid", bind(Lease()))
+        sim.always("valid", Lease().check_valid)
         await asyncio.sleep(10)
 
     with pytest.raises(SimulationFailed, match=r'after 5\..*"valid" was violated .*: expired'):
@@ -98,3 +87,36 @@ def test_eventually_waits_until_the_assertions_pass(check):
 
     with pytest.raises(SimulationFailed, match='"second" was still false .*: still valid'):
         run(body)
+
+
+def condition_for_this_thread(sim):
+    """Returns a condition that is true after three seconds, while a process keeps running."""
+    database, pid, end = sqlite3.connect(":memory:"), os.getpid(), time.time() + 3
+
+    def is_test():
+        return database.execute("select ?", [os.getpid()]).fetchone() == (pid,)
+
+    sim.process("worker", lambda _: [time.sleep(0.5) for _ in range(20)], on=sim.servers[0])
+    sim.always("the test", is_test)
+    return lambda: is_test() and time.time() > end
+
+
+@simulation
+def test_conditions_run_as_a_plain_test(sim):
+    sim.eventually("later", condition_for_this_thread(sim), within=5)
+
+
+@simulation
+async def test_conditions_run_as_an_async_test_even_while_a_task_blocks_with_their_lock(sim):
+    lock, condition = threading.Lock(), condition_for_this_thread(sim)
+
+    async def block():
+        with lock:
+            time.sleep(10)
+
+    def locked_condition():
+        with lock:
+            return condition()
+
+    sim.spawn(block())
+    await sim.eventually("later", locked_condition, within=5)

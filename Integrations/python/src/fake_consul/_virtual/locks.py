@@ -95,7 +95,8 @@ class Lock:
         holds, key = self._holds, self._key(thread)
         if key not in holds or holds[key].thread is not thread:
             preempt(thread, sys._getframe(2))
-        elif self._IS_REENTRANT:
+        elif self._IS_REENTRANT or (thread.is_observer and is_scoped and holds[key].is_scoped):
+            # A condition of the test may have interrupted its thread inside the `with` block.
             holds[key].count += 1
             return True
 
@@ -118,7 +119,7 @@ class Lock:
         elif self._holds:
             # A condition wakes a waiter by releasing its lock, even from another process.
             key = self._key(thread)
-            del self._holds[key if key in self._holds else next(iter(self._holds))]
+            self._release(key if key in self._holds else next(iter(self._holds)))
         elif self._real.locked():
             thread.scheduler.reject(
                 "woke a thread that was started before the test",
@@ -126,6 +127,11 @@ class Lock:
             )
         else:
             raise RuntimeError("release unlocked lock")
+
+    def _release(self, key: Incarnation | None) -> None:
+        self._holds[key].count -= 1
+        if not self._holds[key].count:
+            del self._holds[key]
 
     def locked(self) -> bool:
         if not local.thread:
@@ -146,11 +152,7 @@ class RLock(Lock):
             return
         if not self._is_owned():
             raise RuntimeError("cannot release un-acquired lock")
-
-        key = self._key(thread)
-        self._holds[key].count -= 1
-        if not self._holds[key].count:
-            del self._holds[key]
+        self._release(self._key(thread))
 
     # `threading.Condition` calls these on a reentrant lock.
 

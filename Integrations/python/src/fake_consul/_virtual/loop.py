@@ -8,6 +8,7 @@ import itertools
 import signal
 import socket
 from collections.abc import Awaitable
+from contextlib import closing
 from typing import Any, Callable
 
 from .current import current_process, current_run
@@ -177,6 +178,11 @@ class Loop(asyncio.SelectorEventLoop):
             current_run().loops.remove(self)
         for sig in list(self.__signals):
             self.remove_signal_handler(sig)
+
+
+def run_on_new_loop(work: Awaitable[Any]) -> Any:
+    with closing(Loop()) as loop:
+        return loop.run_until_complete(work)
 
 
 def _failure(task: asyncio.Future[Any], subject: str) -> Failure | None:

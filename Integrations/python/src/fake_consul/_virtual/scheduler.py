@@ -12,7 +12,7 @@ import time
 import traceback
 from _thread import allocate_lock
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from types import FrameType
 from typing import Callable, NoReturn
@@ -59,19 +59,28 @@ class Thread:
         self.process = process
         self.ident = ident
         self.is_observer = False
+        """True while it only evaluates a condition."""
         self.is_alive = True
         self.is_ready: Callable[[], object] = lambda: True
         self.deadline = math.inf
         self.blocker: Callable[[], Thread | None] | None = None
         """Set while it waits for a lock or a thread without a timeout. Returns whom it needs."""
         self.interrupts: deque[Callable[[], object]] = deque()
-        """The signal handlers that it runs before it continues to wait."""
+        """The signal handlers and conditions that it runs before it continues to wait."""
         self.turn = allocate_lock()
         self.turn.acquire()
 
     @staticmethod
     def of(handle: threading.Thread) -> Thread | None:
         return vars(handle).get(_THREAD)
+
+    @contextmanager
+    def observing(self) -> Iterator[None]:
+        was_observer, self.is_observer = self.is_observer, True
+        try:
+            yield
+        finally:
+            self.is_observer = was_observer
 
     @property
     def frame(self) -> FrameType | None:
@@ -125,6 +134,8 @@ class Scheduler:
         self._before_wait = before_wait
         self._thread_count = 0
         self._running: Thread | None = None
+        self._delegated: tuple[Iterable[Callable[[], None]], Thread] | None = None
+        """The checks that the test's thread must perform, and the thread that waits for that."""
         self._turns_left = MAX_TURNS_PER_INSTANT
         self._is_picking = False
         self._error: BaseException | None = None
@@ -274,9 +285,13 @@ class Scheduler:
         self._resume(successor)
 
     def _switch(self, thread: Thread, successor: Thread) -> None:
-        if successor is not thread:
+        while successor is not thread:
             self._resume(successor)
             thread.turn.acquire()
+            if not self._delegated:
+                return
+            (checks, successor), self._delegated = self._delegated, None
+            self._check_as_test(checks)
 
     def _resume(self, thread: Thread) -> None:
         self._running = thread
@@ -289,7 +304,7 @@ class Scheduler:
         while not (successor := self._pick_ready()):
             alarm, limit = min(self.alarms.items(), key=lambda entry: entry[1])
             if limit <= self.now:
-                alarm()
+                self._check_as_test([alarm])
             deadlines = [thread.deadline for thread in self.threads if thread.process.is_running]
             self._advance(int(min([limit, *deadlines])))
             self.check()
@@ -324,12 +339,19 @@ class Scheduler:
 
     def check(self) -> None:
         """Evaluates the invariants."""
-        if self.is_checking:
-            return
+        if self.checks and not self.is_checking:
+            self._check_as_test(self.checks)
+
+    def _check_as_test(self, checks: Iterable[Callable[[], None]]) -> None:
+        """Uses the test's thread, because objects such as SQLite connections belong to a thread."""
+        assert local.thread
+        if local.thread is not (test := self.threads[0]):
+            self._delegated = checks, local.thread
+            return self._switch(local.thread, test)
 
         self.is_checking = True
         try:
-            for check in self.checks:
+            for check in checks:
                 check()
         except BaseException as error:
             self.end(Failure.raised(error, "a condition"))

@@ -89,8 +89,8 @@ def _ident(handle: threading.Thread) -> Any:
 
 
 def _enumerate() -> list[threading.Thread]:
-    threads = current_run().scheduler.threads_of(current_process())
-    return [thread.handle for thread in threads if not thread.is_observer]
+    main, *others = current_run().scheduler.threads_of(current_process())
+    return [main.handle, *(thread.handle for thread in others if not thread.is_observer)]
 
 
 # Thread pools
