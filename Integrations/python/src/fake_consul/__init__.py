@@ -17,7 +17,8 @@ from . import actions
 from ._binary import find_binary
 from ._cluster import Agent, FakeConsul, Instance, start
 from ._runner import SimulationReport, simulate
-from ._simulation import Process, Simulation
+from ._simulated_process import Process
+from ._simulation import Simulation
 from .clock import Clock
 from .committed import CommittedData, Pair, ServiceEntry
 from .errors import FakeConsulError, InconclusiveError, SimulationFailed

@@ -8,6 +8,7 @@ import signal
 import sys
 import traceback
 import warnings
+from collections.abc import Iterable
 from contextlib import suppress
 from multiprocessing.connection import Connection
 from pathlib import Path
@@ -90,7 +91,7 @@ class PortableError:
     """An exception or a warning as plain data. Many can't be pickled, including pytest's."""
 
     def __init__(self, error: BaseException) -> None:
-        self._classes = [repr(kind) for kind in type(error).__mro__]
+        self._classes = [(kind.__module__, kind.__name__) for kind in type(error).__mro__]
         self._text = str(error)
         self._attributes = {
             name: value
@@ -106,14 +107,14 @@ class PortableError:
             ]
         self._frames = "".join(frames).rstrip()
 
-    def restored(self) -> Any:
+    def restored(self, known: Iterable[type] = ()) -> Any:
         """Uses a base class if only the other process has imported the original one."""
-        classes = [BaseException]
-        for kind in classes:
-            classes += kind.__subclasses__()
-        known = {repr(kind): kind for kind in classes}
-
-        kind = next(known[name] for name in self._classes if name in known)
+        by_name = {(kind.__module__, kind.__name__): kind for kind in known}
+        classes = (
+            by_name.get((module, name)) or getattr(sys.modules.get(module), name, None)
+            for module, name in self._classes
+        )
+        kind: Any = next(filter(None, classes))
         error = kind.__new__(kind)
         error.args = (self._text,)
         vars(error).update(self._attributes)

@@ -18,6 +18,9 @@ class Framework:
     outcomes: tuple[type[BaseException], ...] = ()
     """The exceptions that end a test without failing it, such as a skip."""
 
+    exceptions: tuple[type[BaseException], ...] = ()
+    """Its own exception classes, if they can't be imported by their names."""
+
     def __init__(self, name: str, command: str) -> None:
         self.name = name
         self.command = command

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import hashlib
 import io
+import logging
 import os
 import pickle
 import re
@@ -23,12 +24,22 @@ from unittest import SkipTest
 import pytest
 
 from ._framework import Framework
+from ._virtual.current import log_prefix
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
 _STREAMS = {"stdout": 1, "stderr": 2}
 _OWN_OPTIONS = ("--sim-seed", "--sim-seeds", "--sim-time")
 _IRRELEVANT_OPTION = re.compile(r"-[qvx]+|--(lf|last-failed|cache-clear|pdb|sim-(seeds?|time)=.*)")
+
+
+class _PrefixFormatter(logging.Formatter):
+    def __init__(self, base: logging.Formatter) -> None:
+        super().__init__()
+        self._base = base
+
+    def format(self, record: logging.LogRecord) -> str:
+        return log_prefix() + self._base.format(record)
 
 
 class PytestFramework(Framework):
@@ -39,6 +50,7 @@ class PytestFramework(Framework):
         SkipTest,
         BdbQuit,
     )
+    exceptions = (*outcomes, pytest.fail.Exception)
 
     def __init__(self, item: pytest.Function, own_folders: dict[str, Any]) -> None:
         """`own_folders` has the fixtures, such as `tmp_path`, of which each run needs its own."""
@@ -102,6 +114,8 @@ class PytestFramework(Framework):
         """pytest's own files are shared by all runs, and its buffers end with this process."""
         if logs := self._config.pluginmanager.get_plugin("logging-plugin"):
             logs.report_handler.setStream(open(folder / "log", "w", 1, "utf-8", "replace"))
+            for handler in (logs.report_handler, logs.log_cli_handler, logs.log_file_handler):
+                handler.setFormatter(_PrefixFormatter(handler.formatter or logging.Formatter()))
 
         method = self._config.getoption("capture", "no")
         is_traced = self._config.getoption("trace", False)

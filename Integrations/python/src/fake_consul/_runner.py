@@ -12,6 +12,7 @@ import time
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
+from pathlib import Path
 from typing import Any, Callable, Literal
 
 from ._cluster import cluster_flags
@@ -156,12 +157,15 @@ def _run_once(
     new_run: Callable[..., Run],
     simulator: Simulator,
     description: Json,
+    folder: Path,
     time_limit: float,
     travel: Any,
 ) -> tuple[Json, Failure | None]:
     start = parse_time(description["start"]).timestamp()
     with travel(start, tick=False) as clock:
-        run = new_run(simulator, description, lambda elapsed: clock.move_to(start + elapsed))
+        run = new_run(
+            simulator, description, lambda elapsed: clock.move_to(start + elapsed), folder
+        )
         sim = Simulation(run)
         random.seed(run.seed)
         return run.execute(partial(body, sim), time_limit), run.scheduler.failure

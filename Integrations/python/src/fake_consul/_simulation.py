@@ -7,7 +7,8 @@ import asyncio
 import inspect
 import math
 import os
-from collections.abc import Awaitable, Iterable, Mapping
+import sys
+from collections.abc import Awaitable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -18,11 +19,14 @@ from ._conditions import Condition
 from ._control import Json
 from ._eventually import Eventually
 from ._http import Response
+from ._simulated_process import Process
 from ._values import duration_text, kind_list
+from ._virtual.current import current_process
 from ._virtual.failures import CallSite, Failure
-from ._virtual.incarnation import Incarnation
+from ._virtual.interpreter import Context
 from ._virtual.loop import Loop, run_on_new_loop
 from ._virtual.processes import run_main
+from ._virtual.programs import Program
 from ._virtual.run import Run
 from ._virtual.scheduler import SECOND
 from ._waiting import running_loop
@@ -37,32 +41,6 @@ T = TypeVar("T")
 _HELPER_TIMEOUT = 180
 _HELPER_INTERVAL = 0.5
 _NOT_ASYNC = "Let it read your code's state or sim.committed, without awaiting."
-
-
-class Process:
-    """A process of your application, which faults can freeze, kill and restart.
-
-    The value that the process's function receives stands for one incarnation, from a start until
-    its death. The value that `Simulation.process` returns stands for whichever is the latest.
-    """
-
-    name: str
-    """The name by which faults select the process, and reports mention it."""
-    agent: Agent
-    """The agent on the same machine. The process also reaches it at `localhost:8500`."""
-
-    def __init__(self, name: str, agent: Agent, incarnation: Incarnation | None = None) -> None:
-        self.name = name
-        self.agent = agent
-        self._incarnation = incarnation
-
-    @property
-    def is_running(self) -> bool:
-        """False while the process is frozen or dead. Invariants use it to skip leftover state."""
-        return self._incarnation is not None and self._incarnation.is_running
-
-    def __repr__(self) -> str:
-        return f"<process {self.name} on {self.agent.name}>"
 
 
 class Simulation(Cluster):
@@ -112,9 +90,10 @@ class Simulation(Cluster):
     def process(
         self,
         name: str,
-        main: Callable[[Process], object],
+        main: str | os.PathLike[str] | Callable[[Process], object],
         *,
         on: Agent,
+        args: Sequence[str] = (),
         env: Mapping[str, str] | None = None,
         restart: Literal["always", "on_failure", "never"] | None = None,
         restart_delay: float = 1,
@@ -122,12 +101,20 @@ class Simulation(Cluster):
     ) -> Process:
         """Starts a process of your application on the machine of an agent:
 
+            sim.process("web-1", "app.py", on=sim.clients[0])
+            sim.process("web-2", "uvicorn", args=["app:app"], on=sim.clients[1])
             sim.process("worker-1", lambda process: Worker().run(), on=sim.clients[0])
             sim.faults.pause("worker-1", lifetime=30)
 
-        `main` is a plain or an async function. It runs again after each restart, so create the
-        process's state inside it. The process has its own PID, and a copy of the test's environment
-        with the variables in `env`. A graceful restart sends it SIGTERM; a crash runs no cleanup.
+        If `main` is a script or the name of a module, it runs with `args` as under `python` or
+        `python -m`, in its machine's `folder`. Each start imports its modules and libraries anew,
+        so the test's imports and patches don't reach it. Read its state with `Process.observe`.
+
+        A plain or an async function shares all modules with the test. It runs again after each
+        restart, so create the process's state inside it.
+
+        The process has its own PID, and a copy of the test's environment with the variables in
+        `env`. A graceful restart sends it SIGTERM; a crash runs no cleanup.
 
         With `restart`, the process exits like a Python program when `main` returns or raises. As
         under systemd, it starts again after `restart_delay` seconds if the policy says so. Without
@@ -136,9 +123,12 @@ class Simulation(Cluster):
 
         With `token_rules`, its `CONSUL_HTTP_TOKEN` is an ACL token with these rules.
 
-        Raises `FakeConsulError` if the name is invalid or taken, or the token can't be created.
+        Raises `FakeConsulError` if the name is invalid or taken, the script doesn't exist, or the
+        token can't be created.
         """
-        _check_main(main)
+        if isinstance(args, str) or not all(isinstance(text, str) for text in args):
+            raise TypeError(f"args must be a list of strings, not {args!r}.")
+        code = Program(main, args) if isinstance(main, (str, os.PathLike)) else _checked(main)
         if not isinstance(on, Agent):
             raise TypeError(f"on must be an agent, such as sim.clients[0], not {on!r}.")
         if not all(isinstance(text, str) for entry in (env or {}).items() for text in entry):
@@ -151,12 +141,22 @@ class Simulation(Cluster):
         if token_rules is not None:
             environment["CONSUL_HTTP_TOKEN"] = self.token_for(token_rules)
 
+        run, interpreter = self._run, current_process().context.interpreter
+        argv, folder = [*sys.argv[:1], *(args or sys.argv[1:])], os.getcwd()
+
         def start() -> None:
-            started = handle._incarnation = self._run.incarnation(name, on.name, environment)
-            started.may_exit = restart is not None
-            self._run.start_thread(
-                partial(run_main, partial(main, Process(name, on, started))), started
-            )
+            incarnation = partial(run.incarnation, name, on.name, environment)
+            target: Callable[[], object]
+            if isinstance(code, Program):
+                started = incarnation(code.new_context(run.folder_of(on.name)))
+                started.program, started.booted_at = code.name, run.boot(on.name)
+                target = code.run
+            else:
+                started = incarnation(Context(interpreter, argv, folder))
+                target = partial(code, Process(name, on, started))
+
+            handle._incarnation, started.may_exit = started, restart is not None
+            run.start_thread(partial(run_main, target), started)
 
         self._run.starters[name] = start
         self._run.change(
@@ -316,15 +316,16 @@ class Simulation(Cluster):
         return str(self._run.description["helper_token"])
 
 
-def _check_main(main: Callable[[Process], object]) -> None:
+def _checked(main: Callable[[Process], object]) -> Callable[[Process], object]:
     """With a restart policy, a `main` that can't be called would just exit again and again."""
     if not callable(main):
-        raise TypeError("main must be a function, because it runs after each restart.")
+        raise TypeError("main must be a function, script or module, to run after each restart.")
     try:
         with suppress(ValueError):  # Some built-in functions have no signature.
             inspect.signature(main, follow_wrapped=False).bind(None)
     except TypeError:
         raise TypeError("main must take one argument, the process: lambda _: run()") from None
+    return main
 
 
 def _agent(fields: dict[str, Any]) -> Agent:

@@ -32,6 +32,7 @@ _CRASH_FILE = "crash"
 _MAX_CRASH_LINES = 12
 _EXIT_TIMEOUT = 5
 _ADVICE = "If that passes, the failure depends on other tests, or on PYTHONHASHSEED through a set."
+_EXAM = "To test the whole program as it is, use the exam: fake-consul exam -- COMMAND"
 
 
 class _NeedsTerminal(Exception):
@@ -45,8 +46,8 @@ class Plan:
     begin: Json
     """The fields of the operation `begin`."""
     prepare: Callable[[], object]
-    run: Callable[[Simulator, Json], tuple[Json, Failure | None]]
-    """Performs a run. Returns the fields of the operation `end`, and the failure."""
+    run: Callable[[Simulator, Json, Path], tuple[Json, Failure | None]]
+    """Performs a run in its folder. Returns the fields of the operation `end`, and the failure."""
 
 
 @dataclass
@@ -93,7 +94,7 @@ def _search(plan: Plan, jobs: int, folder: Path) -> Outcome:
         framework.adopt(outcome.folder)
     outcome.records.publish()
     if outcome.error:
-        raise outcome.error.restored()
+        raise outcome.error.restored(framework.exceptions)
     return outcome
 
 
@@ -250,7 +251,7 @@ class _Template:
         failure = error = None
         try:
             with framework.around_run(description["id"], folder):
-                fields, failure = self._plan.run(simulator, description)
+                fields, failure = self._plan.run(simulator, description, folder)
         except Disconnected as disconnected:
             return template.send(PortableError(disconnected))
         except BaseException as raised:
@@ -270,7 +271,7 @@ class _Template:
         report = template.recv()
         if failure and not error:
             if failure.identity is None:
-                report = f"Not supported (seed {description['seed']}): {failure.message}"
+                report = f"Not supported (seed {description['seed']}): {failure.message}\n{_EXAM}"
             error = SimulationFailed(report).with_traceback(failure.traceback)
             error.__cause__ = failure.error and failure.error.__cause__
         assert error

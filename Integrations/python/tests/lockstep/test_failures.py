@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """Every way in which a simulation test doesn't pass."""
 
+import _socket
 import asyncio
 import multiprocessing
 import os
@@ -265,6 +266,8 @@ async def get(url):
         (lambda: get("http://127.9.9.9"), "connected to 127.9.9.9:80"),
         (lambda: get("http://db.invalid"), "looked up the host 'db.invalid'"),
         (lambda: socket.socket(socket.AF_UNIX).connect("db.sock"), "used the real socket"),
+        (lambda: _socket.socket().connect(("127.0.0.1", 9)), "a real socket for 127.0.0.1:9"),
+        (lambda: os.fork(), "started a subprocess"),
         (lambda: requests.get("https://localhost:8500"), "used TLS"),
         (lambda: subprocess.run(["true"]), "started a subprocess"),
         (lambda: os.system("true"), "started a subprocess"),
@@ -286,6 +289,7 @@ def test_leaving_the_simulation_is_reported_even_if_the_error_is_caught(leave, t
     message = report(body)
     assert message.startswith("Not supported (seed 1): the code at test_failures.py:")
     assert text in message
+    assert "fake-consul exam" in message
 
 
 def spin():

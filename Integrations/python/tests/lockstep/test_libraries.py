@@ -74,3 +74,10 @@ def test_the_event_loop_of_gevent_is_rejected(monkeypatch):
     monkeypatch.setitem(sys.modules, "gevent.hub", hub)
     with pytest.raises(SimulationFailed, match="used gevent"):
         simulate(lambda sim: hub.Hub())
+
+
+@pytest.mark.parametrize("library, function", [("trio", "run"), ("grpc", "insecure_channel")])
+def test_a_library_with_its_own_sockets_is_rejected(monkeypatch, library, function):
+    monkeypatch.setitem(sys.modules, library, module := SimpleNamespace())
+    with pytest.raises(SimulationFailed, match=f"(?i)^Not supported.*used {library}"):
+        simulate(lambda sim: getattr(module, function)())

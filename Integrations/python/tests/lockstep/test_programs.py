@@ -6,7 +6,6 @@ import asyncio
 import atexit
 import os
 import platform
-import runpy
 import signal
 import sys
 import threading
@@ -173,6 +172,7 @@ def test_a_fixture_can_set_the_arguments(sim, arguments):
     "mistake, text",
     [
         ({"main": deregister}, "main must take one argument"),
+        ({"args": "-v"}, "args must be a list"),
         ({"on": "c1"}, "on must be an agent"),
         ({"env": {"PORT": 80}}, "env must have only strings"),
     ],
@@ -182,22 +182,17 @@ def test_an_invalid_process_is_rejected(sim, mistake, text):
         sim.process("worker", **{"main": print, "on": sim.clients[0], **mistake}, restart="always")
 
 
-def test_a_process_that_is_killed_during_an_import_is_reported(tmp_path, monkeypatch):
+def test_a_function_that_is_killed_during_an_import_is_reported(tmp_path, monkeypatch):
     (tmp_path / "slow_settings.py").write_text("import time\ntime.sleep(5)\n")
     monkeypatch.syspath_prepend(tmp_path)
 
-    def kill_during(load):
-        def body(sim):
-            sim.process("web", lambda _: load("slow_settings"), on=sim.servers[0])
-            time.sleep(1)
-            sim.faults.restart("web", graceful=False)
-            time.sleep(10)
+    def body(sim):
+        sim.process("web", lambda _: __import__("slow_settings"), on=sim.servers[0])
+        time.sleep(1)
+        sim.faults.restart("web", graceful=False)
 
-        simulate(body, allow_inconclusive=True)
-
-    kill_during(runpy.run_module)
     with pytest.raises(SimulationFailed, match="slow_settings.py:2 was still being imported"):
-        kill_during(__import__)
+        simulate(body)
 
 
 @simulation
@@ -238,6 +233,7 @@ def test_each_start_has_its_own_pid_and_environment(sim):
     assert list(starts.values()) == [["red!", "2", "127.0.0.1:8500"]] * 2
     assert (os.environ["COLOR"], os.environ["SIZE"]) == ("red", "1")
     assert os.getpid() not in starts
+    assert "CONSUL_HTTP_ADDR" not in os.environ  # python-consul would ignore its arguments.
 
 
 @pytest.mark.consul_simulation(seeds=range(3))

@@ -3,10 +3,10 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any, Callable
 
 from .incarnation import Incarnation
-from .scheduler import Thread, local
+from .scheduler import SECOND, Thread, local
 
 if TYPE_CHECKING:
     from .run import Run
@@ -26,3 +26,15 @@ def current_thread() -> Thread:
 
 def current_process() -> Incarnation:
     return current_thread().process
+
+
+def rejection(action: str, cure: str) -> Callable[..., Any]:
+    """Returns the replacement for a function that is not supported."""
+    return lambda *_, **__: current_run().scheduler.reject(action, cure)
+
+
+def log_prefix() -> str:
+    """Returns the virtual time and the calling process, as in the timeline."""
+    if not (thread := local.thread):
+        return ""
+    return f"{thread.scheduler.now / SECOND:8.3f}s  {thread.process.name or 'test'}  "

@@ -10,6 +10,8 @@ from functools import partial
 from typing import Any
 from weakref import WeakKeyDictionary
 
+from .interpreter import Context
+
 
 class ProcessState(Enum):
     RUNNING = "running"
@@ -26,6 +28,13 @@ class Incarnation:
     agent: str
     pid: int
     environment: dict[str, str]
+    context: Context
+    program: str | None = None
+    """The name of its script or module. `None` for a function, which shares the test's modules."""
+    booted_at: int = -86_400 * 10**9
+    """The origin of its monotonic clock, in nanoseconds since the start of the run."""
+    observations: set[object] = field(default_factory=set)
+    """The calls of `Process.observe` that have succeeded."""
     may_exit: bool = False
     """True if it has a restart policy, or has been told to terminate."""
     state: ProcessState = ProcessState.RUNNING

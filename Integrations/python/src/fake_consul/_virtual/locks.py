@@ -18,9 +18,8 @@ __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 # never race.
 _DELAY_PROBABILITY = 1 / 8
 
-_IMPORTS = ("importlib._bootstrap",)
 # A run must not depend on the log level, on code coverage, or on what an earlier test has imported.
-_NOT_PREEMPTED = (*_IMPORTS, "logging", "coverage.sysmon")
+_NOT_PREEMPTED = ("importlib._bootstrap", "logging", "coverage.sysmon")
 
 _real_lock: Any = _thread.allocate_lock
 _real_reentrant_lock: Any = _thread.RLock
@@ -32,17 +31,12 @@ def _simulated_thread() -> Thread | None:
     return thread if thread and not thread.scheduler.is_checking else None
 
 
-def _is_called_by(modules: tuple[str, ...]) -> bool:
-    frame: FrameType | None = sys._getframe(2)
-    while frame and frame.f_globals.get("__name__") not in modules:
-        frame = frame.f_back
-    return frame is not None
-
-
 def preempt(thread: Thread, caller: FrameType) -> None:
     """Lets the seed switch to another thread, or delay this one by up to a millisecond."""
     scheduler = thread.scheduler
-    if not scheduler.can_preempt(thread) or _is_called_by(_NOT_PREEMPTED):
+    if not scheduler.can_preempt(thread) or caller.f_globals.get("__name__") in _NOT_PREEMPTED:
+        return
+    if thread.imports and (not thread.process.program or is_runtime_file(thread.imports[-1])):
         return
 
     may_delay = not is_runtime_file(caller.f_code.co_filename)
@@ -72,7 +66,7 @@ class Lock:
         self._real = real or (_real_reentrant_lock if self._IS_REENTRANT else _real_lock)()
         self._holds: dict[Incarnation | None, _Hold] = {}
         thread = local.thread
-        self._is_shared = bool(thread and not thread.process.name and not _is_called_by(_IMPORTS))
+        self._is_shared = bool(thread and not thread.process.name and not thread.imports)
 
     def acquire(self, blocking: bool = True, timeout: float = -1) -> bool:
         return self._acquire(blocking, timeout, is_scoped=False)

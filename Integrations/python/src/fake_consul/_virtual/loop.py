@@ -90,7 +90,7 @@ class Loop(asyncio.SelectorEventLoop):
     # Methods of asyncio
 
     def time(self) -> float:
-        return self.__scheduler.monotonic_ns() / SECOND
+        return (self.__scheduler.now - self.process.booted_at) / SECOND
 
     def call_soon(self, callback: Any, *args: Any, context: Any = None) -> Any:  # type: ignore[override]
         self.__selector.is_woken = True

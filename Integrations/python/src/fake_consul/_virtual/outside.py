@@ -71,7 +71,7 @@ class Allowlist:
         address = self.hosts.setdefault(host.lower(), LOCALHOST if first == "::1" else first)
         self.targets[address, int(port)] = targets
 
-    def _has(self, address: Any) -> bool:
+    def has(self, address: Any) -> bool:
         if isinstance(address, tuple):
             address = (self.hosts.get(address[0], address[0]), address[1])
         real = (target[:2] for targets in self.targets.values() for _, target in targets)
@@ -83,7 +83,7 @@ class Allowlist:
         attempts: list[str] = []
 
         def guarded(sock: socket.socket, real: Any, *args: Any) -> Any:
-            if self._has(address := args[-1]):
+            if self.has(address := args[-1]):
                 return real(sock, *args)
             text = format_address(address[:2]) if isinstance(address, tuple) else address
             attempts[:] = [

@@ -5,30 +5,32 @@ from __future__ import annotations
 
 import asyncio
 import concurrent.futures
+import ctypes.util
 import gc
 import multiprocessing
 import os
 import platform
-import queue
 import random
 import signal
 import socket
 import ssl
-import subprocess
+import sys
 import threading
 import time
 import uuid
 import warnings
 from collections.abc import Iterable, Mapping
 from concurrent.futures import ProcessPoolExecutor
+from contextlib import suppress
 from multiprocessing import synchronize
 from multiprocessing.process import BaseProcess
 from types import BuiltinMethodType
 from typing import Any, Callable, Union
 
 from . import (
-    adapters,
+    audit,
     descriptors,
+    imports,
     libraries,
     names,
     processes,
@@ -37,11 +39,11 @@ from . import (
     sockets,
     threads,
 )
-from .current import current_process, current_run
+from .current import current_process, current_run, rejection
 from .failures import is_users_function
 from .locks import Lock, RLock
 from .loop import Loop
-from .scheduler import SECOND, local, origin
+from .scheduler import SECOND, local, origin, unsimulated
 from .tracking import Job, new_future
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
@@ -103,12 +105,8 @@ def _method(real: Callable[..., Any], virtual: Callable[..., Any]) -> Callable[.
     return method
 
 
-def _rejected(action: str, cure: str) -> Callable[..., Any]:
-    return lambda *_, **__: current_run().scheduler.reject(action, cure)
-
-
 def _monotonic_ns() -> int:
-    return current_run().scheduler.monotonic_ns()
+    return current_run().scheduler.now - current_process().booted_at
 
 
 def _monotonic() -> float:
@@ -182,21 +180,23 @@ def _load_certificates(
         _real_load_certificates(context, cafile, *args, **named)
 
 
+def _find_library(name: str) -> str | None:
+    """Libraries call this when they are imported. It starts a subprocess."""
+    with unsimulated():
+        return ctypes.util.find_library(name)
+
+
 def _init_semaphore(*args: Any, ctx: object) -> None:
     """With the other start methods, even a `ThreadPool` would start a subprocess for cleanup."""
     _real_init_semaphore(*args, ctx=multiprocessing.get_context("fork"))
 
 
-_subprocess = _rejected(
-    "started a subprocess", "It would not follow virtual time. Replace it with a fake."
-)
-_exec = _rejected("replaced itself with another program", "Exit, and let sim.process restart it.")
-_shared_wait = _rejected(
+_shared_wait = rejection(
     "waited for an event or a condition of multiprocessing", "Use those of threading in this test."
 )
-_sigwait = _rejected("waited for a blocked signal", "Use signal.signal in this test.")
-_alarm = _rejected("set a timer that sends a signal", "Use a threading.Timer or a timeout.")
-_tls = _rejected("used TLS, which is not simulated", "Connect with http:// in this test.")
+_sigwait = rejection("waited for a blocked signal", "Use signal.signal in this test.")
+_alarm = rejection("set a timer that sends a signal", "Use a threading.Timer or a timeout.")
+_tls = rejection("used TLS, which is not simulated", "Connect with http:// in this test.")
 
 _FUNCTIONS: dict[tuple[Any, str], Callable[..., Any]] = {
     (time, "monotonic"): _monotonic,
@@ -223,12 +223,7 @@ _FUNCTIONS: dict[tuple[Any, str], Callable[..., Any]] = {
         for name in ("sigwait", "sigwaitinfo", "sigtimedwait")
         if hasattr(signal, name)
     },
-    **{
-        (os, name): _subprocess
-        for name in ("system", "fork", "forkpty", "posix_spawn", "posix_spawnp")
-    },
-    (os, "execv"): _exec,
-    (os, "execve"): _exec,
+    (ctypes.util, "find_library"): _find_library,
     **descriptors.FUNCTIONS,
     **processes.FUNCTIONS,
     **names.FUNCTIONS,
@@ -237,16 +232,18 @@ _FUNCTIONS: dict[tuple[Any, str], Callable[..., Any]] = {
     **threads.FUNCTIONS,
 }
 
+with suppress(ImportError):  # Python can be built without SQLite.
+    from . import sqlite
+
+    _FUNCTIONS.update(sqlite.FUNCTIONS)
+
 _METHODS: dict[tuple[type, str], Callable[..., Any]] = {
     (random.Random, "seed"): _seed,
     (asyncio.BaseEventLoop, "run_forever"): _run_forever,
-    (subprocess.Popen, "__init__"): _subprocess,
-    (BaseProcess, "start"): _subprocess,
-    (ProcessPoolExecutor, "submit"): _subprocess,
+    (BaseProcess, "start"): audit.reject_subprocess,
+    (ProcessPoolExecutor, "submit"): audit.reject_subprocess,
     (synchronize.Condition, "wait"): _shared_wait,
     (synchronize.SemLock, "__init__"): _init_semaphore,
-    (asyncio.BaseEventLoop, "subprocess_exec"): _subprocess,
-    (asyncio.BaseEventLoop, "subprocess_shell"): _subprocess,
     (ssl.SSLContext, "load_verify_locations"): _load_certificates,
     (ssl.SSLContext, "set_default_verify_paths"): lambda context: None,
     (ssl.SSLContext, "wrap_socket"): _tls,
@@ -262,13 +259,6 @@ _ATTRIBUTES = {
     (concurrent.futures.Future, "__new__"): staticmethod(new_future),
     **threads.ATTRIBUTES,
 }
-
-
-def _copy_queue(old: queue.SimpleQueue[Any]) -> queue.Queue[Any]:
-    new: queue.Queue[Any] = queue.Queue()
-    while not old.empty():
-        new.put(old.get())
-    return new
 
 
 def _seeded_state(a: Any = None, version: int = 2) -> Any:
@@ -301,25 +291,25 @@ def install(inherited: Mapping[str, str]) -> None:
             del os.environ[name]
 
     libraries.preload()
-    _replace_references({**_FUNCTIONS, **libraries.functions()})
+    _replace_references(_FUNCTIONS)
     for (owner, name), virtual in _METHODS.items():
         if not _is_fake(real := getattr(owner, name)):
             setattr(owner, name, _method(real, virtual))
     for (owner, name), attribute in _ATTRIBUTES.items():
         setattr(owner, name, attribute)
-    adapters.install()
+    imports.install()
+    sys.addaudithook(audit.hook)
     gc.freeze()
 
 
 def _replace_references(functions: Mapping[tuple[Any, str], Callable[..., Any]]) -> None:
-    """Replaces these functions, and all existing objects on which a thread would really block."""
+    """Replaces these functions, and all existing locks, on which a thread would really block."""
     gc.unfreeze()
-    queues = [each for each in gc.get_objects() if type(each) is queue.SimpleQueue]
-    new: dict[int, Any] = {id(old): _copy_queue(old) for old in queues}
-
     wrappers = {type(threading.Lock()): Lock, type(threading.RLock()): RLock}
     holders = references.all_objects(wrappers)
-    new.update({id(old): wrappers[type(old)](old) for old in holders if type(old) in wrappers})
+    new: dict[int, Any] = {
+        id(old): wrappers[type(old)](old) for old in holders if type(old) in wrappers
+    }
     # A condition keeps the methods of its lock.
     for old in holders:
         if type(old) is BuiltinMethodType and id(old.__self__) in new:

@@ -11,11 +11,12 @@ import itertools
 import os
 import random
 import signal
+import sys
 import threading
-import traceback
 from collections.abc import Awaitable, Iterator, Mapping
 from dataclasses import replace
 from functools import partial
+from pathlib import Path
 from typing import Any, Callable, NoReturn
 
 from .._control import Control, Json, Rejected
@@ -25,6 +26,7 @@ from .current import current_process
 from .endpoint import LOCALHOST
 from .failures import CallSite, Failure
 from .incarnation import Incarnation, ProcessState
+from .interpreter import Context, Interpreter
 from .lockstep import Simulator
 from .loop import Loop
 from .network import Network
@@ -37,6 +39,8 @@ __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
 _MAX_LISTED_WAITS = 20
 _POLL_INTERVAL = 0.1
+_BOOT_DURATION = 20 * SECOND
+_UPTIMES = (3_600 * SECOND, 200_000 * SECOND)
 _WAITS_PER_COLLECTION = 5_000
 _SOCKETS_PER_COLLECTION = 30
 # This is above the limit of Linux, so no real process can be mistaken for a simulated one.
@@ -51,10 +55,13 @@ class Run(Control):
         simulator: Simulator,
         description: Json,
         on_time: Callable[[float], None],
+        folder: Path,
         hosts: Mapping[str, str],
         allowlist: Allowlist,
     ) -> None:
         self.description = description
+        self.folder = folder
+        self.allowlist = allowlist
         self.seed = int(description["seed"])
         self.entropy = random.Random(f"entropy {self.seed}")
         self.scheduler = Scheduler(self.seed, self._advance, self._collect_garbage)
@@ -69,10 +76,14 @@ class Run(Control):
         self.on_return: Callable[[], None] = lambda: None
         self.on_address: Callable[[Json], None] = lambda agent: None
         self.gaps: list[str] = []
+        self.observation_gaps: dict[object, str | None] = {}
+        """The gap for each call of `Process.observe`, or `None` once it has succeeded."""
         self.invariants: list[Json] = []
         self.goals: dict[str, bool] = {}
         self._simulator = simulator
         self._on_time = on_time
+        self._boots: dict[str, int | None] = {}
+        """The instant at which each machine has booted, or `None` after a power loss."""
         self._pids = itertools.count(_FIRST_PID)
         self._context = contextvars.copy_context()
         self._simulator_time = 0
@@ -90,12 +101,26 @@ class Run(Control):
                 raise FakeConsulError(f"hosts[{name!r}] is invalid: {error}") from None
 
     def incarnation(
-        self, name: str | None, agent: str, environment: Mapping[str, str]
+        self, name: str | None, agent: str, environment: Mapping[str, str], context: Context
     ) -> Incarnation:
         node, port = self.agents[agent]["node"], self.agents[agent]["port"]
-        variables = {"CONSUL_HTTP_ADDR": f"{LOCALHOST}:{port}", **environment}
-        self.processes[name] = Incarnation(name, node, agent, next(self._pids), variables)
+        variables = dict(environment)
+        # The test may use several agents, and python-consul prefers the variable to its arguments.
+        if name:
+            variables.setdefault("CONSUL_HTTP_ADDR", f"{LOCALHOST}:{port}")
+        self.processes[name] = Incarnation(name, node, agent, next(self._pids), variables, context)
         return self.processes[name]
+
+    def folder_of(self, agent: str) -> Path:
+        (folder := self.folder / "machines" / agent).mkdir(parents=True, exist_ok=True)
+        return folder
+
+    def boot(self, agent: str) -> int:
+        """Boots an agent's machine if it has lost power. Returns the instant of its last boot."""
+        uptime = random.Random(f"uptime {self.seed} {agent}").randrange(*_UPTIMES)
+        if (instant := self._boots.get(agent, -uptime)) is None:
+            instant = self._boots[agent] = self.scheduler.now - _BOOT_DURATION
+        return instant
 
     def start_thread(
         self, target: Callable[[], None], process: Incarnation, name: str = "MainThread"
@@ -109,7 +134,8 @@ class Run(Control):
         The run's threads stay blocked, so the interpreter must exit afterwards.
         """
         current.run = self
-        test = self.incarnation(None, self.description["default_agent"], os.environ)
+        context = Context(Interpreter(), sys.argv, os.getcwd())
+        test = self.incarnation(None, self.description["default_agent"], os.environ, context)
         self.start_thread(partial(self._run_test, body, time_limit), test)
         self.scheduler.run()
         self.network.outside.close_all()
@@ -119,7 +145,7 @@ class Run(Control):
         failure = self.scheduler.failure
         return dict(
             failure=failure and {"message": failure.message, "identity": failure.identity},
-            gaps=self.gaps,
+            gaps=[*self.gaps, *filter(None, self.observation_gaps.values())],
             invariants=self.invariants,
             sometimes=list(self.goals),
             reached=[goal for goal, is_reached in self.goals.items() if is_reached],
@@ -293,16 +319,13 @@ class Run(Control):
 
     def _reject_unfinished_import(self, thread: Thread) -> None:
         """The module would stay locked, so the next process to import it would wait forever."""
-        frame = thread.frame
-        if frame and any(
-            f.f_code.co_name == "_find_and_load" for f, _ in traceback.walk_stack(frame)
-        ):
+        if thread.imports and not thread.process.program:
             action = f"was still being imported when {thread.process} died"
             cure = (
-                "Processes share modules. Import it before you start them, "
-                "or let each run it with runpy.run_module."
+                "Functions share modules. Import it before you start them, "
+                "or pass a script or a module to sim.process."
             )
-            self.scheduler.end(escape(action, cure, CallSite(frame)))
+            self.scheduler.end(escape(action, cure, CallSite(thread.frame)))
 
     def _advance(self, deadline: int) -> None:
         if not self.network.exchange_outside():
@@ -323,6 +346,8 @@ class Run(Control):
         for event in events:
             if event["event"] == "process":
                 self._follow(event["name"], ProcessState(event["state"]))
+                if event.get("power_loss"):
+                    self._boots[self.processes[event["name"]].agent] = None
             elif event["event"] == "signal":
                 self.processes[event["name"]].may_exit = True
                 send_signal(self.processes[event["name"]], signal.Signals[event["signal"]])

@@ -34,7 +34,6 @@ MAX_THREADS = 2_000
 _THREAD = "_fake_consul_thread"
 _MAX_TIMER_DELAY = SECOND // 1000
 _WATCHDOG_INTERVAL = 0.1
-_UPTIME_AT_START = 86_400 * SECOND
 _MAX_TIME_BETWEEN_CHECKS = SECOND
 # A debugger may take any time, and the simulator has its own timeout.
 _UNWATCHED_MODULES = ("bdb", "pydevd", "_pydevd", Simulator.__module__)
@@ -67,6 +66,8 @@ class Thread:
         """Set while it waits for a lock or a thread without a timeout. Returns whom it needs."""
         self.interrupts: deque[Callable[[], object]] = deque()
         """The signal handlers and conditions that it runs before it continues to wait."""
+        self.imports: list[str] = []
+        """The files that it is importing, innermost last."""
         self.turn = allocate_lock()
         self.turn.acquire()
 
@@ -84,7 +85,7 @@ class Thread:
 
     @property
     def frame(self) -> FrameType | None:
-        with _outside():
+        with unsimulated():
             return sys._current_frames().get(self.handle.ident or 0)
 
 
@@ -97,7 +98,7 @@ local = _Local()
 
 
 @contextmanager
-def _outside() -> Iterator[None]:
+def unsimulated() -> Iterator[None]:
     thread, local.thread = local.thread, None
     try:
         yield
@@ -144,9 +145,6 @@ class Scheduler:
 
     # Time
 
-    def monotonic_ns(self) -> int:
-        return _UPTIME_AT_START + self.now
-
     def set_time(self, now: int) -> None:
         if now > self.now:
             self.now = now
@@ -184,13 +182,27 @@ class Scheduler:
             self._exit(thread)
 
         vars(handle).update({"run": run, _THREAD: thread})
-        with _outside():
+        with unsimulated():
             threading.Thread.start(handle)
         self.threads.append(thread)
         return thread
 
     def threads_of(self, process: Incarnation) -> list[Thread]:
         return [thread for thread in self.threads if thread.process is process]
+
+    @contextmanager
+    def inside(self, process: Incarnation) -> Iterator[None]:
+        """Makes the calling thread a part of another process. It must not wait meanwhile."""
+        thread = local.thread
+        assert thread
+        own, was_checking = thread.process, self.is_checking
+        own.context.switch_to(process.context)
+        thread.process, self.is_checking = process, True
+        try:
+            yield
+        finally:
+            thread.process, self.is_checking = own, was_checking
+            process.context.switch_to(own.context)
 
     def kill(self, process: Incarnation) -> None:
         for thread in self.threads_of(process):
@@ -208,8 +220,8 @@ class Scheduler:
         assert thread
         if self.is_checking:
             raise FakeConsulError(
-                "The condition of always() or sometimes() must not sleep or send a request. "
-                "Read your code's state, or sim.committed."
+                "A function for always(), sometimes() or observe() must not sleep or send a "
+                "request. Read your code's state, or sim.committed."
             )
 
         self.count_turn()
@@ -294,6 +306,8 @@ class Scheduler:
             self._check_as_test(checks)
 
     def _resume(self, thread: Thread) -> None:
+        if self._running:
+            self._running.process.context.switch_to(thread.process.context)
         self._running = thread
         thread.turn.release()
 
@@ -382,8 +396,10 @@ class Scheduler:
 
     def run(self) -> None:
         """Runs the threads until the end. The caller only watches that they make progress."""
-        self._resume(self.threads[0])
+        self._resume(test := self.threads[0])
         self._watch()
+        if self._running:
+            self._running.process.context.switch_to(test.process.context)
         if self._error:
             raise self._error
 
@@ -413,7 +429,10 @@ class Scheduler:
         if any(name.startswith(_UNWATCHED_MODULES) for name in modules):
             return
 
-        cure = "Look for a loop that never waits, or a C extension that does its own I/O."
+        cure = (
+            "Look for a loop that never waits, a C extension that does its own I/O, "
+            "or a SimpleQueue from before the test."
+        )
         action = f"ran or blocked for {STALL_TIMEOUT:g} real seconds in seed {self._seed}"
         self._finish(escape(action, cure, CallSite(frame)))
 

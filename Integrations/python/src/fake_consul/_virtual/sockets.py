@@ -183,7 +183,8 @@ def _send(sock: socket.socket, data: Any, flags: int, address: Any) -> int:
     if endpoint.process.is_dead and endpoint.is_foreign_to(current_process()):
         current_run().scheduler.reject(
             f"used a connection that {endpoint.process} opened before it died",
-            "Processes share global variables. Create the client in the process's main function.",
+            "Functions share global variables. Create the client in the process's main function, "
+            "or pass a script or a module to sim.process.",
         )
     if endpoint.error or endpoint.state is SocketState.FAILED or endpoint.has_output_ended:
         raise os_error(endpoint.take_error() or errno.EPIPE)

@@ -1,0 +1,93 @@
+# SPDX-License-Identifier: MIT
+"""The global state of the interpreter, which the scheduler swaps when another process runs."""
+
+from __future__ import annotations
+
+import os
+import socket
+import sys
+import tempfile
+import threading
+from contextlib import suppress
+from functools import cache
+from types import ModuleType
+from typing import Any
+
+from .failures import is_runtime_file
+
+# These control the whole interpreter, so a second copy would not work.
+_TOOLS = {"coverage", "debugpy", "pluggy", "pydevd", "pytest", "time_machine"}
+
+_ATTRIBUTES: dict[str, Any] = {
+    **dict.fromkeys(("path", "meta_path", "path_hooks", "stdout", "stderr"), sys),
+    "excepthook": threading,
+    "tempdir": tempfile,
+    # Otherwise, a process would wait for another one that imports a module of the same name.
+    "_module_locks": sys.modules["importlib._bootstrap"],
+}
+
+_shared_modules: dict[str, ModuleType] = {}
+
+
+@cache
+def _is_shared(name: str) -> bool:
+    """Returns true for test tools and the standard library, except for `logging`."""
+    package = name.partition(".")[0]
+    if package.lstrip("_") in _TOOLS or package.startswith("_pydev"):
+        return True
+    if package in ("logging", "__main__"):
+        return False
+    origin = getattr(getattr(sys.modules.get(package), "__spec__", None), "origin", None)
+    return isinstance(origin, str) and (origin in ("built-in", "frozen") or is_runtime_file(origin))
+
+
+class Interpreter:
+    """The modules and settings of one start of a program, or those of the test."""
+
+    def __init__(self, **attributes: Any) -> None:
+        self._attributes = attributes
+        self._modules: dict[str, ModuleType] = {}
+        self._shared_count = 0
+        self._socket_timeout: float | None = None
+
+    def save(self) -> None:
+        self._attributes = {name: getattr(owner, name) for name, owner in _ATTRIBUTES.items()}
+        self._socket_timeout = socket.getdefaulttimeout()
+        if sys.modules != self._modules:
+            self._modules = sys.modules.copy()
+            _shared_modules.update(item for item in self._modules.items() if _is_shared(item[0]))
+
+    def load(self) -> None:
+        for name, owner in _ATTRIBUTES.items():
+            setattr(owner, name, self._attributes[name])
+        socket.setdefaulttimeout(self._socket_timeout)
+        if self._shared_count != len(_shared_modules):
+            self._shared_count = len(_shared_modules)
+            self._modules = {**_shared_modules, **self._modules}
+        # The import system keeps a reference to this dictionary.
+        sys.modules.clear()
+        sys.modules.update(self._modules)
+
+
+class Context:
+    """What a process sees of the global state. Functions use the interpreter of their caller."""
+
+    def __init__(self, interpreter: Interpreter, argv: list[str], folder: str) -> None:
+        self.interpreter = interpreter
+        self._argv = list(argv)
+        self._folder = folder
+
+    def switch_to(self, other: Context) -> None:
+        if other is self:
+            return
+
+        self._argv, sys.argv = sys.argv, other._argv
+        with suppress(FileNotFoundError):  # A process may have deleted its working directory.
+            self._folder = os.getcwd()
+        if other._folder != self._folder:
+            with suppress(FileNotFoundError):
+                os.chdir(other._folder)
+
+        if other.interpreter is not self.interpreter:
+            self.interpreter.save()
+            other.interpreter.load()

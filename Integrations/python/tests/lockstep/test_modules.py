@@ -1,0 +1,178 @@
+# SPDX-License-Identifier: MIT
+"""Processes that run a script or a module, and so have their own modules."""
+
+import importlib
+import os
+import runpy
+import socket
+import sys
+import time
+from functools import partial
+
+import pytest
+
+from fake_consul import InconclusiveError, SimulationFailed, simulate
+
+run = partial(simulate, servers=1, clients=2, allow_inconclusive=True)
+simulation = pytest.mark.consul_simulation(servers=1, clients=2, allow_inconclusive=True)
+
+
+@pytest.fixture
+def write(pytester):
+    pytester.syspathinsert()
+    return pytester.makepyfile
+
+
+def start(sim, main="app.py", **options):
+    processes = [sim.process(f"app-{a.name}", main, on=a, **options) for a in sim.clients]
+    time.sleep(1)
+    return processes
+
+
+def values(processes, read=lambda app: app.value, module="__main__"):
+    return [process.observe(module, read) for process in processes]
+
+
+@simulation
+@pytest.mark.parametrize("main", ["app.py", "app", "package"])
+def test_each_start_has_new_modules(sim, write, main):
+    app = "import socket, state, sys; state.starts += [socket.gethostname(), *sys.argv[1:]]"
+    write(state="starts = []", app=app, **{"package/__main__": app})
+    state = importlib.import_module("state")
+
+    processes = start(sim, main, args=["-v"])
+    sim.faults.restart("app-c1")
+    time.sleep(2)
+    assert values(processes, lambda state: state.starts, "state") == [["c1", "-v"], ["c2", "-v"]]
+    assert state.starts == [] and sys.modules["state"] is state
+
+
+@simulation
+def test_processes_wait_and_die_during_the_same_import(sim, write):
+    write(settings="import time; time.sleep(5); value = 1", app="from settings import value")
+    processes = start(sim)
+    sim.faults.restart("app-c1", graceful=False)
+    time.sleep(5)
+    assert values(processes) == [False, 1]
+    time.sleep(2)
+    assert values(processes) == [1, 1]
+
+
+@simulation
+def test_c_extensions_and_annotations_use_the_classes_of_their_process(sim, write):
+    write(
+        app="""
+        import pickle, typing, pydantic_core, yarl
+
+        class Order:
+            def parent(self) -> typing.List["Order"]: ...
+
+        assert typing.get_type_hints(Order.parent)["return"] == typing.List[Order]
+        assert type(pickle.loads(pickle.dumps(Order()))) is Order
+        assert yarl.URL("/a b").raw_path == "/a%20b"
+        value = pydantic_core.ValidationError
+        """
+    )
+    own = importlib.import_module("pydantic_core").ValidationError
+    assert len({own, *values(start(sim))}) == 3
+
+
+@simulation
+def test_a_machine_keeps_its_files(sim, write):
+    write(app="import os; print(os.uname()[1], file=open('starts', 'a'), flush=True)")
+    processes = start(sim)
+    sim.faults.crash("machine:c1", lifetime=1)
+    time.sleep(2)
+    assert [(each.folder / "starts").read_text() for each in processes] == ["c1\nc1\n", "c2\n"]
+
+
+@simulation
+def test_a_function_has_its_own_arguments_and_working_directory(sim):
+    def main(process):
+        os.chdir(process.folder)
+        sys.argv.append(process.name)
+        time.sleep(0.5)
+        assert process.folder.samefile(".") and sys.argv[1:] == [process.name]
+
+    before = os.getcwd()
+    start(sim, main)
+    assert (os.getcwd(), sys.argv[1:]) == (before, [])
+
+
+@simulation
+def test_a_program_has_its_own_default_timeout(sim, write):
+    write(app="import socket as s; value = s.getdefaulttimeout(); s.setdefaulttimeout(3)")
+    assert [*values(start(sim)), socket.getdefaulttimeout()] == [None] * 3
+
+
+@simulation
+def test_each_boot_has_its_own_monotonic_clock(sim, write):
+    write(app="import time; value = time.monotonic()")
+    processes = start(sim)
+    first, second = values(processes)
+    assert abs(first - second) > 60
+    assert values(processes, lambda app: round(time.monotonic() - app.value)) == [1, 1]
+
+    sim.faults.crash("machine:c1", lifetime=1)
+    sim.faults.crash("app-c2", lifetime=1)
+    time.sleep(2)
+    assert values(processes) == pytest.approx([20, second + 2], abs=0.1)
+
+
+@simulation
+def test_a_frozen_process_is_not_observed(sim, write):
+    write(app="value = True")
+    processes = start(sim)
+    sim.faults.pause("app-c1")
+    assert values(processes, module="app") == [False, True]
+
+
+@pytest.mark.parametrize("module, text", [("app", "no attribute 'value'"), ("ap", "not imported")])
+def test_an_observation_that_never_succeeds_is_inconclusive(write, module, text):
+    def body(sim):
+        processes = start(sim)
+        sim.always("none", lambda: not any(values(processes, module=module)))
+
+    write(app="import urllib.request as r; r.urlopen('http://localhost:8500/v1/status/leader')")
+    with pytest.raises(InconclusiveError, match=f"never succeeded: .*{text}"):
+        run(body, allow_inconclusive=False)
+
+
+@pytest.mark.parametrize(
+    "main, text",
+    [
+        ("missing.py", "There is no script"),
+        ("missing.main", "would find no module"),
+        (lambda _: runpy.run_path("app.py"), "Pass the script or module itself"),
+        (lambda _: runpy.run_module("app"), "Pass the script or module itself"),
+    ],
+)
+def test_a_wrong_way_to_start_a_program_is_reported(write, main, text):
+    write(app="")
+    with pytest.raises(SimulationFailed, match=text):
+        run(lambda sim: start(sim, main, restart="always"))
+
+
+def test_output_names_the_process_and_the_time(pytester):
+    pytester.makepyfile(
+        app="""
+        import logging, time
+        logging.root.addHandler(logging.StreamHandler())
+        time.sleep(2)
+        logging.warning("hello")
+        """,
+        test_app="""
+        import pytest, time
+
+        @pytest.mark.consul_simulation(servers=1, allow_inconclusive=True)
+        def test_it(sim, caplog):
+            for name in "ab":
+                sim.process(name, "app.py", on=sim.servers[0])
+            time.sleep(3)
+            assert caplog.messages == ["hello"] * 2
+        """,
+    )
+    result = pytester.runpytest_subprocess("-rP")
+    result.assert_outcomes(passed=1)
+    result.stdout.fnmatch_lines(["*2.00?s  a  hello", "*2.00?s  b  WARNING *hello"])
+    assert result.stdout.str().count("hello") == 4
