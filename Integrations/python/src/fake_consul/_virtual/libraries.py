@@ -60,6 +60,7 @@ def _adapt_aiohttp(module: Any) -> None:
 def _adapt_uvloop(module: Any) -> None:
     """If it is installed, uvicorn uses it by default."""
     module.Loop.__new__ = lambda kind: Loop()
+    module.Loop = Loop
 
 
 def _adapt_psutil(module: Any) -> None:

@@ -346,7 +346,7 @@ class Run(Control):
         for event in events:
             if event["event"] == "process":
                 self._follow(event["name"], ProcessState(event["state"]))
-                if event.get("power_loss"):
+                if event["power_loss"]:
                     self._boots[self.processes[event["name"]].agent] = None
             elif event["event"] == "signal":
                 self.processes[event["name"]].may_exit = True
