@@ -44,7 +44,7 @@ from .failures import is_users_function
 from .locks import Lock, RLock
 from .loop import Loop
 from .scheduler import SECOND, local, origin, unsimulated
-from .tracking import Job, new_future
+from .tracking import Job, Relay, new_future
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
@@ -141,7 +141,7 @@ def _jobs_as_completed(fs: Iterable[Any], timeout: float | None = None) -> Any:
 
 
 def _gather(*work: Any, **options: Any) -> Any:
-    return _tracked(_real_gather(*work, **options))
+    return _tracked(Relay(_real_gather(*work, **options)))
 
 
 def _run_threadsafe(coro: Any, loop: Any) -> Any:
@@ -163,7 +163,7 @@ def _wrap_future(future: Any, **options: Any) -> Any:
         return wrapper
 
     future.mark_as_seen()
-    return _tracked(wrapper)
+    return _tracked(Relay(wrapper))
 
 
 def _tracked(future: Any) -> Any:

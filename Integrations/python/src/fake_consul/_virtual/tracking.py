@@ -8,7 +8,6 @@ import concurrent.futures
 import itertools
 from collections.abc import Generator, Iterator
 from dataclasses import replace
-from functools import cache
 from typing import TYPE_CHECKING, Any
 from weakref import WeakValueDictionary, ref
 
@@ -38,9 +37,6 @@ class Tracker:
         self._numbers = itertools.count()
 
     def track(self, future: Any, subject: str, process: Incarnation) -> None:
-        """Tracks a `Job`, or a future of asyncio whose class is written in Python."""
-        if not isinstance(future, Tracked):
-            future.__class__ = _tracked_subclass(future.__class__)
         creator = _current_task()
         future.start_tracking(
             self.scheduler, subject, process, None if creator is self.body else creator
@@ -62,11 +58,6 @@ class Tracker:
 
 def _current_task() -> asyncio.Task[Any] | None:
     return asyncio.current_task() if running_loop() else None
-
-
-@cache
-def _tracked_subclass(base: Any) -> type:
-    return type(base.__name__, (Tracked, base), {})
 
 
 class Tracked(_AnyFuture):
@@ -165,6 +156,39 @@ class Tracked(_AnyFuture):
 
     def __del__(self) -> None:
         self.__report()
+
+
+class Relay(Tracked, asyncio.Future[Any]):
+    """Stands for a future that asyncio has created, and whose class is therefore not tracked."""
+
+    def __init__(self, source: asyncio.Future[Any]) -> None:
+        self.__source = source
+        super().__init__(loop=source.get_loop())
+        source.add_done_callback(self.__follow)
+        self.__follow(source)
+
+    def __hash__(self) -> int:
+        return hash(self.__source)
+
+    def __follow(self, source: asyncio.Future[Any]) -> None:
+        if self.done() or not source.done():
+            return
+        if source.cancelled():
+            super().cancel()
+        elif (error := source.exception()) is not None:
+            self.set_exception(error)
+        else:
+            self.set_result(source.result())
+
+    def cancel(self, *args: Any, **options: Any) -> bool:
+        if self.__source.done():
+            return super().cancel(*args, **options)
+
+        # `gather` only ends when its tasks have ended.
+        self.was_cancel_requested = True
+        is_accepted = self.__source.cancel(*args, **options)
+        self.__follow(self.__source)
+        return is_accepted
 
 
 class Job(Tracked, concurrent.futures.Future[Any]):  # type: ignore[misc, override]
