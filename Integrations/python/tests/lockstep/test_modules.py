@@ -78,6 +78,26 @@ def test_c_extensions_and_annotations_use_the_classes_of_their_process(sim, writ
 
 
 @simulation
+def test_an_import_hook_can_use_a_lock(sim, write):
+    write(
+        app="""
+        import importlib.util, sys, threading
+
+        class Hook:
+            def find_spec(self, *_):
+                with threading.Lock():
+                    return None
+
+        sys.meta_path.insert(0, Hook())
+        for number in range(10):
+            threading.Thread(target=importlib.util.find_spec, args=[f"missing{number}"]).start()
+        value = True
+        """
+    )
+    assert all(values(start(sim)))
+
+
+@simulation
 def test_a_machine_keeps_its_files(sim, write):
     write(app="import os; print(os.uname()[1], file=open('starts', 'a'), flush=True)")
     processes = start(sim)
@@ -151,6 +171,13 @@ def test_a_wrong_way_to_start_a_program_is_reported(write, main, text):
     write(app="")
     with pytest.raises(SimulationFailed, match=text):
         run(lambda sim: start(sim, main, restart="always"))
+
+
+def test_restarts_cannot_use_up_the_memory(write, monkeypatch):
+    monkeypatch.setattr("fake_consul._virtual.imports.MAX_MODULES", 20)
+    write(app="import state", state="")
+    with pytest.raises(SimulationFailed, match="pass a longer restart_delay"):
+        run(lambda sim: (start(sim, restart="always"), time.sleep(30)))
 
 
 def test_output_names_the_process_and_the_time(pytester):

@@ -24,6 +24,10 @@ __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 # pybind11 and nanobind register their classes for the whole interpreter, and reject a second copy.
 _GLOBAL_REGISTRIES = (b"__pybind11_internals", b"__nb_internals")
 
+MAX_MODULES = 100_000
+"""The modules of dead processes stay in memory. This many take about 4 GB."""
+
+_module_counts = itertools.count(1)
 _numbers = itertools.count()
 
 
@@ -37,6 +41,12 @@ class _SourceLoader(SourceFileLoader):
         return _code(self.name, self.path, os.path.getmtime(self.path))
 
     def exec_module(self, module: ModuleType) -> None:
+        if next(_module_counts) > MAX_MODULES:
+            current_run().scheduler.reject(
+                f"imported a module beside {MAX_MODULES} others, which needs too much memory",
+                "A process restarts too often. Fix the cause, or pass a longer restart_delay.",
+            )
+
         imports = local.thread.imports if local.thread else []
         imports.append(self.path)
         try:

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import _imp
 import _thread
 import sys
 from types import FrameType
@@ -37,6 +38,8 @@ def preempt(thread: Thread, caller: FrameType) -> None:
     if not scheduler.can_preempt(thread) or caller.f_globals.get("__name__") in _NOT_PREEMPTED:
         return
     if thread.imports and (not thread.process.program or is_runtime_file(thread.imports[-1])):
+        return
+    if _imp.lock_held():  # An import hook runs, and another import would really block.
         return
 
     may_delay = not is_runtime_file(caller.f_code.co_filename)
