@@ -4,6 +4,8 @@
 import re
 from pathlib import Path
 
+from fake_consul import simulate
+
 ROOT = Path(__file__).parents[4]
 TUTORIAL = "docs/tutorials/python.md"
 
@@ -14,7 +16,7 @@ def blocks(page):
 
 def test_the_documented_tests_fail_until_the_bug_is_fixed(pytester):
     worker, test, fix = blocks(TUTORIAL)
-    (process_test,) = blocks("docs/guides/python-simulation.md")
+    process_test, _ = blocks("docs/guides/python-simulation.md")
     pytester.makepyfile(worker=worker, test_worker=(test + process_test).replace("200", "20"))
     result = pytester.runpytest_subprocess()
     result.assert_outcomes(failed=2)
@@ -22,6 +24,28 @@ def test_the_documented_tests_fail_until_the_bug_is_fixed(pytester):
 
     pytester.makepyfile(worker=worker.replace(fix.partition(" and ")[0], fix))
     pytester.runpytest_subprocess().assert_outcomes(passed=2)
+
+
+def test_the_documented_script_can_be_observed(pytester):
+    def body(sim):
+        exec(blocks("docs/guides/python-simulation.md")[1], names := {"sim": sim})
+        sim.eventually("a leader", lambda: names["leaders"]() == 1, within=10)
+
+    pytester.makepyfile(
+        worker=blocks(TUTORIAL)[0],
+        app="""
+        import asyncio
+        from worker import Worker
+
+        async def main():
+            global worker
+            worker = Worker()
+            await worker.run()
+
+        asyncio.run(main())
+        """,
+    )
+    simulate(body, clients=2)
 
 
 def test_the_readmes_example_is_that_of_the_tutorial():
