@@ -43,7 +43,7 @@ def enclose(lock):
 LOCK, CONDITION, SEMAPHORE = threading.Lock(), threading.Condition(), threading.Semaphore()
 GUARDED, SLOTTED = Guarded(), Slotted()
 BY_NAME, ON_DEMAND = {"a": threading.Lock()}, defaultdict(threading.Lock)
-POOL, JOBS = ThreadPoolExecutor(1), queue.Queue()
+POOL = ThreadPoolExecutor(1)
 
 
 def start(target, *args):
@@ -104,9 +104,10 @@ def test_a_lock_from_before_the_test_blocks_in_virtual_time(sim, find):
 
 
 @simulation
-def test_a_queue_from_before_the_test_connects_processes(sim):
-    sim.process("producer", lambda _: time.sleep(100) or JOBS.put("job"), on=sim.servers[0])
-    assert JOBS.get() == "job"
+@pytest.mark.parametrize("jobs", [queue.Queue(), queue.SimpleQueue()])
+def test_a_queue_from_before_the_test_connects_processes(sim, jobs):
+    sim.process("producer", lambda _: time.sleep(100) or jobs.put("job"), on=sim.servers[0])
+    assert jobs.get() == "job"
 
 
 @simulation

@@ -10,6 +10,7 @@ import gc
 import multiprocessing
 import os
 import platform
+import queue
 import random
 import signal
 import socket
@@ -261,6 +262,13 @@ _ATTRIBUTES = {
 }
 
 
+def _copy_queue(old: queue.SimpleQueue[Any]) -> queue.Queue[Any]:
+    new: queue.Queue[Any] = queue.Queue()
+    while not old.empty():
+        new.put(old.get())
+    return new
+
+
 def _seeded_state(a: Any = None, version: int = 2) -> Any:
     generator = random.Random(0)
     generator.seed(a, version)
@@ -303,13 +311,15 @@ def install(inherited: Mapping[str, str]) -> None:
 
 
 def _replace_references(functions: Mapping[tuple[Any, str], Callable[..., Any]]) -> None:
-    """Replaces these functions, and all existing locks, on which a thread would really block."""
+    """Replaces these functions, and all existing objects on which a thread would really block."""
     gc.unfreeze()
+    # For example, pycares has a global queue, and loguru holds a global lock while a sink blocks.
+    queues = [each for each in gc.get_objects() if type(each) is queue.SimpleQueue]
+    new: dict[int, Any] = {id(old): _copy_queue(old) for old in queues}
+
     wrappers = {type(threading.Lock()): Lock, type(threading.RLock()): RLock}
     holders = references.all_objects(wrappers)
-    new: dict[int, Any] = {
-        id(old): wrappers[type(old)](old) for old in holders if type(old) in wrappers
-    }
+    new.update({id(old): wrappers[type(old)](old) for old in holders if type(old) in wrappers})
     # A condition keeps the methods of its lock.
     for old in holders:
         if type(old) is BuiltinMethodType and id(old.__self__) in new:

@@ -429,10 +429,7 @@ class Scheduler:
         if any(name.startswith(_UNWATCHED_MODULES) for name in modules):
             return
 
-        cure = (
-            "Look for a loop that never waits, a C extension that does its own I/O, "
-            "or a SimpleQueue from before the test."
-        )
+        cure = "Look for a loop that never waits, or a C extension that does its own I/O."
         action = f"ran or blocked for {STALL_TIMEOUT:g} real seconds in seed {self._seed}"
         self._finish(escape(action, cure, CallSite(frame)))
 

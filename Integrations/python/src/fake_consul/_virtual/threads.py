@@ -110,7 +110,10 @@ def _init_pool(
 
 
 def _own(pool: ThreadPoolExecutor) -> ThreadPoolExecutor:
-    """Gives each process a copy of a module's pool, so that it needs no thread of a dead one."""
+    """Gives each process a copy of a module's pool, so that it needs no thread of a dead one.
+
+    For example, asgiref has such a pool for `sync_to_async`.
+    """
     pools = current_process().pools
     if pool not in pools:
         own, empty = copy.copy(pool), ThreadPoolExecutor()
