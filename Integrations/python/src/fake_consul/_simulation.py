@@ -7,8 +7,9 @@ import asyncio
 import inspect
 import math
 import os
-from collections.abc import Awaitable, Iterable, Mapping
-from contextlib import closing, suppress
+import sys
+from collections.abc import Awaitable, Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from typing import Any, Callable, Literal, TypeVar
@@ -16,13 +17,16 @@ from typing import Any, Callable, Literal, TypeVar
 from ._cluster import Agent, Cluster
 from ._conditions import Condition
 from ._control import Json
+from ._eventually import Eventually
 from ._http import Response
+from ._simulated_process import Process
 from ._values import duration_text, kind_list
 from ._virtual.current import current_process
 from ._virtual.failures import CallSite, Failure
-from ._virtual.incarnation import Incarnation
-from ._virtual.loop import Loop
+from ._virtual.interpreter import Context
+from ._virtual.loop import Loop, run_on_new_loop
 from ._virtual.processes import run_main
+from ._virtual.programs import Program
 from ._virtual.run import Run
 from ._virtual.scheduler import SECOND
 from ._waiting import running_loop
@@ -33,37 +37,10 @@ __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
 T = TypeVar("T")
 
-_POLL_INTERVAL = 0.1
 # The virtual seconds for which `kv` and `register` wait for a working cluster.
 _HELPER_TIMEOUT = 180
 _HELPER_INTERVAL = 0.5
 _NOT_ASYNC = "Let it read your code's state or sim.committed, without awaiting."
-
-
-class Process:
-    """A process of your application, which faults can freeze, kill and restart.
-
-    The value that the process's function receives stands for one incarnation, from a start until
-    its death. The value that `Simulation.process` returns stands for whichever is the latest.
-    """
-
-    name: str
-    """The name by which faults select the process, and reports mention it."""
-    agent: Agent
-    """The agent on the same machine. The process also reaches it at `localhost:8500`."""
-
-    def __init__(self, name: str, agent: Agent, incarnation: Incarnation | None = None) -> None:
-        self.name = name
-        self.agent = agent
-        self._incarnation = incarnation
-
-    @property
-    def is_running(self) -> bool:
-        """False while the process is frozen or dead. Invariants use it to skip leftover state."""
-        return self._incarnation is not None and self._incarnation.is_running
-
-    def __repr__(self) -> str:
-        return f"<process {self.name} on {self.agent.name}>"
 
 
 class Simulation(Cluster):
@@ -113,9 +90,10 @@ class Simulation(Cluster):
     def process(
         self,
         name: str,
-        main: Callable[[Process], object],
+        main: str | os.PathLike[str] | Callable[[Process], object],
         *,
         on: Agent,
+        args: Sequence[str] = (),
         env: Mapping[str, str] | None = None,
         restart: Literal["always", "on_failure", "never"] | None = None,
         restart_delay: float = 1,
@@ -123,12 +101,20 @@ class Simulation(Cluster):
     ) -> Process:
         """Starts a process of your application on the machine of an agent:
 
+            sim.process("web-1", "app.py", on=sim.clients[0])
+            sim.process("web-2", "uvicorn", args=["app:app"], on=sim.clients[1])
             sim.process("worker-1", lambda process: Worker().run(), on=sim.clients[0])
             sim.faults.pause("worker-1", lifetime=30)
 
-        `main` is a plain or an async function. It runs again after each restart, so create the
-        process's state inside it. The process has its own PID, and a copy of the test's environment
-        with the variables in `env`. A graceful restart sends it SIGTERM; a crash runs no cleanup.
+        If `main` is a script or the name of a module, it runs with `args` as under `python` or
+        `python -m`, in its machine's `folder`. Each start imports its modules and libraries anew,
+        so the test's imports and patches don't reach it. Read its state with `Process.observe`.
+
+        A plain or an async function shares all modules with the test. It runs again after each
+        restart, so create the process's state inside it.
+
+        The process has its own PID, and a copy of the test's environment with the variables in
+        `env`. A graceful restart sends it SIGTERM; a crash runs no cleanup.
 
         With `restart`, the process exits like a Python program when `main` returns or raises. As
         under systemd, it starts again after `restart_delay` seconds if the policy says so. Without
@@ -137,9 +123,12 @@ class Simulation(Cluster):
 
         With `token_rules`, its `CONSUL_HTTP_TOKEN` is an ACL token with these rules.
 
-        Raises `FakeConsulError` if the name is invalid or taken, or the token can't be created.
+        Raises `FakeConsulError` if the name is invalid or taken, the script doesn't exist, or the
+        token can't be created.
         """
-        _check_main(main)
+        if isinstance(args, str) or not all(isinstance(text, str) for text in args):
+            raise TypeError(f"args must be a list of strings, not {args!r}.")
+        code = Program(main, args) if isinstance(main, (str, os.PathLike)) else _checked(main)
         if not isinstance(on, Agent):
             raise TypeError(f"on must be an agent, such as sim.clients[0], not {on!r}.")
         if not all(isinstance(text, str) for entry in (env or {}).items() for text in entry):
@@ -152,12 +141,22 @@ class Simulation(Cluster):
         if token_rules is not None:
             environment["CONSUL_HTTP_TOKEN"] = self.token_for(token_rules)
 
+        run, interpreter = self._run, current_process().context.interpreter
+        argv, folder = [*sys.argv[:1], *(args or sys.argv[1:])], os.getcwd()
+
         def start() -> None:
-            started = handle._incarnation = self._run.incarnation(name, on.name, environment)
-            started.may_exit = restart is not None
-            self._run.start_thread(
-                partial(run_main, partial(main, Process(name, on, started))), started
-            )
+            incarnation = partial(run.incarnation, name, on.name, environment)
+            target: Callable[[], object]
+            if isinstance(code, Program):
+                started = incarnation(code.new_context(run.folder_of(on.name)))
+                started.program, started.booted_at = code.name, run.boot(on.name)
+                target = code.run
+            else:
+                started = incarnation(Context(interpreter, argv, folder))
+                target = partial(code, Process(name, on, started))
+
+            handle._incarnation, started.may_exit = started, restart is not None
+            run.start_thread(partial(run_main, target), started)
 
         self._run.starters[name] = start
         self._run.change(
@@ -180,8 +179,8 @@ class Simulation(Cluster):
         """Fails the run as soon as the condition is false or raises.
 
         From now on, it is checked whenever a task or a thread waits, after every event, and every
-        second. It must not sleep or send requests. Like every condition, it returns a Boolean, or
-        has assertions and returns nothing.
+        second. It must not sleep or send requests. Like every condition, it returns a Boolean, and
+        a failed assertion counts as false. It runs on the test's thread.
 
         After a violation, the report shows the result of `showing`, such as `lambda: leaders`.
 
@@ -193,7 +192,8 @@ class Simulation(Cluster):
         if not 0 <= tolerance < math.inf:
             raise ValueError("The tolerance must be finite, and must not be negative.")
 
-        site, checked, scheduler = CallSite(), Condition(condition), self._scheduler
+        site, scheduler = CallSite(), self._scheduler
+        checked = Condition(condition, site.traceback)
         message = f'"{name}" was violated' + (f" for {tolerance:g}s" if tolerance else "")
         period = round(tolerance * SECOND)
 
@@ -223,8 +223,9 @@ class Simulation(Cluster):
         Use it to check that the test covers the case that it was written for. The condition is
         checked like that of `always`.
         """
-        goals, goal = self._run.goals, CallSite().describe(f'"{name}"')
-        checked = Condition(condition)
+        site = CallSite()
+        goals, goal = self._run.goals, site.describe(f'"{name}"')
+        checked = Condition(condition, site.traceback)
 
         def check() -> None:
             goals[goal] = goals[goal] or checked.is_true(_NOT_ASYNC)
@@ -250,57 +251,12 @@ class Simulation(Cluster):
         checked every 100 ms. On an event loop, await the result. Elsewhere, the call blocks.
         """
         self._run.require_inside()
-        site, checked = CallSite(), Condition(condition)
+        site = CallSite()
+        checked = Condition(condition, site.traceback)
         failure = site.failure(f'"{name}" was still false after {within:g}s')
         gap = site.describe(f'"{name}"') + " was never true: await it in the test"
-        is_async = running_loop() is not None
-        return self._required(gap, partial(self._wait_until, checked, within, failure, is_async))
-
-    async def _wait_until(
-        self, condition: Condition, limit: float, failure: Failure, is_async: bool
-    ) -> None:
-        alarm = partial(self._fail, failure, condition)
-        self._scheduler.alarms[alarm] = self._scheduler.now + round(limit * SECOND)
-        try:
-            # The condition of a plain test may run an event loop of its own.
-            result = is_async and condition.start()
-            if result is False:
-                result = await self._observe(condition, alarm)
-            while not await condition.finish(result):
-                await asyncio.sleep(_POLL_INTERVAL)
-                result = condition.start()
-        finally:
-            self._scheduler.alarms.pop(alarm, None)
-
-    async def _observe(self, condition: Condition, alarm: Callable[[], None]) -> object:
-        """Returns the condition's first result that is true or awaitable.
-
-        Another thread evaluates it, because a synchronous call may block this loop for a long time.
-        """
-        scheduler = self._scheduler
-        found = asyncio.get_running_loop().create_future()
-
-        def observe() -> None:
-            while not found.done():
-                start, result = scheduler.now, condition.start()
-                if result is not False:
-                    if result is True:
-                        scheduler.alarms.pop(alarm, None)
-                    if not found.done():
-                        found.set_result(result)
-                elif scheduler.now > start:
-                    scheduler.sleep(_POLL_INTERVAL)
-                else:
-                    scheduler.wait_for_change()
-
-        def target() -> None:
-            try:
-                observe()
-            except BaseException as error:
-                scheduler.end(Failure.raised(error, "a condition"))
-
-        self._run.start_thread(target, current_process(), "the condition").is_observer = True
-        return await found
+        wait = Eventually(self._run, checked, within, partial(self._fail, failure, checked))
+        return self._required(gap, wait.on_loop if running_loop() else wait.blocking)
 
     def random_faults(
         self, *kinds: str | Json, without: Iterable[str | Json] = (), seconds: float
@@ -333,7 +289,7 @@ class Simulation(Cluster):
         gap = CallSite().describe("random_faults") + " did not finish: await it in the test"
         return self._required(gap, play)
 
-    def _required(self, gap: str, work: Callable[[], Awaitable[Any]]) -> Any:
+    def _required(self, gap: str, work: Callable[[], Any]) -> Any:
         """Makes the run inconclusive unless the work completes, even if it never starts."""
 
         async def complete() -> None:
@@ -343,8 +299,9 @@ class Simulation(Cluster):
         self._run.gaps.append(gap)
         if running_loop():
             return complete()
-        with closing(Loop()) as loop:
-            return loop.run_until_complete(complete())
+        if inspect.isawaitable(result := work()):
+            run_on_new_loop(result)
+        self._run.gaps.remove(gap)
 
     def _until_available(self, request: Callable[[], Response]) -> Response:
         end = self._scheduler.now + _HELPER_TIMEOUT * SECOND
@@ -359,15 +316,16 @@ class Simulation(Cluster):
         return str(self._run.description["helper_token"])
 
 
-def _check_main(main: Callable[[Process], object]) -> None:
+def _checked(main: Callable[[Process], object]) -> Callable[[Process], object]:
     """With a restart policy, a `main` that can't be called would just exit again and again."""
     if not callable(main):
-        raise TypeError("main must be a function, because it runs after each restart.")
+        raise TypeError("main must be a function, script or module, to run after each restart.")
     try:
         with suppress(ValueError):  # Some built-in functions have no signature.
             inspect.signature(main, follow_wrapped=False).bind(None)
     except TypeError:
         raise TypeError("main must take one argument, the process: lambda _: run()") from None
+    return main
 
 
 def _agent(fields: dict[str, Any]) -> Agent:

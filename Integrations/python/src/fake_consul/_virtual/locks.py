@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import _imp
 import _thread
 import sys
 from types import FrameType
@@ -18,9 +19,8 @@ __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 # never race.
 _DELAY_PROBABILITY = 1 / 8
 
-_IMPORTS = ("importlib._bootstrap",)
 # A run must not depend on the log level, on code coverage, or on what an earlier test has imported.
-_NOT_PREEMPTED = (*_IMPORTS, "logging", "coverage.sysmon")
+_NOT_PREEMPTED = ("importlib._bootstrap", "logging", "coverage.sysmon")
 
 _real_lock: Any = _thread.allocate_lock
 _real_reentrant_lock: Any = _thread.RLock
@@ -32,17 +32,14 @@ def _simulated_thread() -> Thread | None:
     return thread if thread and not thread.scheduler.is_checking else None
 
 
-def _is_called_by(modules: tuple[str, ...]) -> bool:
-    frame: FrameType | None = sys._getframe(2)
-    while frame and frame.f_globals.get("__name__") not in modules:
-        frame = frame.f_back
-    return frame is not None
-
-
 def preempt(thread: Thread, caller: FrameType) -> None:
     """Lets the seed switch to another thread, or delay this one by up to a millisecond."""
     scheduler = thread.scheduler
-    if not scheduler.can_preempt(thread) or _is_called_by(_NOT_PREEMPTED):
+    if not scheduler.can_preempt(thread) or caller.f_globals.get("__name__") in _NOT_PREEMPTED:
+        return
+    if thread.imports and (not thread.process.program or is_runtime_file(thread.imports[-1])):
+        return
+    if _imp.lock_held():  # An import hook runs, and another import would really block.
         return
 
     may_delay = not is_runtime_file(caller.f_code.co_filename)
@@ -72,7 +69,7 @@ class Lock:
         self._real = real or (_real_reentrant_lock if self._IS_REENTRANT else _real_lock)()
         self._holds: dict[Incarnation | None, _Hold] = {}
         thread = local.thread
-        self._is_shared = bool(thread and not thread.process.name and not _is_called_by(_IMPORTS))
+        self._is_shared = bool(thread and not thread.process.name and not thread.imports)
 
     def acquire(self, blocking: bool = True, timeout: float = -1) -> bool:
         return self._acquire(blocking, timeout, is_scoped=False)
@@ -95,7 +92,8 @@ class Lock:
         holds, key = self._holds, self._key(thread)
         if key not in holds or holds[key].thread is not thread:
             preempt(thread, sys._getframe(2))
-        elif self._IS_REENTRANT:
+        elif self._IS_REENTRANT or (thread.is_observer and is_scoped and holds[key].is_scoped):
+            # A condition of the test may have interrupted its thread inside the `with` block.
             holds[key].count += 1
             return True
 
@@ -118,7 +116,7 @@ class Lock:
         elif self._holds:
             # A condition wakes a waiter by releasing its lock, even from another process.
             key = self._key(thread)
-            del self._holds[key if key in self._holds else next(iter(self._holds))]
+            self._release(key if key in self._holds else next(iter(self._holds)))
         elif self._real.locked():
             thread.scheduler.reject(
                 "woke a thread that was started before the test",
@@ -126,6 +124,11 @@ class Lock:
             )
         else:
             raise RuntimeError("release unlocked lock")
+
+    def _release(self, key: Incarnation | None) -> None:
+        self._holds[key].count -= 1
+        if not self._holds[key].count:
+            del self._holds[key]
 
     def locked(self) -> bool:
         if not local.thread:
@@ -146,11 +149,7 @@ class RLock(Lock):
             return
         if not self._is_owned():
             raise RuntimeError("cannot release un-acquired lock")
-
-        key = self._key(thread)
-        self._holds[key].count -= 1
-        if not self._holds[key].count:
-            del self._holds[key]
+        self._release(self._key(thread))
 
     # `threading.Condition` calls these on a reentrant lock.
 

@@ -8,6 +8,7 @@ import itertools
 import signal
 import socket
 from collections.abc import Awaitable
+from contextlib import closing
 from typing import Any, Callable
 
 from .current import current_process, current_run
@@ -89,7 +90,7 @@ class Loop(asyncio.SelectorEventLoop):
     # Methods of asyncio
 
     def time(self) -> float:
-        return self.__scheduler.monotonic_ns() / SECOND
+        return (self.__scheduler.now - self.process.booted_at) / SECOND
 
     def call_soon(self, callback: Any, *args: Any, context: Any = None) -> Any:  # type: ignore[override]
         self.__selector.is_woken = True
@@ -177,6 +178,11 @@ class Loop(asyncio.SelectorEventLoop):
             current_run().loops.remove(self)
         for sig in list(self.__signals):
             self.remove_signal_handler(sig)
+
+
+def run_on_new_loop(work: Awaitable[Any]) -> Any:
+    with closing(Loop()) as loop:
+        return loop.run_until_complete(work)
 
 
 def _failure(task: asyncio.Future[Any], subject: str) -> Failure | None:

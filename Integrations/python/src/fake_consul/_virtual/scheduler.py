@@ -12,7 +12,7 @@ import time
 import traceback
 from _thread import allocate_lock
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from types import FrameType
 from typing import Callable, NoReturn
@@ -34,7 +34,6 @@ MAX_THREADS = 2_000
 _THREAD = "_fake_consul_thread"
 _MAX_TIMER_DELAY = SECOND // 1000
 _WATCHDOG_INTERVAL = 0.1
-_UPTIME_AT_START = 86_400 * SECOND
 _MAX_TIME_BETWEEN_CHECKS = SECOND
 # A debugger may take any time, and the simulator has its own timeout.
 _UNWATCHED_MODULES = ("bdb", "pydevd", "_pydevd", Simulator.__module__)
@@ -59,13 +58,16 @@ class Thread:
         self.process = process
         self.ident = ident
         self.is_observer = False
+        """True while it only evaluates a condition."""
         self.is_alive = True
         self.is_ready: Callable[[], object] = lambda: True
         self.deadline = math.inf
         self.blocker: Callable[[], Thread | None] | None = None
         """Set while it waits for a lock or a thread without a timeout. Returns whom it needs."""
         self.interrupts: deque[Callable[[], object]] = deque()
-        """The signal handlers that it runs before it continues to wait."""
+        """The signal handlers and conditions that it runs before it continues to wait."""
+        self.imports: list[str] = []
+        """The files that it is importing, innermost last."""
         self.turn = allocate_lock()
         self.turn.acquire()
 
@@ -73,9 +75,17 @@ class Thread:
     def of(handle: threading.Thread) -> Thread | None:
         return vars(handle).get(_THREAD)
 
+    @contextmanager
+    def observing(self) -> Iterator[None]:
+        was_observer, self.is_observer = self.is_observer, True
+        try:
+            yield
+        finally:
+            self.is_observer = was_observer
+
     @property
     def frame(self) -> FrameType | None:
-        with _outside():
+        with unsimulated():
             return sys._current_frames().get(self.handle.ident or 0)
 
 
@@ -88,7 +98,7 @@ local = _Local()
 
 
 @contextmanager
-def _outside() -> Iterator[None]:
+def unsimulated() -> Iterator[None]:
     thread, local.thread = local.thread, None
     try:
         yield
@@ -125,6 +135,8 @@ class Scheduler:
         self._before_wait = before_wait
         self._thread_count = 0
         self._running: Thread | None = None
+        self._delegated: tuple[Iterable[Callable[[], None]], Thread] | None = None
+        """The checks that the test's thread must perform, and the thread that waits for that."""
         self._turns_left = MAX_TURNS_PER_INSTANT
         self._is_picking = False
         self._error: BaseException | None = None
@@ -132,9 +144,6 @@ class Scheduler:
         self._done.acquire()
 
     # Time
-
-    def monotonic_ns(self) -> int:
-        return _UPTIME_AT_START + self.now
 
     def set_time(self, now: int) -> None:
         if now > self.now:
@@ -173,13 +182,27 @@ class Scheduler:
             self._exit(thread)
 
         vars(handle).update({"run": run, _THREAD: thread})
-        with _outside():
+        with unsimulated():
             threading.Thread.start(handle)
         self.threads.append(thread)
         return thread
 
     def threads_of(self, process: Incarnation) -> list[Thread]:
         return [thread for thread in self.threads if thread.process is process]
+
+    @contextmanager
+    def inside(self, process: Incarnation) -> Iterator[None]:
+        """Makes the calling thread a part of another process. It must not wait meanwhile."""
+        thread = local.thread
+        assert thread
+        own, was_checking = thread.process, self.is_checking
+        own.context.switch_to(process.context)
+        thread.process, self.is_checking = process, True
+        try:
+            yield
+        finally:
+            thread.process, self.is_checking = own, was_checking
+            process.context.switch_to(own.context)
 
     def kill(self, process: Incarnation) -> None:
         for thread in self.threads_of(process):
@@ -197,8 +220,8 @@ class Scheduler:
         assert thread
         if self.is_checking:
             raise FakeConsulError(
-                "The condition of always() or sometimes() must not sleep or send a request. "
-                "Read your code's state, or sim.committed."
+                "A function for always(), sometimes() or observe() must not sleep or send a "
+                "request. Read your code's state, or sim.committed."
             )
 
         self.count_turn()
@@ -274,11 +297,17 @@ class Scheduler:
         self._resume(successor)
 
     def _switch(self, thread: Thread, successor: Thread) -> None:
-        if successor is not thread:
+        while successor is not thread:
             self._resume(successor)
             thread.turn.acquire()
+            if not self._delegated:
+                return
+            (checks, successor), self._delegated = self._delegated, None
+            self._check_as_test(checks)
 
     def _resume(self, thread: Thread) -> None:
+        if self._running:
+            self._running.process.context.switch_to(thread.process.context)
         self._running = thread
         thread.turn.release()
 
@@ -289,7 +318,7 @@ class Scheduler:
         while not (successor := self._pick_ready()):
             alarm, limit = min(self.alarms.items(), key=lambda entry: entry[1])
             if limit <= self.now:
-                alarm()
+                self._check_as_test([alarm])
             deadlines = [thread.deadline for thread in self.threads if thread.process.is_running]
             self._advance(int(min([limit, *deadlines])))
             self.check()
@@ -324,12 +353,19 @@ class Scheduler:
 
     def check(self) -> None:
         """Evaluates the invariants."""
-        if self.is_checking:
-            return
+        if self.checks and not self.is_checking:
+            self._check_as_test(self.checks)
+
+    def _check_as_test(self, checks: Iterable[Callable[[], None]]) -> None:
+        """Uses the test's thread, because objects such as SQLite connections belong to a thread."""
+        assert local.thread
+        if local.thread is not (test := self.threads[0]):
+            self._delegated = checks, local.thread
+            return self._switch(local.thread, test)
 
         self.is_checking = True
         try:
-            for check in self.checks:
+            for check in checks:
                 check()
         except BaseException as error:
             self.end(Failure.raised(error, "a condition"))
@@ -360,8 +396,10 @@ class Scheduler:
 
     def run(self) -> None:
         """Runs the threads until the end. The caller only watches that they make progress."""
-        self._resume(self.threads[0])
+        self._resume(test := self.threads[0])
         self._watch()
+        if self._running:
+            self._running.process.context.switch_to(test.process.context)
         if self._error:
             raise self._error
 
