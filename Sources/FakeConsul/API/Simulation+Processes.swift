@@ -87,11 +87,9 @@ extension FakeConsul.Simulation {
             }
 
             incarnation.servers.append(server)
-            run.spawn("the server at \(callSite)", as: .spawned, in: incarnation) {
+            run.spawn("the server at \(callSite)", as: .spawned, in: incarnation) { [loop = run.host.loop] in
                 while true {
-                    let call: HealthCheckServer.Call = try await transport.consul.loop.suspend(for: "a health check") {
-                        _,
-                        resume in
+                    let call: HealthCheckServer.Call = try await loop.suspend(for: "a health check") { _, resume in
                         server.nextCall { resume(.success($0)) }
                         return {}
                     }
@@ -230,7 +228,6 @@ extension FakeConsul.Simulation {
         run.declare(handle.process, at: agent.transport.agent ?? 0, restart: restart ?? .never, callSite)
         return handle
     }
-
 }
 
 /// Returns true for an error of a test framework or of a misused simulation, which no real process could get.

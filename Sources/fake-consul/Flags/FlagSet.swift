@@ -195,7 +195,6 @@ struct FlagSet: Sendable {
         }
         return heading + entries.joined()
     }
-
 }
 
 /// A command line, parsed by the rules of Consul's command line library (mitchellh/cli).

@@ -135,5 +135,4 @@ struct ServerProcessTests {
             await expectAtLeast(consul.run { _ in Date() }, before)
         }
     }
-
 }

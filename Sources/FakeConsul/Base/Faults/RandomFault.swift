@@ -127,7 +127,7 @@ public struct RandomFault: Hashable, Sendable {
     /// - No acknowledged write or registration is lost, except by Consul's own rules, such as those of sessions.
     /// - A replaced client agent loses only what the code under test has registered with it.
     /// - The body of a successful response is Consul's own.
-    /// - No agent or server stays in a state that only an operator can advice.
+    /// - No agent or server stays in a state that only an operator can repair.
     /// - Clocks are correct, and no fault shortens a lock-delay on purpose.
     /// - All faults end with their schedule. The cluster then needs time to recover, and a half-open connection stays
     ///   silent until its client gives up.

@@ -72,7 +72,7 @@ struct ReturningAgentTests {
         expectEqual(lab.wait(for: "new", within: .seconds(120)), nil)
         expectEqual(lab.healthy, "old")
 
-        // The advice: the agent leaves the cluster before the next one starts.
+        // The fix: the agent leaves the cluster before the next one starts.
         let leave = try lab.world.inject(.leave("c1"))
         lab.world.advance(by: .seconds(10))
         lab.world.undo(leave)
