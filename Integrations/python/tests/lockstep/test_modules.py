@@ -125,6 +125,55 @@ def test_a_program_has_its_own_default_timeout(sim, write):
     assert [*values(start(sim)), socket.getdefaulttimeout()] == [None] * 3
 
 
+SETTINGS = {
+    "loop-policy": """
+        import asyncio, time, warnings
+        warnings.simplefilter("ignore", DeprecationWarning)
+        asyncio.set_event_loop_policy(asyncio.DefaultEventLoopPolicy())
+        asyncio.set_event_loop(loop := asyncio.new_event_loop())
+        time.sleep(0.1)
+        value = asyncio.get_event_loop() is loop
+        """,
+    "opener": """
+        import time, unittest.mock, urllib.request
+        urllib.request.install_opener(opener := unittest.mock.Mock())
+        time.sleep(0.1)
+        value = urllib.request.urlopen("http://localhost") is opener.open.return_value
+        """,
+    "warnings": """
+        import time, warnings
+        warnings.showwarning = lambda message, *_: shown.append(message)
+        shown = []
+        value = not any(each[2].__name__ == "Own" for each in warnings.filters)
+        warnings.simplefilter("always", own := type("Own", (Warning,), {}))
+        time.sleep(0.1)
+        warnings.warn("text", own)
+        value &= len(shown) == 1
+        """,
+    "relative-import-path": """
+        import pathlib, socket, sys
+        pathlib.Path("local.py").write_text(f"host = {socket.gethostname()!r}")
+        sys.path.insert(0, ".")
+        import local
+        value = local.host == socket.gethostname()
+        """,
+    "late-annotation": """
+        import time, typing
+        time.sleep(0.1)
+        class Order: ...
+        def find() -> typing.Optional["Order"]: ...
+        value = typing.get_type_hints(find)["return"] == typing.Optional[Order]
+        """,
+}
+
+
+@simulation
+@pytest.mark.parametrize("name", SETTINGS)
+def test_a_program_has_its_own_settings_and_caches(sim, write, name):
+    write(app=SETTINGS[name])
+    assert values(start(sim)) == [True, True]
+
+
 @simulation
 def test_each_boot_has_its_own_monotonic_clock(sim, write):
     write(app="import time; value = time.monotonic()")

@@ -3,11 +3,15 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 import socket
 import sys
 import tempfile
 import threading
+import typing
+import urllib.request
+import warnings
 from contextlib import suppress
 from functools import cache
 from types import ModuleType
@@ -19,9 +23,13 @@ from .failures import is_runtime_file
 _TOOLS = {"coverage", "debugpy", "pluggy", "pydevd", "pytest", "time_machine"}
 
 _ATTRIBUTES: dict[str, Any] = {
-    **dict.fromkeys(("path", "meta_path", "path_hooks", "stdout", "stderr"), sys),
+    **dict.fromkeys(("path", "meta_path", "path_hooks", "path_importer_cache"), sys),
+    **dict.fromkeys(("stdout", "stderr"), sys),
+    **dict.fromkeys(("filters", "showwarning"), warnings),
     "excepthook": threading,
     "tempdir": tempfile,
+    "_event_loop_policy": asyncio.events,
+    "_opener": urllib.request,
     # Otherwise, a process would wait for another one that imports a module of the same name.
     "_module_locks": sys.modules["importlib._bootstrap"],
 }
@@ -51,7 +59,7 @@ class Interpreter:
         self._socket_timeout: float | None = None
 
     def save(self) -> None:
-        self._attributes = {name: getattr(owner, name) for name, owner in _ATTRIBUTES.items()}
+        self._attributes = {name: getattr(owner, name, None) for name, owner in _ATTRIBUTES.items()}
         self._socket_timeout = socket.getdefaulttimeout()
         if sys.modules != self._modules:
             self._modules = sys.modules.copy()
@@ -61,6 +69,10 @@ class Interpreter:
         for name, owner in _ATTRIBUTES.items():
             setattr(owner, name, self._attributes[name])
         socket.setdefaulttimeout(self._socket_timeout)
+        # `Optional["Order"]` is cached, and would refer to the class of another process.
+        for clear_cache in getattr(typing, "_cleanups", ()):
+            clear_cache()
+
         if self._shared_count != len(_shared_modules):
             self._shared_count = len(_shared_modules)
             self._modules = {**_shared_modules, **self._modules}

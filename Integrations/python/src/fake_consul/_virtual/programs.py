@@ -8,7 +8,7 @@ import io
 import os
 import sys
 import threading
-import typing
+import warnings
 from collections.abc import Sequence
 from importlib.util import find_spec, module_from_spec
 from pathlib import Path
@@ -41,6 +41,8 @@ class Program:
         self._path_hooks = list(sys.path_hooks)
         self._streams = sys.stdout, sys.stderr
         self._excepthook = threading.excepthook
+        self._warning_filters = list(warnings.filters)
+        self._showwarning = warnings.showwarning
 
     def new_context(self, folder: Path) -> Context:
         stdout, stderr = (
@@ -51,20 +53,21 @@ class Program:
             path=list(self._path),
             meta_path=list(self._finders),
             path_hooks=list(self._path_hooks),
+            path_importer_cache={},
             stdout=stdout,
             stderr=stderr,
+            filters=list(self._warning_filters),
+            showwarning=self._showwarning,
             excepthook=self._excepthook,
             tempdir=str(folder),
+            _event_loop_policy=None,
+            _opener=None,
             _module_locks={},
         )
         return Context(interpreter, self._argv, str(folder))
 
     def run(self) -> None:
         """Unlike `runpy`, it keeps `__main__` for the threads that outlive the main one."""
-        # `Optional["Order"]` is cached, and would refer to the class of another process.
-        for clear_cache in getattr(typing, "_cleanups", ()):
-            clear_cache()
-
         sys.modules["__main__"] = main = ModuleType("__main__")
         if self._script:
             main.__file__ = str(self._script)
