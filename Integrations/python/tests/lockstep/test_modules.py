@@ -222,6 +222,12 @@ def test_a_wrong_way_to_start_a_program_is_reported(write, main, text):
         run(lambda sim: start(sim, main, restart="always"))
 
 
+def test_a_missing_relative_file_points_to_the_folder(write):
+    write(app="open('settings.ini')")
+    with pytest.raises(SimulationFailed, match=r"settings\.ini'\nIt started in process\.folder"):
+        run(start)
+
+
 def test_restarts_cannot_use_up_the_memory(write, monkeypatch):
     monkeypatch.setattr("fake_consul._virtual.imports.MAX_MODULES", 20)
     write(app="import state", state="")
