@@ -52,6 +52,7 @@ class Process:
 
         The script `app.py` is "app" or "__main__". `read` has the process's clock and environment,
         so compare times inside it. If it sleeps or sends a request, it gets a `FakeConsulError`.
+        Take enums and classes from that copy too: those that the test imports never equal them.
 
         Returns `default` while the process is frozen or dead, or has not yet imported the module or
         defined the name. If no process ever does, as after a typo, the test is inconclusive.

@@ -8,6 +8,7 @@ import inspect
 import math
 import os
 import sys
+import warnings
 from collections.abc import Awaitable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -68,7 +69,7 @@ class Simulation(Cluster):
         self.committed = CommittedData(run.committed)
         # Processes and the test keep their agents, which must follow a machine to its new address.
         run.on_address = lambda new: vars(self.agents[new["name"]]).update(vars(_agent(new)))
-        run.on_return = lambda: run.gaps.extend(filter(None, [self.faults._first_gap()]))
+        run.on_return = self._on_return
 
     def __repr__(self) -> str:
         return f"<simulation with seed {self.seed}>"
@@ -237,7 +238,29 @@ class Simulation(Cluster):
         if error := condition.failed_assertion:
             message = failure.message + condition.detail
             failure = replace(failure, message=message, traceback=error.__traceback__)
+        if hint := self._unobserved_copies():
+            failure = replace(failure, message=f"{failure.message}\n{hint}")
         self._scheduler.end(failure)
+
+    def _on_return(self) -> None:
+        if gap := self.faults._first_gap():
+            self._run.gaps.append(gap)
+        # This is no gap, because the test may have imported only a constant.
+        if self._run.invariants and (hint := self._unobserved_copies()):
+            warnings.warn(hint, stacklevel=1)
+
+    def _unobserved_copies(self) -> str | None:
+        """Returns a hint if the test imports the code of a program, and never observes one."""
+        if self._run.observation_gaps:
+            return None
+        for process in self._run.processes.values():
+            if process.program and (files := process.context.interpreter.files_in_common()):
+                names = sorted({os.path.basename(path) for path in files} - {"__init__.py"})
+                return (
+                    f"The test has its own copy of {', '.join(names[:3]) or 'a package'}, "
+                    f"which {process} doesn't change. To read its state, use process.observe."
+                )
+        return None
 
     def _add_check(self, check: Callable[[], None]) -> None:
         self._run.require_inside()

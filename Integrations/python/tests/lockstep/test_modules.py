@@ -222,6 +222,28 @@ def test_a_wrong_way_to_start_a_program_is_reported(write, main, text):
         run(lambda sim: start(sim, main, restart="always"))
 
 
+def test_a_wait_for_the_tests_copy_of_a_module_points_to_observe(write):
+    def body(sim):
+        state = importlib.import_module("state")
+        start(sim)
+        sim.eventually("a leader", lambda: state.leads, within=1)
+
+    write(state="leads = False", app="import state; state.leads = True")
+    with pytest.raises(SimulationFailed, match=r"own copy of state\.py.*observe"):
+        run(body)
+
+
+@pytest.mark.parametrize("observes", [False, True])
+def test_an_invariant_on_the_tests_copy_of_a_module_gets_a_warning(write, recwarn, observes):
+    def body(sim):
+        app, processes = importlib.import_module("app"), start(sim)
+        sim.always("calm", lambda: all(values(processes)) if observes else app.value)
+
+    write(app="value = True")
+    run(body)
+    assert any("own copy of app.py" in str(each.message) for each in recwarn) != observes
+
+
 def test_a_missing_relative_file_points_to_the_folder(write):
     write(app="open('settings.ini')")
     with pytest.raises(SimulationFailed, match=r"settings\.ini'\nIt started in process\.folder"):

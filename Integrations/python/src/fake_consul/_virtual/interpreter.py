@@ -12,12 +12,13 @@ import threading
 import typing
 import urllib.request
 import warnings
+from collections.abc import Mapping
 from contextlib import suppress
 from functools import cache
 from types import ModuleType
 from typing import Any
 
-from .failures import is_runtime_file
+from .failures import is_runtime_file, is_users_file
 
 # These control the whole interpreter, so a second copy would not work.
 _TOOLS = {"coverage", "debugpy", "pluggy", "pydevd", "pytest", "time_machine"}
@@ -49,6 +50,12 @@ def _is_shared(name: str) -> bool:
     return isinstance(origin, str) and (origin in ("built-in", "frozen") or is_runtime_file(origin))
 
 
+def _users_files(modules: Mapping[str, ModuleType]) -> set[str]:
+    # Other kinds of modules may run code when an attribute is read.
+    paths = (vars(each).get("__file__") for each in modules.values() if type(each) is ModuleType)
+    return {os.path.realpath(path) for path in paths if path and is_users_file(path)}
+
+
 class Interpreter:
     """The modules and settings of one start of a program, or those of the test."""
 
@@ -57,6 +64,11 @@ class Interpreter:
         self._modules: dict[str, ModuleType] = {}
         self._shared_count = 0
         self._socket_timeout: float | None = None
+
+    def files_in_common(self) -> set[str]:
+        """Returns the user's files that both it and the current interpreter have imported."""
+        own = {name: module for name, module in self._modules.items() if not _is_shared(name)}
+        return _users_files(own) & _users_files(sys.modules)
 
     def save(self) -> None:
         self._attributes = {name: getattr(owner, name, None) for name, owner in _ATTRIBUTES.items()}
