@@ -125,6 +125,55 @@ def test_a_program_has_its_own_default_timeout(sim, write):
     assert [*values(start(sim)), socket.getdefaulttimeout()] == [None] * 3
 
 
+SETTINGS = {
+    "loop-policy": """
+        import asyncio, time, warnings
+        warnings.simplefilter("ignore", DeprecationWarning)
+        asyncio.set_event_loop_policy(asyncio.DefaultEventLoopPolicy())
+        asyncio.set_event_loop(loop := asyncio.new_event_loop())
+        time.sleep(0.1)
+        value = asyncio.get_event_loop() is loop
+        """,
+    "opener": """
+        import time, unittest.mock, urllib.request
+        urllib.request.install_opener(opener := unittest.mock.Mock())
+        time.sleep(0.1)
+        value = urllib.request.urlopen("http://localhost") is opener.open.return_value
+        """,
+    "warnings": """
+        import time, warnings
+        warnings.showwarning = lambda message, *_: shown.append(message)
+        shown = []
+        value = not any(each[2].__name__ == "Own" for each in warnings.filters)
+        warnings.simplefilter("always", own := type("Own", (Warning,), {}))
+        time.sleep(0.1)
+        warnings.warn("text", own)
+        value &= len(shown) == 1
+        """,
+    "relative-import-path": """
+        import pathlib, socket, sys
+        pathlib.Path("local.py").write_text(f"host = {socket.gethostname()!r}")
+        sys.path.insert(0, ".")
+        import local
+        value = local.host == socket.gethostname()
+        """,
+    "late-annotation": """
+        import time, typing
+        time.sleep(0.1)
+        class Order: ...
+        def find() -> typing.Optional["Order"]: ...
+        value = typing.get_type_hints(find)["return"] == typing.Optional[Order]
+        """,
+}
+
+
+@simulation
+@pytest.mark.parametrize("name", SETTINGS)
+def test_a_program_has_its_own_settings_and_caches(sim, write, name):
+    write(app=SETTINGS[name])
+    assert values(start(sim)) == [True, True]
+
+
 @simulation
 def test_each_boot_has_its_own_monotonic_clock(sim, write):
     write(app="import time; value = time.monotonic()")
@@ -171,6 +220,34 @@ def test_a_wrong_way_to_start_a_program_is_reported(write, main, text):
     write(app="")
     with pytest.raises(SimulationFailed, match=text):
         run(lambda sim: start(sim, main, restart="always"))
+
+
+def test_a_wait_for_the_tests_copy_of_a_module_points_to_observe(write):
+    def body(sim):
+        state = importlib.import_module("state")
+        start(sim)
+        sim.eventually("a leader", lambda: state.leads, within=1)
+
+    write(state="leads = False", app="import state; state.leads = True")
+    with pytest.raises(SimulationFailed, match=r"own copy of state\.py.*observe"):
+        run(body)
+
+
+@pytest.mark.parametrize("observes", [False, True])
+def test_an_invariant_on_the_tests_copy_of_a_module_gets_a_warning(write, recwarn, observes):
+    def body(sim):
+        app, processes = importlib.import_module("app"), start(sim)
+        sim.always("calm", lambda: all(values(processes)) if observes else app.value)
+
+    write(app="value = True")
+    run(body)
+    assert any("own copy of app.py" in str(each.message) for each in recwarn) != observes
+
+
+def test_a_missing_relative_file_points_to_the_folder(write):
+    write(app="open('settings.ini')")
+    with pytest.raises(SimulationFailed, match=r"settings\.ini'\nIt started in process\.folder"):
+        run(start)
 
 
 def test_restarts_cannot_use_up_the_memory(write, monkeypatch):

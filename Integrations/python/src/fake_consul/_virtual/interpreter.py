@@ -3,25 +3,34 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 import socket
 import sys
 import tempfile
 import threading
+import typing
+import urllib.request
+import warnings
+from collections.abc import Mapping
 from contextlib import suppress
 from functools import cache
 from types import ModuleType
 from typing import Any
 
-from .failures import is_runtime_file
+from .failures import is_runtime_file, is_users_file
 
 # These control the whole interpreter, so a second copy would not work.
 _TOOLS = {"coverage", "debugpy", "pluggy", "pydevd", "pytest", "time_machine"}
 
 _ATTRIBUTES: dict[str, Any] = {
-    **dict.fromkeys(("path", "meta_path", "path_hooks", "stdout", "stderr"), sys),
+    **dict.fromkeys(("path", "meta_path", "path_hooks", "path_importer_cache"), sys),
+    **dict.fromkeys(("stdout", "stderr"), sys),
+    **dict.fromkeys(("filters", "showwarning"), warnings),
     "excepthook": threading,
     "tempdir": tempfile,
+    "_event_loop_policy": asyncio.events,
+    "_opener": urllib.request,
     # Otherwise, a process would wait for another one that imports a module of the same name.
     "_module_locks": sys.modules["importlib._bootstrap"],
 }
@@ -41,6 +50,12 @@ def _is_shared(name: str) -> bool:
     return isinstance(origin, str) and (origin in ("built-in", "frozen") or is_runtime_file(origin))
 
 
+def _users_files(modules: Mapping[str, ModuleType]) -> set[str]:
+    # Other kinds of modules may run code when an attribute is read.
+    paths = (vars(each).get("__file__") for each in modules.values() if type(each) is ModuleType)
+    return {os.path.realpath(path) for path in paths if path and is_users_file(path)}
+
+
 class Interpreter:
     """The modules and settings of one start of a program, or those of the test."""
 
@@ -50,8 +65,13 @@ class Interpreter:
         self._shared_count = 0
         self._socket_timeout: float | None = None
 
+    def files_in_common(self) -> set[str]:
+        """Returns the user's files that both it and the current interpreter have imported."""
+        own = {name: module for name, module in self._modules.items() if not _is_shared(name)}
+        return _users_files(own) & _users_files(sys.modules)
+
     def save(self) -> None:
-        self._attributes = {name: getattr(owner, name) for name, owner in _ATTRIBUTES.items()}
+        self._attributes = {name: getattr(owner, name, None) for name, owner in _ATTRIBUTES.items()}
         self._socket_timeout = socket.getdefaulttimeout()
         if sys.modules != self._modules:
             self._modules = sys.modules.copy()
@@ -61,6 +81,10 @@ class Interpreter:
         for name, owner in _ATTRIBUTES.items():
             setattr(owner, name, self._attributes[name])
         socket.setdefaulttimeout(self._socket_timeout)
+        # `Optional["Order"]` is cached, and would refer to the class of another process.
+        for clear_cache in getattr(typing, "_cleanups", ()):
+            clear_cache()
+
         if self._shared_count != len(_shared_modules):
             self._shared_count = len(_shared_modules)
             self._modules = {**_shared_modules, **self._modules}
