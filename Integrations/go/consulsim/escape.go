@@ -15,22 +15,22 @@ const avoidTLS = "Consul's TLS is not simulated. Connect with http:// to port 85
 
 // An escape is an attempt to leave the simulation. It fails the run, even if the code handles the error.
 type escape struct {
-	address      netip.AddrPort // valid if a listener at this address would make the attempt legitimate
-	action, cure string
-	stack        []byte
+	address        netip.AddrPort // valid if a listener at this address would make the attempt legitimate
+	action, advice string
+	stack          []byte
 }
 
 func (e escape) failure() *failure {
 	place := parseStack(string(e.stack)).place()
-	return &failure{fmt.Sprintf("the code at %s %s. %s", place, e.action, e.cure), "escape at " + place}
+	return &failure{fmt.Sprintf("the code at %s %s. %s", place, e.action, e.advice), "escape at " + place}
 }
 
 func outsideAddress(address netip.AddrPort, stack []byte) escape {
-	cure := "Start that server in the test, or replace it with a fake."
+	advice := "Start that server in the test, or replace it with a fake."
 	if slices.Contains([]uint16{443, 8501}, address.Port()) {
-		cure = avoidTLS
+		advice = avoidTLS
 	}
-	return escape{address, fmt.Sprintf("connected to %v, which is outside the simulation", address), cure, stack}
+	return escape{address, fmt.Sprintf("connected to %v, which is outside the simulation", address), advice, stack}
 }
 
 // recordDroppedDatagram doesn't fail the run, because metrics and logs need no receiver. On the sender's own machine, the
@@ -58,13 +58,13 @@ type outsider struct {
 }
 
 // reject ends the run as soon as all goroutines wait.
-func (o outsider) reject(action, cure string) error {
+func (o outsider) reject(action, advice string) error {
 	r := o.active
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
 	if r.outcome.Failure == nil {
-		r.outcome.Failure = escape{action: action, cure: cure, stack: debug.Stack()}.failure()
+		r.outcome.Failure = escape{action: action, advice: advice, stack: debug.Stack()}.failure()
 	}
 	return syscall.EPERM
 }

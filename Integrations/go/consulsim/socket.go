@@ -192,7 +192,7 @@ func (s *socket) Send(p []byte, to netip.AddrPort) (int, error) {
 		return s.sendDatagram(p, cmp.Or(to, s.remote))
 	}
 	if !s.hasSent && s.startsTLSWithAgent(p) {
-		found := escape{action: fmt.Sprintf("started a TLS handshake with the agent at %v", s.remote), cure: avoidTLS, stack: s.stack}
+		found := escape{action: fmt.Sprintf("started a TLS handshake with the agent at %v", s.remote), advice: avoidTLS, stack: s.stack}
 		s.run.outcome.Failure = cmp.Or(s.run.outcome.Failure, found.failure())
 	}
 

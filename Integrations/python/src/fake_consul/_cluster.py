@@ -139,7 +139,7 @@ class Cluster(ABC):
     journal: Journal
     kv: KV
 
-    _NO_LEADER_CURE = "Wait for one with wait_for_leader()."
+    _NO_LEADER_ADVICE = "Wait for one with wait_for_leader()."
 
     def __init__(self, control: Control, agents: dict[str, Agent]) -> None:
         self._control = control
@@ -257,7 +257,7 @@ class Cluster(ABC):
     def _request_leader(self, method: str, target: str, body: str | bytes | None) -> Response:
         def attempt() -> Response:
             if (leader := self._leader()) is None:
-                raise FakeConsulError(f"There is no leader. {self._NO_LEADER_CURE}")
+                raise FakeConsulError(f"There is no leader. {self._NO_LEADER_ADVICE}")
             return self._request(self.agents[leader["name"]], method, target, body)
 
         return self._until_available(attempt)

@@ -48,12 +48,12 @@ class Condition:
             return self._record(error)
         return self._read(result)
 
-    def is_true(self, cure: str) -> bool:
-        """Evaluates a synchronous condition. The cure is for one that is `async`."""
+    def is_true(self, advice: str) -> bool:
+        """Evaluates a synchronous condition. The advice is for one that is `async`."""
         if isinstance(result := self.start(), bool):
             return result
         _discard(result)
-        raise self._wrong_result("an awaitable", cure)
+        raise self._wrong_result("an awaitable", advice)
 
     def _record(self, error: AssertionError) -> bool:
         self.failed_assertion = error
@@ -64,15 +64,15 @@ class Condition:
         if type(result).__name__ in ("bool", "bool_"):
             return bool(result)
 
-        cure = "Return a comparison, all(...), any(...) or bool(...)."
+        advice = "Return a comparison, all(...), any(...) or bool(...)."
         if result is None:
-            cure = "Return True or False on every path, also after assertions."
+            advice = "Return True or False on every path, also after assertions."
         elif callable(result):
-            cure = "Call it."
-        raise self._wrong_result(reprlib.repr(result), cure)
+            advice = "Call it."
+        raise self._wrong_result(reprlib.repr(result), advice)
 
-    def _wrong_result(self, result: str, cure: str) -> TypeError:
-        error = TypeError(f"The condition returned {result}, not a Boolean. {cure}")
+    def _wrong_result(self, result: str, advice: str) -> TypeError:
+        error = TypeError(f"The condition returned {result}, not a Boolean. {advice}")
         return error.with_traceback(self._origin)
 
 

@@ -56,7 +56,7 @@ class Simulation(Cluster):
     committed: CommittedData
     """The data that the first datacenter has committed up to now."""
 
-    _NO_LEADER_CURE = f"None was elected within {_HELPER_TIMEOUT}s, so undo your faults first."
+    _NO_LEADER_ADVICE = f"None was elected within {_HELPER_TIMEOUT}s, so undo your faults first."
 
     def __init__(self, run: Run) -> None:
         agents = [_agent(fields) for fields in run.agents.values()]

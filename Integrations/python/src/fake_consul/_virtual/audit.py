@@ -9,7 +9,7 @@ from typing import Any, Callable
 
 from .current import current_process, current_run, rejection
 from .failures import is_users_file
-from .network import outside_cure
+from .network import outside_advice
 from .scheduler import local
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
@@ -23,8 +23,8 @@ reject_subprocess = rejection(
 
 def _lock_file(*_: object) -> None:
     if current_process().name:
-        cure = "The kernel can't tell simulated processes apart. Leave out the lock in this test."
-        current_run().scheduler.reject("used a file lock", cure)
+        advice = "The kernel can't tell simulated processes apart. Leave out the lock in this test."
+        current_run().scheduler.reject("used a file lock", advice)
 
 
 def _control_file(descriptor: int, command: int, argument: object) -> None:
@@ -36,7 +36,7 @@ def _use_real_socket(sock: object, address: Any) -> None:
     run = current_run()
     if address and not run.allowlist.has(address):
         text = f"{address[0]}:{address[1]}" if isinstance(address, tuple) else address
-        run.scheduler.reject(f"used a real socket for {text}", outside_cure(text))
+        run.scheduler.reject(f"used a real socket for {text}", outside_advice(text))
 
 
 def _execute(code: object) -> None:

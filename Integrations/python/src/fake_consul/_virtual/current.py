@@ -28,9 +28,9 @@ def current_process() -> Incarnation:
     return current_thread().process
 
 
-def rejection(action: str, cure: str) -> Callable[..., Any]:
+def rejection(action: str, advice: str) -> Callable[..., Any]:
     """Returns the replacement for a function that is not supported."""
-    return lambda *_, **__: current_run().scheduler.reject(action, cure)
+    return lambda *_, **__: current_run().scheduler.reject(action, advice)
 
 
 def log_prefix() -> str:

@@ -16,7 +16,7 @@ from typing import Any, Callable
 from .current import current_run, rejection
 from .endpoint import LOCALHOST
 from .loop import Loop
-from .network import outside_cure
+from .network import outside_advice
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
@@ -83,7 +83,9 @@ def _adapt_psycopg2(module: Any) -> None:
         path = host.startswith("/") and f"{host}/.s.PGSQL.{port}"
         if not current_run().allowlist.has(path or (host, int(port))):
             text = path or f"{host}:{port}"
-            current_run().scheduler.reject(f"connected to {text} with psycopg2", outside_cure(text))
+            current_run().scheduler.reject(
+                f"connected to {text} with psycopg2", outside_advice(text)
+            )
         return real(dsn, *args, **options)
 
     module.connect = connect
@@ -103,14 +105,14 @@ def _adapt_logging(module: Any) -> None:
         module.Logger.callHandlers = call_handlers
 
 
-def _unsupported(library: str, cure: str, *names: str) -> Callable[[Any], None]:
+def _unsupported(library: str, advice: str, *names: str) -> Callable[[Any], None]:
     """Returns an adapter that rejects calls of these functions and methods."""
 
     def adapt(module: Any) -> None:
         for name in names:
             kind, _, function = name.rpartition(".")
             owner = getattr(module, kind) if kind else module
-            setattr(owner, function, rejection(f"used {library}", cure))
+            setattr(owner, function, rejection(f"used {library}", advice))
 
     return adapt
 

@@ -113,8 +113,10 @@ class Loop(asyncio.SelectorEventLoop):
 
     def call_soon_threadsafe(self, callback: Any, *args: Any, context: Any = None) -> Any:  # type: ignore[override]
         if local.thread is None and not self.__scheduler.has_ended:
-            cure = "The threads of a C extension don't follow virtual time. Replace it with a fake."
-            self.__scheduler.end(escape("called the event loop from a real thread", cure))
+            advice = (
+                "The threads of a C extension don't follow virtual time. Replace it with a fake."
+            )
+            self.__scheduler.end(escape("called the event loop from a real thread", advice))
         return self.call_soon(callback, *args, context=context)
 
     def set_debug(self, enabled: bool) -> None:
@@ -127,8 +129,8 @@ class Loop(asyncio.SelectorEventLoop):
     def create_task(self, coro: Any, **options: Any) -> asyncio.Task[Any]:
         if factory := self.get_task_factory():
             if factory is not getattr(asyncio, "eager_task_factory", None):
-                cure = "It would hide the exceptions of tasks. Don't set it in this test."
-                self.__scheduler.reject("used a task factory", cure)
+                advice = "It would hide the exceptions of tasks. Don't set it in this test."
+                self.__scheduler.reject("used a task factory", advice)
             options.setdefault("eager_start", True)
 
         place = origin()

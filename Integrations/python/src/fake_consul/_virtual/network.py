@@ -48,7 +48,7 @@ def _file_identity(descriptor: int) -> tuple[int, int]:
     return status.st_dev, status.st_ino
 
 
-def outside_cure(address: str) -> str:
+def outside_advice(address: str) -> str:
     return (
         f'To use a real server, pass allow_outside=["{address}"]. '
         "Otherwise, start that server in the test, or replace it with a fake."
@@ -57,10 +57,10 @@ def outside_cure(address: str) -> str:
 
 def _escape(action: str, address: Address) -> Failure:
     text = format_address(address)
-    cure = outside_cure(text)
+    advice = outside_advice(text)
     if address[1] in _HTTPS_PORTS:
-        cure = "TLS is not simulated. Connect with http:// in this test, to Consul at port 8500."
-    failure = escape(f"{action} {text}, which is outside the simulation", cure)
+        advice = "TLS is not simulated. Connect with http:// in this test, to Consul at port 8500."
+    failure = escape(f"{action} {text}, which is outside the simulation", advice)
     # A traceback would keep the caller's variables alive, including its sockets.
     return replace(failure, traceback=None)
 

@@ -56,7 +56,7 @@ def run_main(main: Callable[[], object]) -> NoReturn:
         _exit(0)
     if isinstance(cause, SystemExit) and (cause.code is None or isinstance(cause.code, int)):
         _exit(cause.code or 0)
-    _exit(1, Failure.raised(cause, "it").message + _missing_file_cure(cause))
+    _exit(1, Failure.raised(cause, "it").message + _missing_file_advice(cause))
 
 
 def _run_async(main: Awaitable[object], process: Incarnation) -> None:
@@ -99,10 +99,10 @@ def _accept_exit(cause: BaseException) -> None:
     process, scheduler = current_process(), current_run().scheduler
     if not process.may_exit:
         failure = Failure.raised(cause, str(process))
-        cure = _missing_file_cure(cause)
+        advice = _missing_file_advice(cause)
         if isinstance(cause, SystemExit) and process.name:
-            cure = '\nTo let it exit, pass restart="always" to sim.process.'
-        scheduler.end(replace(failure, message=failure.message + cure))
+            advice = '\nTo let it exit, pass restart="always" to sim.process.'
+        scheduler.end(replace(failure, message=failure.message + advice))
 
     errors = [cause]
     for error in errors:
@@ -117,7 +117,7 @@ def _accept_exit(cause: BaseException) -> None:
         errors += [e for e in related if isinstance(e, BaseException) and e not in errors]
 
 
-def _missing_file_cure(error: BaseException) -> str:
+def _missing_file_advice(error: BaseException) -> str:
     path = error.filename if isinstance(error, FileNotFoundError) else None
     if current_process().program and isinstance(path, str) and not os.path.isabs(path):
         return "\nIt started in process.folder, which is empty at first. Copy its files there."

@@ -321,11 +321,11 @@ class Run(Control):
         """The module would stay locked, so the next process to import it would wait forever."""
         if thread.imports and not thread.process.program:
             action = f"was still being imported when {thread.process} died"
-            cure = (
+            advice = (
                 "Functions share modules. Import it before you start them, "
                 "or pass a script or a module to sim.process."
             )
-            self.scheduler.end(escape(action, cure, CallSite(thread.frame)))
+            self.scheduler.end(escape(action, advice, CallSite(thread.frame)))
 
     def _advance(self, deadline: int) -> None:
         if not self.network.exchange_outside():

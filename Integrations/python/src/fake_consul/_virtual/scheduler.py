@@ -390,9 +390,9 @@ class Scheduler:
         self._error = error
         self.end(None)
 
-    def reject(self, action: str, cure: str) -> NoReturn:
+    def reject(self, action: str, advice: str) -> NoReturn:
         """Ends the run, because the caller is about to leave the simulation."""
-        self.end(escape(action, cure))
+        self.end(escape(action, advice))
 
     def run(self) -> None:
         """Runs the threads until the end. The caller only watches that they make progress."""
@@ -429,16 +429,16 @@ class Scheduler:
         if any(name.startswith(_UNWATCHED_MODULES) for name in modules):
             return
 
-        cure = "Look for a loop that never waits, or a C extension that does its own I/O."
+        advice = "Look for a loop that never waits, or a C extension that does its own I/O."
         action = f"ran or blocked for {STALL_TIMEOUT:g} real seconds in seed {self._seed}"
-        self._finish(escape(action, cure, CallSite(frame)))
+        self._finish(escape(action, advice, CallSite(frame)))
 
 
 DEADLOCK = Failure("deadlock: threads wait for each other", "deadlock", lists_tasks=True)
 
 
-def escape(action: str, cure: str, site: CallSite | None = None) -> Failure:
+def escape(action: str, advice: str, site: CallSite | None = None) -> Failure:
     """Returns the failure for code that uses something outside the simulation."""
     site = site or CallSite()
     place = site.with_libraries(task_origin.get())
-    return Failure(f"the code at {place} {action}.\n{cure}", None, site.traceback)
+    return Failure(f"the code at {place} {action}.\n{advice}", None, site.traceback)

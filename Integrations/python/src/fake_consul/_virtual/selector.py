@@ -39,8 +39,8 @@ class Selector(selectors.SelectSelector):
         elif self._network.is_pipe(key.fd):
             self._pipes[key.fd] = events
         else:
-            cure = "Use only sockets and pipes that were created inside the test."
-            self._network.scheduler.reject("waited for a real socket, pipe or file", cure)
+            advice = "Use only sockets and pipes that were created inside the test."
+            self._network.scheduler.reject("waited for a real socket, pipe or file", advice)
         return key
 
     def unregister(self, fileobj: Any) -> selectors.SelectorKey:

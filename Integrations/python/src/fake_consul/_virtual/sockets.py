@@ -16,7 +16,7 @@ from weakref import WeakKeyDictionary
 
 from .current import current_process, current_run
 from .endpoint import ANY_HOST, LOCALHOST, Address, Endpoint, SocketState, os_error
-from .network import outside_cure
+from .network import outside_advice
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
@@ -81,7 +81,7 @@ def _destination(sock: socket.socket, address: Any) -> Address | str:
 
     run, path = current_run(), os.path.abspath(os.fsdecode(address))
     if not run.network.outside.allows(path):
-        run.scheduler.reject(f"used the real socket {address!r}", outside_cure(path))
+        run.scheduler.reject(f"used the real socket {address!r}", outside_advice(path))
     return path
 
 
