@@ -18,8 +18,19 @@ public struct Data: RandomAccessCollection, RangeReplaceableCollection, Hashable
     public func write(to url: URL) throws {}
 }
 
-public struct Date: Hashable, Sendable {
+public struct Date: Comparable, Hashable, Sendable {
     public init() {}
+    public var timeIntervalSinceNow: Double {}
+    public static func < (lhs: Date, rhs: Date) -> Bool {}
+    public static func + (lhs: Date, rhs: Double) -> Date {}
+}
+
+public struct POSIXError: Error {
+    public enum Code: Sendable {
+        case ENOENT, EIO
+    }
+
+    public init(_ code: Code) {}
 }
 
 public struct UUID: Hashable, Sendable {
