@@ -6,7 +6,7 @@ import Testing
 
 @testable import FakeConsul
 
-/// The situations in `fixtures/situations.json`. The tests for Python and Go run the same ones.
+/// The test cases in `fixtures/situations.json`. The tests for Python and Go run the same ones.
 struct SituationTests {
     private typealias Program = @Sendable (FakeConsul.Simulation) async throws -> Void
 
@@ -32,7 +32,7 @@ struct SituationTests {
         }
     }
 
-    /// Set `UPDATE_DOCUMENTS=1` in the environment to regenerate the page's table.
+    /// Set `UPDATE_DOCUMENTS=1` in the environment to regenerate the table in the reference.
     @Test func simulationPage_hasEverySituation() throws {
         expectEqual(Self.table.map { $0.text("name") }.sorted(), Self.programs.keys.sorted())
         let rows = Self.table.map { row in
@@ -45,7 +45,7 @@ struct SituationTests {
         let path = "docs/reference/simulation.md"
         let old = SourceFile.text(at: path)
         var page = old
-        try FaultsPageTests.replaceRows(under: "| Situation | Swift | Python | Go |", with: rows, in: &page)
+        try FaultsPageTests.replaceRows(under: "| Test case | Swift | Python | Go |", with: rows, in: &page)
         if Environment["UPDATE_DOCUMENTS"] == "1" {
             try page.write(toFile: SourceFile.root + "/" + path, atomically: true, encoding: .utf8)
         }
