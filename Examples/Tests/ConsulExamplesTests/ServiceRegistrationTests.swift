@@ -5,16 +5,18 @@ import FakeConsul
 import FakeConsulTesting
 import Testing
 
+private func runOrders(in process: FakeConsul.Simulation.Process) async {
+    let service = ServiceRegistration("orders", port: 8080, transport: process.transport, clock: process.clock)
+    process.serveHealthChecks(port: 8080) { service.status(forPath: $0) }
+    process.onGracefulStop { service.stop() }
+    await service.run()
+}
+
 /// The logic runs in virtual time, under many outages.
 @Test(.fakeConsul(servers: 3, clients: 1, seeds: 1...60))
 func serviceIsListedWhileItRuns() async throws {
     try await FakeConsul.current.simulate { sim in
-        sim.process("app", on: sim.clients[0]) { process in
-            let service = ServiceRegistration("orders", port: 8080, transport: process.transport, clock: process.clock)
-            process.serveHealthChecks(port: 8080) { service.status(forPath: $0) }
-            process.onGracefulStop { service.stop() }
-            await service.run()
-        }
+        sim.process("app", on: sim.clients[0], runOrders)
 
         try await sim.randomFaults(for: .seconds(120))
         try await sim.eventually("it is healthy", within: .seconds(300)) {
@@ -26,12 +28,7 @@ func serviceIsListedWhileItRuns() async throws {
 @Test(.fakeConsul(servers: 3, clients: 1))
 func serviceDeregistersWhenItStops() async throws {
     try await FakeConsul.current.simulate { sim in
-        sim.process("app", on: sim.clients[0]) { process in
-            let service = ServiceRegistration("orders", port: 8080, transport: process.transport, clock: process.clock)
-            process.serveHealthChecks(port: 8080) { service.status(forPath: $0) }
-            process.onGracefulStop { service.stop() }
-            await service.run()
-        }
+        sim.process("app", on: sim.clients[0], runOrders)
 
         try await sim.eventually(within: .seconds(5)) { sim.committed.instances(of: "orders").count == 1 }
         try await sim.consul.inject(.restart("app", graceful: true, down: .seconds(60)))

@@ -386,7 +386,7 @@ final class LockstepRun {
             ])
         }
 
-        let instances = service.map { store.catalog.health(of: store.catalog.instances(of: $0)) } ?? []
+        let instances = service.map { store.health(ofService: $0) } ?? []
         let entries = instances.map { Self.describe($0, withDetails: hasDetails) }
         return ["keys": keys, "instances": entries, "sessions": store.tables.sessions.all.map { $0.id }]
     }

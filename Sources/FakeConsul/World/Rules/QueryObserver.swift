@@ -89,7 +89,7 @@ final class QueryObserver {
             query.isWatch && !request.isCancelled && record.isAffected && (record.status == 404 || !record.rule.isEmpty)
         query.interruptedAt = request.hasTransientFailure || isLower || isUnusual ? client.now : nil
         // A client rightly ignores the headers of a response that breaks off.
-        query.outdatedIndex = isLower && !record.hasFailed && !record.isTruncated ? record.requestIndex : nil
+        query.outdatedIndex = isLower && !record.hasFailed ? record.requestIndex : nil
         query.hasSucceeded = query.hasSucceeded || record.hasSucceeded
 
         if request.isCancelled {

@@ -275,10 +275,10 @@ struct SearchTests {
             try await search(runs: 3, environment: ["FAKE_CONSUL_CACHE": folder], body)
         }
 
-        for advice in [Self.poller([.error]), Self.poller([.slowResponse], isFragile: true)] {
+        for passing in [Self.poller([.error]), Self.poller([.slowResponse], isFragile: true)] {
             expect(try await run(Self.poller([.error], isFragile: true)), hasPrefix: "Run 2 failed")
             expect(try await run(Self.poller([.error], isFragile: true)), hasPrefix: "The remembered run failed")
-            expect(try await run(advice), hasPrefix: "test: 3 runs")
+            expect(try await run(passing), hasPrefix: "test: 3 runs")
         }
     }
 
