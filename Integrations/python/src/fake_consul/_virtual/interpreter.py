@@ -3,16 +3,11 @@
 
 from __future__ import annotations
 
-import asyncio
 import os
 import socket
 import sys
-import tempfile
-import threading
 import typing
-import urllib.request
-import warnings
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from functools import cache
 from types import ModuleType
@@ -22,18 +17,6 @@ from .failures import is_runtime_file, is_users_file
 
 # These control the whole interpreter, so a second copy would not work.
 _TOOLS = {"coverage", "debugpy", "pluggy", "pydevd", "pytest", "time_machine"}
-
-_ATTRIBUTES: dict[str, Any] = {
-    **dict.fromkeys(("path", "meta_path", "path_hooks", "path_importer_cache"), sys),
-    **dict.fromkeys(("stdout", "stderr"), sys),
-    **dict.fromkeys(("filters", "showwarning"), warnings),
-    "excepthook": threading,
-    "tempdir": tempfile,
-    "_event_loop_policy": asyncio.events,
-    "_opener": urllib.request,
-    # Otherwise, a process would wait for another one that imports a module of the same name.
-    "_module_locks": sys.modules["importlib._bootstrap"],
-}
 
 _shared_modules: dict[str, ModuleType] = {}
 
@@ -59,7 +42,8 @@ def _users_files(modules: Mapping[str, ModuleType]) -> set[str]:
 class Interpreter:
     """The modules and settings of one start of a program, or those of the test."""
 
-    def __init__(self, **attributes: Any) -> None:
+    def __init__(self, attributes: Mapping[tuple[ModuleType, str], Any]) -> None:
+        """`attributes` has its own values for variables of shared modules, such as `sys.path`."""
         self._attributes = attributes
         self._modules: dict[str, ModuleType] = {}
         self._shared_count = 0
@@ -70,16 +54,20 @@ class Interpreter:
         own = {name: module for name, module in self._modules.items() if not _is_shared(name)}
         return _users_files(own) & _users_files(sys.modules)
 
-    def save(self) -> None:
-        self._attributes = {name: getattr(owner, name, None) for name, owner in _ATTRIBUTES.items()}
+    def switch_to(self, other: Interpreter) -> None:
+        self._save(other._attributes)
+        other._load()
+
+    def _save(self, variables: Iterable[tuple[ModuleType, str]]) -> None:
+        self._attributes = {(owner, name): getattr(owner, name, None) for owner, name in variables}
         self._socket_timeout = socket.getdefaulttimeout()
         if sys.modules != self._modules:
             self._modules = sys.modules.copy()
             _shared_modules.update(item for item in self._modules.items() if _is_shared(item[0]))
 
-    def load(self) -> None:
-        for name, owner in _ATTRIBUTES.items():
-            setattr(owner, name, self._attributes[name])
+    def _load(self) -> None:
+        for (owner, name), value in self._attributes.items():
+            setattr(owner, name, value)
         socket.setdefaulttimeout(self._socket_timeout)
         # `Optional["Order"]` is cached, and would refer to the class of another process.
         for clear_cache in getattr(typing, "_cleanups", ()):
@@ -113,5 +101,4 @@ class Context:
                 os.chdir(other._folder)
 
         if other.interpreter is not self.interpreter:
-            self.interpreter.save()
-            other.interpreter.load()
+            self.interpreter.switch_to(other.interpreter)

@@ -3,11 +3,14 @@
 
 from __future__ import annotations
 
+import asyncio
 import builtins
 import io
 import os
 import sys
+import tempfile
 import threading
+import urllib.request
 import warnings
 from collections.abc import Sequence
 from importlib.util import find_spec, module_from_spec
@@ -49,22 +52,23 @@ class Program:
             io.TextIOWrapper(_Output(stream), "utf-8", "backslashreplace", write_through=True)
             for stream in self._streams
         )
-        interpreter = Interpreter(
-            path=list(self._path),
-            meta_path=list(self._finders),
-            path_hooks=list(self._path_hooks),
-            path_importer_cache={},
-            stdout=stdout,
-            stderr=stderr,
-            filters=list(self._warning_filters),
-            showwarning=self._showwarning,
-            excepthook=self._excepthook,
-            tempdir=str(folder),
-            _event_loop_policy=None,
-            _opener=None,
-            _module_locks={},
-        )
-        return Context(interpreter, self._argv, str(folder))
+        attributes = {
+            (sys, "path"): list(self._path),
+            (sys, "meta_path"): list(self._finders),
+            (sys, "path_hooks"): list(self._path_hooks),
+            (sys, "path_importer_cache"): {},
+            (sys, "stdout"): stdout,
+            (sys, "stderr"): stderr,
+            (warnings, "filters"): list(self._warning_filters),
+            (warnings, "showwarning"): self._showwarning,
+            (threading, "excepthook"): self._excepthook,
+            (tempfile, "tempdir"): str(folder),
+            (asyncio.events, "_event_loop_policy"): None,
+            (urllib.request, "_opener"): None,
+            # Otherwise, it would wait for another process that imports a module of the same name.
+            (sys.modules["importlib._bootstrap"], "_module_locks"): {},
+        }
+        return Context(Interpreter(attributes), self._argv, str(folder))
 
     def run(self) -> None:
         """Unlike `runpy`, it keeps `__main__` for the threads that outlive the main one."""

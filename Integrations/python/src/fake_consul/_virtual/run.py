@@ -134,7 +134,7 @@ class Run(Control):
         The run's threads stay blocked, so the interpreter must exit afterwards.
         """
         current.run = self
-        context = Context(Interpreter(), sys.argv, os.getcwd())
+        context = Context(Interpreter({}), sys.argv, os.getcwd())
         test = self.incarnation(None, self.description["default_agent"], os.environ, context)
         self.start_thread(partial(self._run_test, body, time_limit), test)
         self.scheduler.run()
