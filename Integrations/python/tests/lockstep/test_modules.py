@@ -157,6 +157,12 @@ SETTINGS = {
         import local
         value = local.host == socket.gethostname()
         """,
+    "random-seed": """
+        import random, time
+        random.seed(1)
+        time.sleep(0.1)
+        value = random.random() == random.Random(1).random()
+        """,
     "late-annotation": """
         import time, typing
         time.sleep(0.1)
@@ -172,6 +178,24 @@ SETTINGS = {
 def test_a_program_has_its_own_settings_and_caches(sim, write, name):
     write(app=SETTINGS[name])
     assert values(start(sim)) == [True, True]
+
+
+def test_each_start_has_other_random_numbers_which_the_seed_reproduces(write, tmp_path):
+    def body(sim):
+        processes = start(sim)
+        numbers = values(processes)
+        sim.faults.restart("app-c1")
+        time.sleep(2)
+        (tmp_path / "numbers").write_text(" ".join([*numbers, values(processes)[0]]))
+
+    def draw(seed):
+        run(body, seeds=[seed])
+        return (tmp_path / "numbers").read_text().split()
+
+    write(app="import random; value = str(random.random())")
+    first = draw(1)
+    assert draw(1) == first
+    assert len({*first, *draw(2)}) == 6
 
 
 @simulation

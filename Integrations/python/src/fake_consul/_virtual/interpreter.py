@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import os
+import random
 import socket
 import sys
 import typing
@@ -48,6 +49,7 @@ class Interpreter:
         self._modules: dict[str, ModuleType] = {}
         self._shared_count = 0
         self._socket_timeout: float | None = None
+        self._random_state = random.Random().getstate()  # In a run, the seed determines it.
 
     def files_in_common(self) -> set[str]:
         """Returns the user's files that both it and the current interpreter have imported."""
@@ -61,6 +63,7 @@ class Interpreter:
     def _save(self, variables: Iterable[tuple[ModuleType, str]]) -> None:
         self._attributes = {(owner, name): getattr(owner, name, None) for owner, name in variables}
         self._socket_timeout = socket.getdefaulttimeout()
+        self._random_state = random.getstate()
         if sys.modules != self._modules:
             self._modules = sys.modules.copy()
             _shared_modules.update(item for item in self._modules.items() if _is_shared(item[0]))
@@ -69,6 +72,7 @@ class Interpreter:
         for (owner, name), value in self._attributes.items():
             setattr(owner, name, value)
         socket.setdefaulttimeout(self._socket_timeout)
+        random.setstate(self._random_state)
         # `Optional["Order"]` is cached, and would refer to the class of another process.
         for clear_cache in getattr(typing, "_cleanups", ()):
             clear_cache()
