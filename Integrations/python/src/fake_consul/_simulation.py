@@ -108,8 +108,9 @@ class Simulation(Cluster):
             sim.faults.pause("worker-1", lifetime=30)
 
         If `main` is a script or the name of a module, it runs with `args` as under `python` or
-        `python -m`, in its machine's `folder`. Each start imports its modules and libraries anew,
-        so the test's imports and patches don't reach it. Read its state with `Process.observe`.
+        `python -m`, in its machine's `folder`, which is also its default `HOME`. Each start imports
+        its modules and libraries anew, so the test's imports and patches don't reach it. Read its
+        state with `Process.observe`.
 
         A plain or an async function shares all modules with the test. It runs again after each
         restart, so create the process's state inside it.
@@ -138,7 +139,8 @@ class Simulation(Cluster):
             raise FakeConsulError(f"{name!r} is already the name of a process.")
 
         handle = Process(name, on)
-        environment = {**os.environ, **(env or {})}
+        home = {"HOME": str(handle.folder)} if isinstance(code, Program) else {}
+        environment = {**os.environ, **home, **(env or {})}
         if token_rules is not None:
             environment["CONSUL_HTTP_TOKEN"] = self.token_for(token_rules)
 

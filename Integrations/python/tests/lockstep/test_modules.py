@@ -107,6 +107,14 @@ def test_a_machine_keeps_its_files(sim, write):
 
 
 @simulation
+@pytest.mark.parametrize("env", [{}, {"HOME": "/home/app"}])
+def test_the_default_home_of_a_program_is_the_folder_of_its_machine(sim, write, env):
+    write(app="import os; value = os.path.expanduser('~')")
+    processes = start(sim, env=env)
+    assert values(processes) == [env.get("HOME", str(each.folder)) for each in processes]
+
+
+@simulation
 def test_a_function_has_its_own_arguments_and_working_directory(sim):
     def main(process):
         os.chdir(process.folder)
