@@ -2,11 +2,14 @@
 """Processes that run a script or a module, and so have their own modules."""
 
 import importlib
+import io
 import os
+import re
 import runpy
 import socket
 import sys
 import time
+from contextlib import redirect_stderr
 from functools import partial
 
 import pytest
@@ -287,6 +290,25 @@ def test_restarts_cannot_use_up_the_memory(write, monkeypatch):
     write(app="import state", state="")
     with pytest.raises(SimulationFailed, match="pass a longer restart_delay"):
         run(lambda sim: (start(sim, restart="always"), time.sleep(30)))
+
+
+@simulation
+@pytest.mark.parametrize(
+    "code, pattern",
+    [
+        ("1 / 0", r"(?s).*app-c1  Traceback.*app\.py.*app-c1  ZeroDivisionError.*"),
+        ("sys.exit('no settings')", r".*app-c1  no settings\n"),
+        ("sys.exit(2)", ""),
+        ("sys.stderr.close(); 1 / 0", ""),
+    ],
+)
+def test_a_program_prints_the_error_that_ends_it(sim, write, code, pattern):
+    write(app=f"import sys; {code}")
+    with redirect_stderr(io.StringIO()) as output:
+        process = sim.process("app-c1", "app.py", on=sim.clients[0], restart="never")
+        time.sleep(1)
+    assert re.fullmatch(pattern, output.getvalue())
+    assert not process.is_running
 
 
 def test_output_names_the_process_and_the_time(pytester):

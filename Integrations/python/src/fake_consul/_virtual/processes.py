@@ -12,6 +12,7 @@ import os
 import signal
 import sys
 import threading
+import traceback
 from collections.abc import Awaitable
 from contextlib import suppress
 from dataclasses import replace
@@ -46,6 +47,8 @@ def run_main(main: Callable[[], object]) -> NoReturn:
         scheduler.wait(lambda: process.may_exit, blocker=lambda: None)
     except BaseException as error:
         _accept_exit(cause := error)
+        if process.program:
+            _print_error(error)
 
     try:
         _finalize(process)
@@ -78,6 +81,14 @@ def _run_async(main: Awaitable[object], process: Incarnation) -> None:
             for result in loop.run_until_complete(asyncio.gather(*tasks, return_exceptions=True)):
                 if isinstance(result, BaseException):
                     _accept_exit(result)
+
+
+def _print_error(error: BaseException) -> None:
+    with suppress(Exception):  # The program may have closed or replaced the stream.
+        if not isinstance(error, SystemExit):
+            traceback.print_exception(type(error), error, error.__traceback__)
+        elif error.code is not None and not isinstance(error.code, int):
+            print(error.code, file=sys.stderr)
 
 
 def _finalize(process: Incarnation) -> None:
