@@ -216,6 +216,17 @@ struct SimulationReportTests {
         try expect(line(with: "on c2 loses the lock on a", in: report), contains: "probably because of crash c2")
     }
 
+    @Test(arguments: [1, 3])
+    func lag_isNeverLongerThanTheRun(servers: Int) async throws {
+        let report = try await report(servers: servers) { sim in
+            try await sim.kv.put("a", "b")
+            try await sim.consul.inject(.restart(.servers, replay: .seconds(300)))
+            try await sim.clock.sleep(for: .seconds(30))
+            try await sim.send("GET", "/v1/kv/a?stale")
+        }
+        try expect(line(with: "stale:", in: report), contains: "had data from before the run")
+    }
+
     @Test func expiredSession_isNotBlamedOnAnEarlierLossOfSessions() async throws {
         let report = try await report { sim in
             _ = try await sim.sessions.create()

@@ -167,6 +167,22 @@ struct HistoryTests {
         _ = world.send("GET", "/v1/kv/a", at: follower)
         expectEqual(world.world.journalReader.entries(.all).last?.outdatedFor, .zero)
     }
+
+    @Test(arguments: [1, 3])
+    func healthView_ofAnAgentThatIsCutOff_isOutdated(servers: Int) throws {
+        let world = try TestWorld(servers: servers, clients: 1)
+        func ageAfterRegistering(_ id: String) throws -> Duration {
+            _ = world.send("PUT", "/v1/agent/service/register", #"{"Name": "web", "ID": "\#(id)"}"#, at: "s1")
+            world.embedded.advance(by: .seconds(2))
+            _ = world.send("GET", "/v1/health/service/web?cached", at: "c1")
+            return try require(world.world.journalReader.entries(.all).last).outdatedFor
+        }
+
+        try expectEqual(ageAfterRegistering("a"), .zero)
+        try expectEqual(ageAfterRegistering("b"), .zero)
+        try world.inject(.partition([[.clients]]))
+        try expectAtLeast(ageAfterRegistering("c"), .seconds(2))
+    }
 }
 
 extension JSONValue {

@@ -41,10 +41,8 @@ extension Cluster: StreamNetworkDelegate {
     /// - Parameter isHit: true if the request did not have to wait for the view.
     func respond(from view: MaterializedView, to read: Read, _ caller: Caller, isHit: Bool) {
         view.lastUsed = now
-        if journal.details != nil, let origin = view.latest?.origin {
+        if let origin = view.latest?.origin {
             journal.recordSource(caller.id, upTo: origin.appliedIndex, isCached: true)
-        }
-        if serverAgents.count > 1, let origin = view.latest?.origin {
             journal.recordRead(caller.id, upTo: origin.appliedIndex, in: read.options.datacenter, now: now)
         }
 

@@ -236,9 +236,8 @@ extension Cluster: ParkedQueriesDelegate {
         return shared
     }
 
-    /// Records the staleness of a read in the journal (the request log). A single server's data is never stale.
+    /// Records the staleness of a read in the journal (the request log).
     private func recordStaleness(of server: Server, at agent: Agent, for id: RequestID) {
-        guard serverAgents.count > 1 else { return }
         journal.recordSource(id, upTo: server.lastApplied, isCached: false)
         journal.recordRead(id, upTo: server.lastApplied, in: agent.identity.datacenter, now: now)
     }
