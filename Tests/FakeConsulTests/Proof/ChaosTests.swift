@@ -9,7 +9,8 @@ import Testing
 /// violated, no committed entry lost, the clients' history must be linearizable, and the cluster must converge after
 /// the last fault.
 struct ChaosTests {
-    @Test(arguments: Effort.seeds(6))
+    /// With the last seed, a former leader serves a read when its successor no longer leads.
+    @Test(arguments: Effort.seeds(6) + [1_798_612_084])
     func randomFaults_breakNoLaw(seed: UInt64) {
         let run = ChaosRun(servers: seed % 3 == 2 ? 5 : 3, seed: seed)
         if let report = run.run() {

@@ -19,10 +19,12 @@ final class KVClients {
     private var told: [String: UInt64] = [:]
     /// The index of each key's last change that any server has applied.
     private var latestChanges: [KVKey: UInt64] = [:]
-    /// The periods in which default reads could be stale, as in Consul: servers of different terms considered
-    /// themselves leader, or a restarted leader had committed nothing yet and only had the state of its last snapshot.
+    /// The periods in which default reads could be stale, as in Consul: a leader didn't know that another had been
+    /// elected since, or a restarted leader had committed nothing yet and only had the state of its last snapshot.
     private var disputes: [ClosedRange<Instant>] = []
     private var disputedSince: Instant?
+    /// The highest term that has had a leader.
+    private var newestTerm: Term = 0
 
     static let keys = ["chaos/a", "chaos/b"]
     private static let lock = "/v1/kv/chaos/lock"
@@ -275,7 +277,8 @@ final class KVClients {
             }
             .filter(\.isLeader)
 
-        if leaders.count > 1 || leaders.contains(where: { $0.raft.commitIndex < $0.raft.firstOwnIndex }) {
+        newestTerm = leaders.map(\.raft.term).reduce(newestTerm, max)
+        if leaders.contains(where: { $0.raft.term < newestTerm || $0.raft.commitIndex < $0.raft.firstOwnIndex }) {
             disputedSince = disputedSince ?? lab.now
         } else if let since = disputedSince {
             disputes.append(since...lab.now)
