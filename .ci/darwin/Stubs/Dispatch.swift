@@ -18,7 +18,8 @@ public enum DispatchTimeInterval: Sendable {
     case milliseconds(Int)
 }
 
-public struct DispatchTime: Sendable {
+public struct DispatchTime: Comparable, Sendable {
+    public static func < (a: DispatchTime, b: DispatchTime) -> Bool {}
     public static func now() -> DispatchTime {}
     public static func + (time: DispatchTime, interval: DispatchTimeInterval) -> DispatchTime {}
 }

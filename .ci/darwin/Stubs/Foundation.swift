@@ -21,8 +21,13 @@ public struct Data: RandomAccessCollection, RangeReplaceableCollection, Hashable
 public struct Date: Comparable, Hashable, Sendable {
     public init() {}
     public var timeIntervalSinceNow: Double {}
+    public var timeIntervalSince1970: Double {}
     public static func < (lhs: Date, rhs: Date) -> Bool {}
     public static func + (lhs: Date, rhs: Double) -> Date {}
+}
+
+public class NSDate: NSObject {
+    public var timeIntervalSince1970: Double {}
 }
 
 public struct POSIXError: Error {
