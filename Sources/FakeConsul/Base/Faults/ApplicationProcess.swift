@@ -7,6 +7,9 @@ package struct ApplicationProcess: Equatable, Sendable {
         /// One line, optionally followed by a traceback.
         var reason = ""
 
+        /// SIGKILL at the end of the grace period.
+        static let forced = Exit(status: 137, reason: "killed \(GoDuration.format(gracePeriod)) after SIGTERM")
+
         var summary: String {
             let line = reason.prefix(200).prefix { !$0.isNewline }
             return "exits with status \(status)" + (line.isEmpty ? "" : ": \(line)")

@@ -85,7 +85,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         checkPhase = random.duration(in: .zero ..< .seconds(1))
         network = ClientNetwork(on: host, hasLatency: true)
         network.retries = log.retries
-        let advice = "answer it with process.serveHealthChecks"
+        let advice = "call process.serveHealthChecks with that port, and check localhost or the node's address"
         probes = VirtualProbes(on: network, evidence: log.evidence, advice: advice)
     }
 

@@ -53,7 +53,10 @@ extension Cluster {
 
         effects.append(.adjustApplication(process))
         _ = machines.schedule(at: now + ApplicationProcess.gracePeriod) { cluster in
-            if cluster.applications[number]?.incarnation == process.incarnation {
+            if let latest = cluster.applications[number], latest.incarnation == process.incarnation,
+                latest.isTerminating
+            {
+                cluster.applications.setExit(.forced, of: number)
                 cluster.kill(number)
             }
         }

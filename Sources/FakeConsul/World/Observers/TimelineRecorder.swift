@@ -53,6 +53,7 @@ package final class TimelineRecorder {
     private var freezes: [RequestRows.Freeze] = []
 
     private static let maxRows = 10_000
+    private static let maxCriticalChecks = 3
     /// The limit for `faults` and `freezes`.
     private static let maxSpans = 200
     /// The number of last notes that take precedence over failed requests.
@@ -170,6 +171,19 @@ package final class TimelineRecorder {
     /// Adds an event of the test or of its code.
     package func note(_ text: String, from source: String) {
         notes.append(makeRow(text, from: source, kind: nil, .change))
+    }
+
+    /// Adds the output of the HTTP and TCP checks that are critical now. A check that has never passed has no commit
+    /// that would show it.
+    func addCriticalChecks() {
+        let texts = cluster.agents.flatMap { agent in
+            agent.local.state.allChecks
+                .filter { $0.status == .critical && ["http", "tcp"].contains($0.type) && !$0.output.isEmpty }
+                .map { "check \($0.id) on \(agent.name) is still critical: \($0.output.shortenedInTheMiddle(to: 140))" }
+        }
+        for text in texts.prefix(Self.maxCriticalChecks) {
+            add(text, .error)
+        }
     }
 
     private func record(_ observation: Observation) {

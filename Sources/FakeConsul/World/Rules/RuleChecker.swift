@@ -132,7 +132,7 @@ package final class RuleChecker {
                 let restarts =
                     cluster.faults.restarts[number] != nil
                     || process.restart.restarts(afterStatus: process.exit?.status ?? 0)
-                stop(client, by: process.exit, restarts: restarts)
+                stop(client, by: process.exit == .forced ? nil : process.exit, restarts: restarts)
             }
         default:
             break

@@ -140,6 +140,7 @@ package final class RunLog {
             evidence.openGap(gap)
         }
 
+        driver.world.timeline?.addCriticalChecks()
         let injected = faults.finish()
         var (summary, observed, gaps) = evidence.finish(in: driver.world, hasAllFaults: !settings.isSupplied)
         summary.warnings += faults.warnings + findings.filter { $0.severity != .violation }.map(\.text).unique
