@@ -96,9 +96,9 @@ extension FakeConsul.Simulation {
 
                     run.spawn("the health check at \(callSite)", as: .spawned, in: incarnation) {
                         do {
-                            server.respond(to: call, with: try await handler(call.path))
+                            server.respond(to: call, with: Response(status: HTTPStatus(try await handler(call.path))))
                         } catch let error where !isFailureOfTest(error) {
-                            server.respond(to: call, with: 500)
+                            server.respond(to: call, with: .text("\(error)", HTTPStatus(500)))
                         }
                     }
                 }
@@ -112,9 +112,9 @@ extension FakeConsul.Simulation {
         /// try await serviceGroup.run()
         /// ```
         ///
-        /// Call it inside the process. The process exits once its closure and the handler have returned, or one of them
-        /// throws. With a restart policy, it doesn't wait for the handler. After 30 seconds, it is killed. A process
-        /// without a handler is killed at once.
+        /// Call it inside the process. The process exits when its closure returns, as a program does, or when the
+        /// handler throws. If the closure had returned before the stop, it exits when the handler returns. After 30
+        /// seconds, it is killed. A process without a handler is killed at once.
         public func onGracefulStop(
             fileID: StaticString = #fileID,
             line: UInt = #line,
@@ -130,7 +130,7 @@ extension FakeConsul.Simulation {
                     return {}
                 }
                 try await exitingOnError(handler)
-                incarnation.stop.finishTask()
+                incarnation.stop.finishHandler()
             }
         }
 
@@ -221,7 +221,7 @@ extension FakeConsul.Simulation {
             var process = handle
             process.transport.process = incarnation
             try await process.exitingOnError { try await main(process) }
-            guard process.mayExit else { return incarnation.stop.finishTask() }
+            guard process.mayExit else { return incarnation.stop.finishMain() }
             try process.end(status: 0)
         }
 

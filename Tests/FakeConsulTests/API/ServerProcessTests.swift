@@ -48,6 +48,18 @@ struct ServerProcessTests {
         }
     }
 
+    @Test func report_hasTheOutputOfACheck_thatNeverPassed() async throws {
+        struct NoDatabase: Error {}
+        let error = try await simulationError { sim in
+            sim.process("app", on: sim.servers[0]) { process in
+                process.serveHealthChecks(port: 8080) { _ in throw NoDatabase() }
+                try await process.registerWeb(checkedBy: Self.http)
+            }
+            try await sim.eventually(within: .seconds(10)) { false }
+        }
+        expect(error.reason, contains: "500 Internal Server Error Output: NoDatabase")
+    }
+
     private func expectCheck(_ status: String, _ output: String = ":", in sim: FakeConsul.Simulation) async throws {
         try await sim.clock.sleep(for: .seconds(5))
         let check = try require(await sim.send("GET", "/v1/agent/checks").json["service:web"])
@@ -94,7 +106,7 @@ struct ServerProcessTests {
     }
 
     /// The signal comes at 1 s, and the downtime is another second.
-    @Test(arguments: [(Int?.none, 99, 2), (5, 0, 7), (5, 20, 21), (0, 99, 32), (99, 0, 32)])
+    @Test(arguments: [(Int?.none, 99, 2), (5, 0, 7), (5, 20, 21), (20, 5, 6), (0, 99, 32), (99, 0, 32)])
     func gracefulStop_waitsForTheProcess_withinTheGracePeriod(
         handlerTime: Int?,
         mainTime: Int,
@@ -116,6 +128,37 @@ struct ServerProcessTests {
             try await sim.clock.sleep(for: .seconds(40))
             expectEqual(starts, [0, restart])
         }
+    }
+
+    @Test(arguments: [5, 99])
+    func report_namesAShutdownThatHangs(handlerTime: Int) async throws {
+        let error = try await simulationError { sim in
+            sim.process("app", on: sim.servers[0]) { process in
+                process.onGracefulStop { try await process.clock.sleep(for: .seconds(handlerTime)) }
+            }
+            try await sim.clock.sleep(for: .seconds(1))
+            try await sim.consul.inject(.restart("app", graceful: true, down: .seconds(60)))
+            try await sim.eventually(within: .seconds(40)) { false }
+        }
+        expectEqual(error.reason.contains("app exits with status 137: killed 30s after SIGTERM"), handlerTime > 30)
+    }
+
+    @Test(.enabled(if: Platform.hasThreadTime))
+    func wallClocks_agreeWithDate() async throws {
+        try await simulate { sim in
+            try await sim.clock.sleep(for: .milliseconds(100_500))
+            let seconds = Int(Date().timeIntervalSince1970)
+            expectEqual([Int(NSDate().timeIntervalSince1970), time(nil)], [seconds, seconds])
+        }
+    }
+
+    @Test func semaphore_waitsForItsTimeoutInRealTime() async throws {
+        @Sendable func wait() {
+            let start = DispatchTime.now()
+            _ = DispatchSemaphore(value: 0).wait(timeout: start + .milliseconds(20))
+            expect(DispatchTime.now() > start + .milliseconds(19))
+        }
+        try await simulate { _ in wait() }
     }
 
     @Test(.enabled(if: Platform.hasThreadTime))

@@ -9,18 +9,17 @@ final class GracefulStop {
     }
 
     private var state = State.waiting(handlers: [])
-    private var hasHandler = false
-    /// The main closure and the handlers that have not returned.
-    private var unfinishedCount = 1
+    private var isMainRunning = true
+    /// The number of handlers that have not returned.
+    private var handlerCount = 0
 
     var hasBegun: Bool {
         if case .waiting = state { false } else { true }
     }
 
-    /// Announces a handler, which must `wait` and then `finishTask`.
+    /// Announces a handler, which must `wait` and then `finishHandler`.
     func addHandler() {
-        hasHandler = true
-        unfinishedCount += 1
+        handlerCount += 1
     }
 
     func wait(_ resume: @escaping () -> Void) {
@@ -33,17 +32,25 @@ final class GracefulStop {
         guard case .waiting(let handlers) = state else { return }
 
         state = .stopping(exit: exit)
-        guard hasHandler else { return exit(ApplicationProcess.terminatedStatus) }
+        guard handlerCount > 0 else { return exit(ApplicationProcess.terminatedStatus) }
         for resume in handlers {
             resume()
         }
     }
 
-    /// Records that the main closure or a handler has returned.
-    func finishTask() {
-        assert(unfinishedCount > 0)
-        unfinishedCount -= 1
-        if unfinishedCount == 0, case .stopping(let exit) = state {
+    /// Records that the main closure has returned. During a stop, that ends the process and its handlers.
+    func finishMain() {
+        assert(isMainRunning)
+        isMainRunning = false
+        if case .stopping(let exit) = state {
+            exit(0)
+        }
+    }
+
+    func finishHandler() {
+        assert(handlerCount > 0)
+        handlerCount -= 1
+        if handlerCount == 0, !isMainRunning, case .stopping(let exit) = state {
             exit(0)
         }
     }

@@ -43,8 +43,8 @@ final class HealthCheckServer: @unchecked Sendable {
         }
     }
 
-    func respond(to call: Call, with status: Int) {
-        completions.removeValue(forKey: call.id)?(Response(status: HTTPStatus(status)))
+    func respond(to call: Call, with response: Response) {
+        completions.removeValue(forKey: call.id)?(response)
     }
 
     func close() {
