@@ -13,7 +13,7 @@ let lean =
     unsafeFlags(["-enforce-exclusivity=unchecked"], in: .debug)
     + unsafeFlags(["-Xfrontend", "-gline-tables-only"], in: .debug)
     + unsafeFlags(["-Xfrontend", "-disable-debugger-shadow-copies"], in: .debug)
-    // Every batch parses the whole module, and checks the declarations that it uses.
+    // Every batch parses the whole module again, but much larger ones take longer for each file.
     + unsafeFlags(["-driver-batch-size-limit", "150"], in: .debug)
 let optimized = lean + unsafeFlags(["-O", "-assert-config", "Debug"], in: .debug)
 // Lets other targets specialize Raft. `-cross-module-optimization` would ignore `package` symbols. Only one target can
@@ -92,13 +92,18 @@ let package = Package(
             dependencies: [
                 "FakeConsulTestSupport", "FakeConsul", "FakeConsulLibC", "FakeConsulPrimitives", "FakeConsulTracer",
                 "Scenarios", "fake-consul",
-            ]
+            ],
+            swiftSettings: lean
         ),
         .testTarget(
             name: "FakeConsulTestingTests",
             dependencies: ["FakeConsul", "FakeConsulTestSupport", "FakeConsulTesting", "Scenarios"]
         ),
-        .testTarget(name: "ScenariosTests", dependencies: ["FakeConsul", "FakeConsulTestSupport", "Scenarios"]),
+        .testTarget(
+            name: "ScenariosTests",
+            dependencies: ["FakeConsul", "FakeConsulTestSupport", "Scenarios"],
+            swiftSettings: lean
+        ),
         .executableTarget(name: "TracerProbe", path: "Tests/TracerProbe"),
         .testTarget(
             name: "TracerTests",

@@ -39,7 +39,7 @@ struct ArchitectureTests {
         ]
 
         let code = file.code
-        for name in banned where code.contains(name) {
+        for name in banned where ByteSearch(name).isFound(in: code) {
             Issue.record("\(file.path) uses \(name); the core must not use I/O, real time or unseeded randomness")
         }
     }

@@ -55,7 +55,7 @@ struct FlagSet: Sendable {
     let flags: [Flag]
 
     init(_ flags: [Flag]) {
-        self.flags = flags.sorted { $0.name.utf8.lexicographicallyPrecedes($1.name.utf8) }
+        self.flags = flags.sorted { $0.name.precedesInBytes($1.name) }
     }
 
     /// Calls `set` for every flag with its value, in order. `set` throws an error to reject a value.

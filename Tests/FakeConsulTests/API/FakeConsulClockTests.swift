@@ -63,10 +63,12 @@ struct FakeConsulClockTests {
             }
 
             try await consul.wait(for: .sleepers(1), within: .unlimited)
-            try await consul.advance(by: .seconds(10))
+            // On the shared pool, this task could wait for minutes while the client spins.
+            try await withTaskExecutorPreference(executor(of: consul)) {
+                try await consul.advance(by: .seconds(10))
+                client.cancel()
+            }
             expectEqual(clock.now, start + .seconds(10))
-
-            client.cancel()
             await #expect(throws: CancellationError.self) { try await client.value }
         }
     }

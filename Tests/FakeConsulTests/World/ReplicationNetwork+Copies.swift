@@ -75,7 +75,7 @@ extension ReplicationNetwork {
 
         for group in groups.values {
             let longest = group.max { $0.events.count < $1.events.count }!
-            for process in group where !longest.events.starts(with: process.events) {
+            for process in group where process.name != longest.name && !longest.events.starts(with: process.events) {
                 let place = zip(longest.events, process.events).enumerated().first { $1.0 != $1.1 }
                 violation = "seed \(seed): \(longest.name) and \(process.name) differ: \(String(describing: place))"
             }

@@ -3,7 +3,9 @@
 extension String {
     /// Returns the text before and after the first occurrence of a separator, or nil if there is none.
     package func cut(at separator: String) -> (String, String)? {
-        let parts = split(separator: separator, maxSplits: 1, omittingEmptySubsequences: false)
-        return parts.count == 2 ? (String(parts[0]), String(parts[1])) : nil
+        guard !separator.isEmpty, let end = ByteSearch(separator).end(in: utf8) else { return nil }
+
+        let before = utf8[..<end].dropLast(separator.utf8.count)
+        return (String(decoding: before, as: UTF8.self), String(decoding: utf8[end...], as: UTF8.self))
     }
 }

@@ -120,7 +120,7 @@ struct MetricsPrometheus {
         String(decoding: name.utf8.map { separators.contains($0) ? UInt8(ascii: "_") : $0 }, as: UTF8.self)
     }
 
-    private static let separators = Array(" .=-/".utf8)
+    private static let separators = " .=-/".utf8
 
     private static func escaped(_ value: String) -> String {
         guard value.utf8.contains(where: { $0 == UInt8(ascii: "\\") || $0 == UInt8(ascii: "\"") || $0 == 0x0a }) else {
