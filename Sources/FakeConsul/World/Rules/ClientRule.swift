@@ -50,6 +50,10 @@ package struct RuleFinding: Hashable, Sendable {
     package let message: String
     /// The ID of the unmet obligation, if only the run without faults shows that the client still has it.
     var ongoingID: String?
+    /// The time at which the behaviour became a violation; nil for the end of the run.
+    var time: Instant?
+    /// The journal's number of the request that shows the behaviour; nil if no single one does.
+    var request: UInt64?
 
     package init(_ rule: ClientRule, _ severity: Severity = .violation, _ message: String) {
         self.rule = rule
