@@ -157,7 +157,12 @@ package enum GoQuote {
 
         switch letter {
         case UInt8(ascii: "x"), UInt8(ascii: "u"), UInt8(ascii: "U"):
-            let digits = letter == UInt8(ascii: "x") ? 2 : letter == UInt8(ascii: "u") ? 4 : 8
+            let digits =
+                switch letter {
+                case UInt8(ascii: "x"): 2
+                case UInt8(ascii: "u"): 4
+                default: 8
+                }
             guard let value = number(in: bytes, at: offset + 1, digits: digits, radix: 16) else {
                 return nil
             }

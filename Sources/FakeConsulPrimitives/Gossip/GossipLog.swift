@@ -179,7 +179,10 @@ extension GossipPool {
     }
 
     func unsuspectedPeers(of member: Int, at now: Instant, using random: inout SeededRandom) -> [Int] {
-        peers(of: member, using: &random).filter { suspicionStart(of: $0, by: member) ?? now >= now }
+        peers(of: member, using: &random).filter { peer in
+            guard let start = suspicionStart(of: peer, by: member) else { return true }
+            return start >= now
+        }
     }
 
     private func hasPlannedProbes(_ member: Int, at time: Instant) -> Bool {

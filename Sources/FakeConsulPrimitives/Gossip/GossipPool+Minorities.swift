@@ -141,9 +141,10 @@ extension GossipPool {
         for member in reconnected where !participants[member].plannedProbes.isEmpty {
             participants[member].plannedProbes = []
             // The member is no longer slow to detect those that remain unreachable.
-            for subject in participants[member].views.keys.sorted()
-            where suspicionStart(of: subject, by: member) ?? now > now {
-                cancelTransition(of: member, about: subject)
+            for subject in participants[member].views.keys.sorted() {
+                if let start = suspicionStart(of: subject, by: member), start > now {
+                    cancelTransition(of: member, about: subject)
+                }
             }
         }
     }

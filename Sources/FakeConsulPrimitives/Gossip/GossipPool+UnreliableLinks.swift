@@ -56,7 +56,8 @@ extension GossipPool {
                 healthScores = [:]
                 connectedMembers = []
             }
-            return probing = nil
+            probing = nil
+            return
         }
 
         connectedMembers = components.map { ConnectedMembers($0, links: links) }
@@ -144,10 +145,13 @@ extension GossipPool {
         let relays = sample(GossipTimings.indirectChecks, of: members, except: [observer, subject])
         var missedNacks = relays.isEmpty ? 1 : 0
         for relay in relays {
-            if links.datagramTime(along: [observer, relay, subject, relay, observer], using: &random) ?? rest < rest {
+            let ackTime =
+                links.datagramTime(along: [observer, relay, subject, relay, observer], using: &random) ?? rest
+            if ackTime < rest {
                 return
             }
-            if links.datagramTime(along: [observer, relay, observer], using: &random) ?? rest >= rest {
+            let nackTime = links.datagramTime(along: [observer, relay, observer], using: &random) ?? rest
+            if nackTime >= rest {
                 missedNacks += 1
             }
         }
@@ -263,7 +267,8 @@ extension GossipPool {
 
         guard suspicion.hasVerdict else {
             let isRefuted = suspicion.members.allSatisfy { suspicion[.alive, $0] < end }
-            return falseSuspicions[subject] = isRefuted || holders.isEmpty ? nil : suspicion
+            falseSuspicions[subject] = isRefuted || holders.isEmpty ? nil : suspicion
+            return
         }
 
         falseSuspicions[subject] = holders.isEmpty ? nil : suspicion

@@ -88,7 +88,8 @@ package struct GossipPool: Sendable {
 
         private static func merge(_ newMembers: [Int], into sortedMembers: inout [Int]) {
             if newMembers.count > sortedMembers.count {
-                return sortedMembers = (newMembers + sortedMembers).sorted()
+                sortedMembers = (newMembers + sortedMembers).sorted()
+                return
             }
 
             for member in newMembers {

@@ -99,7 +99,7 @@ package enum GoPath {
         let parent = [dot, dot][...]
         var kept: [ArraySlice<UInt8>] = []
         for element in path.split(separator: slash) where element != [dot] {
-            if element != parent || keepsParents && kept.last ?? parent == parent {
+            if element != parent || keepsParents && (kept.isEmpty || kept.last == parent) {
                 kept.append(element)
             } else {
                 _ = kept.popLast()

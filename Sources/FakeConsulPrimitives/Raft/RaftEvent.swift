@@ -48,7 +48,8 @@ extension RaftNode {
         let lease = timings.leaderLeaseTimeout
         for position in followers.indices where followers[position].hasVote && !followers[position].isQuiescent {
             let silence = now - followers[position].lastContact
-            guard silence > lease, silence <= lease * 3, followers[position].nextReport ?? now <= now else { continue }
+            let nextReport = followers[position].nextReport ?? now
+            guard silence > lease, silence <= lease * 3, nextReport <= now else { continue }
 
             followers[position].nextReport = now + lease
             report(.noContact(with: followers[position].id, silence))

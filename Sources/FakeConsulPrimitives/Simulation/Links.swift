@@ -130,7 +130,14 @@ package final class Links {
         var quality = defaultQuality
         for change in changes where applies(change.links, from: source, to: target) {
             // A change of a whole machine's links spares the traffic within it.
-            let host = hosts[source] == target ? target : hosts[target] == source ? source : nil
+            let host: MachineID? =
+                if hosts[source] == target {
+                    target
+                } else if hosts[target] == source {
+                    source
+                } else {
+                    nil
+                }
             if host.map({ change.links.contains($0, .outside) }) != true {
                 change.apply(&quality)
             }

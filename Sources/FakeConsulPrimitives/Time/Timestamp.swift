@@ -172,7 +172,8 @@ private struct RFC3339Reader {
         let seconds = days * 86_400 + hour * 3600 + minute * 60 + second - offset
         let (scaled, overflow) = Int64(seconds).multipliedReportingOverflow(by: 1_000_000_000)
         let (sum, overflowed) = scaled.addingReportingOverflow(Int64(nanosecond))
-        return overflow || overflowed ? (seconds < 0 ? .min : .max) : sum
+        guard overflow || overflowed else { return sum }
+        return seconds < 0 ? .min : .max
     }
 
     private var quotedText: String { GoDuration.quoted(text) }

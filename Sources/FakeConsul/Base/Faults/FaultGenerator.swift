@@ -243,9 +243,12 @@ struct FaultGenerator {
             return .init(at: time, Injection(.wire(rule), lifetime: .seconds(30)))
         }
 
-        let fault =
-            kinds.contains(.crash)
-            ? .crash(clients.isEmpty ? .servers : pick(.clients, .leader)) : fault(of: other, lasting: lifetime)
+        let fault: Fault =
+            if kinds.contains(.crash) {
+                .crash(clients.isEmpty ? .servers : pick(.clients, .leader))
+            } else {
+                self.fault(of: other, lasting: lifetime)
+            }
         return .init(at: time, Injection(fault, lifetime: fault.takesLifetime ? lifetime : nil))
     }
 

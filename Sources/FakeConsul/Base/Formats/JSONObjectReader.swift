@@ -202,7 +202,13 @@ extension String {
 
         guard utf8.count > field.utf8.count, utf8.contains(where: { $0 >= 0x80 }) else { return false }
 
-        let folded = unicodeScalars.map { $0 == "\u{17f}" ? "s" : $0 == "\u{212a}" ? "k" : $0 }
+        let folded = unicodeScalars.map { scalar -> Unicode.Scalar in
+            switch scalar {
+            case "\u{17f}": "s"
+            case "\u{212a}": "k"
+            default: scalar
+            }
+        }
         var text = String.UnicodeScalarView()
         text.append(contentsOf: folded)
         return String(text).equalsIgnoringASCIICase(field)

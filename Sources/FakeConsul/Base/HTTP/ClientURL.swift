@@ -82,7 +82,8 @@ package struct ClientURL: Sendable {
         }
 
         let front = scheme.isEmpty ? "" : "\(scheme):"
-        let middle = opaque.isEmpty ? (hasAuthority ? "//\(user ?? "")\(host)\(path)" : path) : opaque
+        let authority = hasAuthority ? "//\(user ?? "")\(host)" : ""
+        let middle = opaque.isEmpty ? authority + path : opaque
         return front + middle + (query.map { "?" + $0 } ?? "")
     }
 
@@ -101,7 +102,8 @@ package struct ClientURL: Sendable {
     /// The port, or the scheme's default.
     var port: String {
         let given = portStart.map { String(host[host.index(after: $0)...]) } ?? ""
-        return given.isEmpty ? (scheme == "https" ? "443" : "80") : given
+        let defaultPort = scheme == "https" ? "443" : "80"
+        return given.isEmpty ? defaultPort : given
     }
 
     /// The address to connect to, in Go's form `host:port`.

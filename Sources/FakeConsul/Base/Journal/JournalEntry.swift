@@ -66,7 +66,14 @@ public struct JournalEntry: Sendable, Hashable {
 
         init(_ query: QueryParameters) {
             let isStale = query.has("stale") || query["max_stale"].map { !$0.isEmpty } ?? false
-            consistency = query.has("consistent") ? "consistent" : isStale ? "stale" : "default"
+            consistency =
+                if query.has("consistent") {
+                    "consistent"
+                } else if isStale {
+                    "stale"
+                } else {
+                    "default"
+                }
             isCached = query.has("cached")
             index = query["index"].flatMap { UInt64($0) }
             wait = query["wait"]

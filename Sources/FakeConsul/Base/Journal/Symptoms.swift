@@ -82,7 +82,10 @@ extension JournalRecord {
     }
 
     /// A key that is equal for requests whose responses are comparable.
-    var endpoint: String { method == .get ? path : method.name + (method == .dns ? path + query : path) }
+    var endpoint: String {
+        guard method != .get else { return path }
+        return method.name + (method == .dns ? path + query : path)
+    }
 
     var readsCatalog: Bool {
         method == .dns

@@ -122,7 +122,9 @@ public struct ConsulRelease: Sendable, Hashable, Comparable, LosslessStringConve
         package var description: String { "\(major).\(minor).\(patch)" }
 
         package static func < (a: Self, b: Self) -> Bool {
-            a.major != b.major ? a.major < b.major : a.minor != b.minor ? a.minor < b.minor : a.patch < b.patch
+            guard a.major == b.major else { return a.major < b.major }
+            guard a.minor == b.minor else { return a.minor < b.minor }
+            return a.patch < b.patch
         }
     }
 }

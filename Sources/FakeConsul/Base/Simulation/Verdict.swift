@@ -64,7 +64,13 @@ public enum Verdict: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// `passed`, `failed` or `inconclusive`, as in JSON.
-    package var name: String { isPass ? "passed" : isFailure ? "failed" : "inconclusive" }
+    package var name: String {
+        switch self {
+        case .passed: "passed"
+        case .failed: "failed"
+        case .inconclusive: "inconclusive"
+        }
+    }
 
     /// The evidence, the violation, or the reason why the check can't decide.
     public var reason: String {
@@ -78,10 +84,20 @@ public enum Verdict: Hashable, Sendable, CustomStringConvertible {
     public var description: String { "\(label): \(reason)" }
 
     /// The word in reports for people.
-    package var label: String { isPass ? "PASS" : isFailure ? "FAIL" : "INCONCLUSIVE" }
+    package var label: String {
+        switch self {
+        case .passed: "PASS"
+        case .failed: "FAIL"
+        case .inconclusive: "INCONCLUSIVE"
+        }
+    }
 
     /// Returns the exit status of a command with this verdict. Status 1 means that a command could not run its checks.
     package func exitStatus(allowingInconclusive: Bool) -> Int32 {
-        isFailure ? 2 : isPass || allowingInconclusive ? 0 : 3
+        switch self {
+        case .passed: 0
+        case .failed: 2
+        case .inconclusive: allowingInconclusive ? 0 : 3
+        }
     }
 }

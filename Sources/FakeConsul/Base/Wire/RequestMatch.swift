@@ -259,7 +259,7 @@ extension RequestMatch: JSONWritable {
 
         if let client,
             client != "@",
-            IPAddress(client) ?? IPAddress(String(Request.host(of: client))) == nil
+            IPAddress(client) == nil, IPAddress(String(Request.host(of: client))) == nil
         {
             throw FakeConsulError("the client \(GoQuote.quote(client)) must be an IP address, with or without a port")
         }

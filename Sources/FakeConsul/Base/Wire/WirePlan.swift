@@ -55,7 +55,9 @@ struct WirePlan {
         }
 
         guard rule.after >= 0 else { throw FakeConsulError("must be at least 0", field: "after") }
-        guard rule.count ?? 1 > 0 else { throw FakeConsulError("must be at least 1", field: "count") }
+        if let count = rule.count, count < 1 {
+            throw FakeConsulError("must be at least 1", field: "count")
+        }
         guard rule.probability.denominator > 0 else {
             throw FakeConsulError("the denominator must be greater than zero", field: "probability")
         }

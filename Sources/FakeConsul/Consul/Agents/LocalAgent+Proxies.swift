@@ -39,7 +39,8 @@ extension LocalAgent {
         guard settings.usesCentralConfig,
             service.takesCentralConfig
         else {
-            return centralConfigWatches[service.id] = nil
+            centralConfigWatches[service.id] = nil
+            return
         }
 
         let watch = CentralConfigWatch(

@@ -201,7 +201,7 @@ extension AgentConfiguration {
         try addresses.read(root, ports, environment.interfaces, simulation.release)
         try readTemplates(root, environment.interfaces)
 
-        for segment in root.tree.records("segments") where segment.int("port") ?? 0 <= 0 {
+        for segment in root.tree.records("segments") where (segment.int("port") ?? 0) <= 0 {
             let name = GoQuote.quote(segment.string("name") ?? "")
             throw FormatError("Port for segment \(name) cannot be <= 0")
         }

@@ -157,7 +157,7 @@ extension DNSResponder {
             switch outcome {
             case .success(let success):
                 if read.options.consistency == .stale,
-                    success.readInfo?.lastContact ?? .zero > Self.staleAge
+                    let lastContact = success.readInfo?.lastContact, lastContact > Self.staleAge
                 {
                     agent.metrics.count(.dnsStaleQueries, at: cluster.now)
                 }

@@ -174,7 +174,11 @@ enum AgentHealthEndpoint: Endpoint {
     }
 
     private static func code(of status: HealthStatus) -> HTTPStatus {
-        status == .passing ? .ok : status == .warning ? .tooManyRequests : .serviceUnavailable
+        switch status {
+        case .passing: .ok
+        case .warning: .tooManyRequests
+        default: .serviceUnavailable
+        }
     }
 
     private static func wantsText(_ call: Call) -> Bool {

@@ -76,7 +76,14 @@ extension Call {
             throw .cachedAndConsistent
         }
 
-        options.consistency = stale ? .stale : consistent ? .consistent : .default
+        options.consistency =
+            if stale {
+                .stale
+            } else if consistent {
+                .consistent
+            } else {
+                .default
+            }
     }
 
     /// Applies `discovery_max_stale`: without a consistency mode, reads of the catalog and of health are stale.

@@ -66,7 +66,7 @@ enum ConfigEndpoint: Endpoint {
                 isFirst: view.earlierRuns == 0
             )
 
-            let changeStatus: Reply.ChangeStatus = isSame ? .unchanged : shown.isEmpty ? .notFound : .changed
+            let changeStatus = Reply.ChangeStatus(isSame: isSame, isEmpty: shown.isEmpty)
             return .json(shown, index: view.store.configEntries.index, changeStatus: changeStatus).filtered(
                 readable.count < all.count && view.revealsFiltering
             )

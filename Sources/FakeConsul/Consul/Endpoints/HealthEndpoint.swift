@@ -257,7 +257,11 @@ enum HealthEndpoint: Endpoint {
 
         init(_ text: String?) {
             let flag = text == "" ? true : try? GoNumber.bool(text ?? "false")
-            self = flag == nil ? .invalid : flag == true ? .passing : .all
+            if let flag {
+                self = flag ? .passing : .all
+            } else {
+                self = .invalid
+            }
         }
     }
 

@@ -31,7 +31,7 @@ extension BuiltInFile {
     }
 
     private var contentType: String {
-        let kind = name.hasSuffix(".html") ? "html" : name.hasSuffix(".css") ? "css" : "javascript"
+        let kind = ["html", "css"].first { name.hasSuffix("." + $0) } ?? "javascript"
         return "text/\(kind); charset=utf-8"
     }
 

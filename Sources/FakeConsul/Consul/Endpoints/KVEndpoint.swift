@@ -339,7 +339,10 @@ enum KVKeyRules {
             return nil
         }
 
-        return containsDotDot(decoded) ? traversal : decoded.contains(space) ? spaces : nil
+        if containsDotDot(decoded) {
+            return traversal
+        }
+        return decoded.contains(space) ? spaces : nil
     }
 
     private static let dotDot = ByteSearch("..")

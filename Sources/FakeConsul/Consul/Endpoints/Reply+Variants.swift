@@ -84,8 +84,3 @@ func queryMeta(
 extension ReadView {
     var contact: Reply.Contact { Reply.Contact(knownLeader: knowsLeader, lastContact: lastContact) }
 }
-
-extension ConsistencyMode {
-    /// The mode's name in Consul's responses.
-    var name: String { self == .default ? "leader" : self == .stale ? "stale" : "consistent" }
-}

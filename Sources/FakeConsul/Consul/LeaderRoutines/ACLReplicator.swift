@@ -173,12 +173,13 @@ struct ACLReplicationStatus: Sendable, JSONWritable {
 
     func write(to json: inout JSONWriter) {
         let isRunning = !loops.isEmpty
+        let replicationType = loops[.tokens] != nil ? "tokens" : "policies"
         let index = { (records: ReplicatedACLs) -> UInt64 in loops[records]?.index ?? 0 }
         json.members([
             "Enabled": isRunning,
             "Running": isRunning,
             "SourceDatacenter": sourceDatacenter,
-            "ReplicationType": isRunning ? (loops[.tokens] != nil ? "tokens" : "policies") : "",
+            "ReplicationType": isRunning ? replicationType : "",
             "ReplicatedIndex": index(.policies),
             "ReplicatedRoleIndex": index(.roles),
             "ReplicatedTokenIndex": index(.tokens),

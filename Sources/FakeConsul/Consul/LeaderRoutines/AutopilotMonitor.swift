@@ -91,7 +91,12 @@ struct AutopilotMonitor: Sendable {
             server.meta = known.meta
         }
 
-        server.role = member.suffrage == .voter ? .voter : member.suffrage == .staging ? .staging : .nonVoter
+        server.role =
+            switch member.suffrage {
+            case .voter: .voter
+            case .staging: .staging
+            case .nonvoter: .nonVoter
+            }
         if member.id == inputs.leader {
             server.role = .leader
         }

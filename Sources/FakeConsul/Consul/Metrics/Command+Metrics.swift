@@ -72,7 +72,8 @@ extension StateStore {
 
 extension ACLCommand {
     fileprivate var operation: String {
-        resetIndex != nil ? "bootstrap" : deleted.isEmpty ? "upsert" : "delete"
+        guard resetIndex == nil else { return "bootstrap" }
+        return deleted.isEmpty ? "upsert" : "delete"
     }
 }
 

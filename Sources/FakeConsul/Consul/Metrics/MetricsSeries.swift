@@ -56,7 +56,12 @@ final class MetricsSeries {
 
     /// Returns the values of the newest interval or the one before it, or nil if there were none.
     func aggregate(of interval: Int64) -> MetricsAggregate? {
-        let found = interval == self.interval ? current : interval == self.interval - 1 ? previous : nil
+        let found: MetricsAggregate? =
+            switch interval {
+            case self.interval: current
+            case self.interval - 1: previous
+            default: nil
+            }
         return found.flatMap { $0.count > 0 ? $0 : nil }
     }
 

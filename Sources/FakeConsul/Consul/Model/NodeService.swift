@@ -59,7 +59,8 @@ struct NodeService: PlainGoStruct, Sendable {
 
     /// The service that this instance serves in the mesh: its own if it is Connect-native, or the one behind the proxy.
     var connectName: String? {
-        kind == .connectProxy ? proxy.destinationServiceName : connect.native ? name : nil
+        guard kind != .connectProxy else { return proxy.destinationServiceName }
+        return connect.native ? name : nil
     }
 
     static let shape = JSONStruct.plain("structs.NodeService")

@@ -98,10 +98,12 @@ struct UserEvent: JSONWritable, Equatable, Sendable {
 
         let texts = [("ID", id), ("n", name)] + filters
         let payload = payload ?? []
-        let payloadSize = payload.isEmpty ? 0 : 2 + (payload.count < 256 ? 2 : 3) + payload.count
+        let headerSize = { (length: Int) -> Int in length < 256 ? 2 : 3 }
+        let payloadSize = payload.isEmpty ? 0 : 2 + headerSize(payload.count) + payload.count
         return texts.reduce(1 + 2 + 1 + payloadSize) { sum, member in
             let length = member.1.utf8.count
-            return sum + 1 + member.0.utf8.count + (length < 32 ? 1 : length < 256 ? 2 : 3) + length
+            let header = length < 32 ? 1 : headerSize(length)
+            return sum + 1 + member.0.utf8.count + header + length
         }
     }
 

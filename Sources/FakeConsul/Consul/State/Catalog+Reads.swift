@@ -377,6 +377,9 @@ extension Catalog {
 
     private static func worst(_ checks: [Stored<HealthCheck>]) -> HealthStatus {
         let statuses = checks.map(\.value.status)
-        return statuses.contains(.critical) ? .critical : statuses.contains(.warning) ? .warning : .passing
+        if statuses.contains(.critical) {
+            return .critical
+        }
+        return statuses.contains(.warning) ? .warning : .passing
     }
 }

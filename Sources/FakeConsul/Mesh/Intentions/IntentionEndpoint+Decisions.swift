@@ -47,8 +47,7 @@ extension IntentionEndpoint {
             var json = JSONWriter()
             named.write(to: &json)
             let isSame = earlier.replace(by: json.bytes, isFirst: view.earlierRuns == 0)
-            let isEmpty = found.allSatisfy(\.isEmpty)
-            let changeStatus: Reply.ChangeStatus = isSame ? .unchanged : isEmpty ? .notFound : .changed
+            let changeStatus = Reply.ChangeStatus(isSame: isSame, isEmpty: found.allSatisfy(\.isEmpty))
             return .json(named, index: view.store.configEntries.index, changeStatus: changeStatus)
         }
     }

@@ -39,7 +39,7 @@ enum DiscoveryChainEndpoint: Endpoint {
             let isSame = earlier.replace(by: found.chain, isFirst: view.earlierRuns == 0)
             return .json(
                 index: found.index,
-                changeStatus: isSame ? .unchanged : found.entries.isEmpty ? .notFound : .changed
+                changeStatus: Reply.ChangeStatus(isSame: isSame, isEmpty: found.entries.isEmpty)
             ) { json in json.object { json in json.member("Chain", found.chain) } }
         }
 

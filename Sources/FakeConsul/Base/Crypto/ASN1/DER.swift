@@ -157,7 +157,12 @@ extension DERReader {
     mutating func readTime() throws(CryptoError) -> Int64 {
         let (tag, content, _) = try next()
         let text = content.rest
-        let yearDigits = tag == .utcTime ? 2 : tag == .generalizedTime ? 4 : 0
+        let yearDigits =
+            switch tag {
+            case .utcTime: 2
+            case .generalizedTime: 4
+            default: 0
+            }
         guard yearDigits > 0,
             text.count == yearDigits + 11,
             text.last == UInt8(ascii: "Z"),

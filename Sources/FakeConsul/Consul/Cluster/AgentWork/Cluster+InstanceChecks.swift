@@ -79,7 +79,12 @@ extension Cluster {
 
         let response = instance.response
         let code = response.status.code
-        let status: HealthStatus = code < 300 ? .passing : code == 429 ? .warning : .critical
+        let status: HealthStatus =
+            switch code {
+            case ..<300: .passing
+            case 429: .warning
+            default: .critical
+            }
         let message = "HTTP GET \(url): \(code) \(response.status.reason ?? "") Output: "
         return (
             ProbeResult(

@@ -324,7 +324,8 @@ extension Cluster {
     private func scheduleSnapshot(_ agent: Agent, _ server: Server) {
         let interval = server.raft.timings.snapshotInterval
         if interval == .zero || server.raft.needsSnapshot {
-            return _ = compact(agent, server)
+            _ = compact(agent, server)
+            return
         }
         if let due = server.snapshotAt, due >= now {
             return

@@ -18,11 +18,11 @@ extension Cluster {
         _ server: Server
     ) -> Duration {
         switch effect {
-        case .persistEntries, .truncate:
+        case .persistEntries, .truncate, .persistVote(_, nil):
             agent.faults.diskLatency
         // The term and both parts of the vote are written one after the other.
         case .persistVote(_, let vote):
-            agent.faults.diskLatency * (vote == nil ? 1 : vote == server.id ? 3 : 2)
+            agent.faults.diskLatency * (vote == server.id ? 3 : 2)
         default:
             .zero
         }

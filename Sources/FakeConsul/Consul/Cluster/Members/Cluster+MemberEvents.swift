@@ -135,9 +135,11 @@ extension Cluster: MembershipDelegate {
 
         let isNew = status == .alive
         let message =
-            observer.identity.isServer
-            ? (isNew ? "Adding LAN server" : "Removing LAN server")
-            : (isNew ? "adding server" : "removing server")
+            if observer.identity.isServer {
+                isNew ? "Adding LAN server" : "Removing LAN server"
+            } else {
+                isNew ? "adding server" : "removing server"
+            }
 
         let server = "\(name) (Addr: tcp/\(identity.serverAddress)) (DC: \(identity.datacenter))"
         log(.info, AgentLog.Line("agent.\(observer.kind)", message, ["server": server]), of: observer)

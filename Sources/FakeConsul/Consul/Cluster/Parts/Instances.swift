@@ -66,7 +66,10 @@ final class Instance {
     var externalNode: String? { externalNode(with: variations) }
 
     func externalNode(with variations: [DataVariation]) -> String? {
-        variations.contains(.sharedNode) ? "k8s-sync" : variations.contains(.externalNode) ? "External_\(name).vm" : nil
+        if variations.contains(.sharedNode) {
+            return "k8s-sync"
+        }
+        return variations.contains(.externalNode) ? "External_\(name).vm" : nil
     }
 
     /// All registrations of a copied process.

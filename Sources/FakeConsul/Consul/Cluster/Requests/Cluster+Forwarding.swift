@@ -340,7 +340,8 @@ extension Cluster {
 
     /// Returns the server that a client agent calls next, or nil if it knows no servers.
     func nextServer(of agent: Agent) -> Agent? {
-        if agent.servers.rebalanceAt ?? now <= now || isLagTriggered {
+        let nextRebalance = agent.servers.rebalanceAt ?? now
+        if nextRebalance <= now || isLagTriggered {
             rebalanceServers(of: agent)
         }
         return agent.servers.first.map { agents[$0] }

@@ -171,7 +171,8 @@ extension AddressFunctions {
 
     private func comparison(_ name: String) -> ((InterfaceAddress, InterfaceAddress) -> Int)? {
         func order<Key: Comparable>(_ a: Key, _ b: Key) -> Int {
-            a < b ? -1 : a == b ? 0 : 1
+            guard a != b else { return 0 }
+            return a < b ? -1 : 1
         }
 
         func first(_ isFirst: @escaping (InterfaceAddress) -> Bool) -> (InterfaceAddress, InterfaceAddress) -> Int {

@@ -62,7 +62,12 @@ package struct ClientConfigEntry {
 
         unused = read.unused
         self.kind = kind
-        name = kind == "mesh" ? kind : kind == "proxy-defaults" ? "global" : read.value.text("Name")
+        name =
+            switch kind {
+            case "mesh": kind
+            case "proxy-defaults": "global"
+            default: read.value.text("Name")
+            }
         var writer = JSONWriter(options.release)
         writer.object { json in
             if schema.position(of: "Kind") == nil {
@@ -93,7 +98,8 @@ extension ConfigSchema {
             guard let position = rest.firstIndex(where: { $0.name == name }) else { continue }
 
             let field = rest.remove(at: position)
-            let rule = isMarked ? (parts[0].hasSuffix("?") ? .omitEmpty : .always) : field.rule
+            let markedRule: ConfigField.Rule = parts[0].hasSuffix("?") ? .omitEmpty : .always
+            let rule = isMarked ? markedRule : field.rule
             ordered.append(
                 ConfigField(
                     name: name,

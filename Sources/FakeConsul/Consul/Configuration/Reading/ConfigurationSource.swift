@@ -140,11 +140,11 @@ extension ConfigurationTree {
         let audit = table("audit")
         let found: [(String, Bool)] = [
             ("read_replica (or the deprecated non_voting_server)", has("read_replica")),
-            ("segment", string("segment") ?? "" != ""),
+            ("segment", string("segment")?.isEmpty == false),
             ("segments", !records("segments").isEmpty),
-            ("partition", string("partition") ?? "" != ""),
-            ("autopilot.redundancy_zone_tag", autopilot.string("redundancy_zone_tag") ?? "" != ""),
-            ("autopilot.upgrade_version_tag", autopilot.string("upgrade_version_tag") ?? "" != ""),
+            ("partition", string("partition")?.isEmpty == false),
+            ("autopilot.redundancy_zone_tag", autopilot.string("redundancy_zone_tag")?.isEmpty == false),
+            ("autopilot.upgrade_version_tag", autopilot.string("upgrade_version_tag")?.isEmpty == false),
             ("autopilot.disable_upgrade_migration", autopilot.has("disable_upgrade_migration")),
             ("dns_config.prefer_namespace", table("dns_config").has("prefer_namespace")),
             ("acl.msp_disable_bootstrap", acl.has("msp_disable_bootstrap")),

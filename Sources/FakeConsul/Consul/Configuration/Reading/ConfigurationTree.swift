@@ -268,7 +268,10 @@ extension LooseObjectReader {
     }
 
     private static func unsignedType(at path: String) -> String {
-        path.hasPrefix("limits.") ? "uint64" : path.hasPrefix("dns_config.soa.") ? "uint32" : "uint"
+        if path.hasPrefix("limits.") {
+            return "uint64"
+        }
+        return path.hasPrefix("dns_config.soa.") ? "uint32" : "uint"
     }
 
     private mutating func map<Member>(

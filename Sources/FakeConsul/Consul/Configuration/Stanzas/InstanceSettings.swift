@@ -244,7 +244,8 @@ extension InstanceSettings {
 
         if !forward.isEmpty {
             let parts = forward.split(separator: ":", omittingEmptySubsequences: false)
-            let isValid = parts.count == 2 && UInt16(parts[1]) ?? 0 > 0
+            let forwardPort = parts.last.flatMap { UInt16($0) } ?? 0
+            let isValid = parts.count == 2 && forwardPort > 0
             try reject(
                 if: !isValid,
                 name + "forward must be host:port, such as 127.0.0.1:9000, not \(forward)"

@@ -200,7 +200,7 @@ struct JWTAuthMethod: Sendable {
             claims.notBefore = claims.issuedAt != 0 ? claims.issuedAt : claims.expiry &- Self.seconds(notBeforeLeeway)
         }
 
-        let skew = clockSkewLeeway < 0 ? 0 : clockSkewLeeway == 0 ? Self.defaultClockSkew : clockSkewLeeway
+        let skew = clockSkewLeeway == 0 ? Self.defaultClockSkew : max(0, clockSkewLeeway)
         do throws(FormatError) {
             try validate(claims, at: now, skew: .nanoseconds(skew))
             try validate(audience: claims.audience)
@@ -210,7 +210,7 @@ struct JWTAuthMethod: Sendable {
     }
 
     private static func seconds(_ leeway: Int64) -> Int64 {
-        leeway < 0 ? 0 : leeway == 0 ? defaultLeeway : leeway / 1_000_000_000
+        leeway == 0 ? defaultLeeway : max(0, leeway) / 1_000_000_000
     }
 
     private func validate(

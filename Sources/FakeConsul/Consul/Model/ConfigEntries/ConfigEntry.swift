@@ -111,9 +111,11 @@ struct ConfigEntry: JSONWritable, Sendable {
             invalid.map { key in
                 let isNamespace = key.lowercased().hasSuffix("namespace")
                 let isJWT = release.has(.routeFilters) && key.lowercased().contains("jwt")
-                let feature = isNamespace ? "namespaces are" : isJWT ? "api-gateway jwt validation is" : ""
-                return "invalid config key \(GoQuote.quote(key))"
-                    + (feature.isEmpty ? "" : ", \(feature) a consul enterprise feature")
+                let message = "invalid config key \(GoQuote.quote(key))"
+                guard isNamespace || isJWT else { return message }
+
+                let feature = isNamespace ? "namespaces are" : "api-gateway jwt validation is"
+                return "\(message), \(feature) a consul enterprise feature"
             }
         )
     }

@@ -77,8 +77,15 @@ private struct ConfigSchemaReader {
         let name = String(words[0].prefix { $0.isLetter || $0.isNumber })
         let marks = words[0].dropFirst(name.count)
         let rule: ConfigField.Rule =
-            marks.contains("?")
-            ? .omitEmpty : marks.contains("!") ? .leadingDurationString : marks.contains("-") ? .hidden : .always
+            if marks.contains("?") {
+                .omitEmpty
+            } else if marks.contains("!") {
+                .leadingDurationString
+            } else if marks.contains("-") {
+                .hidden
+            } else {
+                .always
+            }
         var aliases = marks.contains("_") ? [name.snakeCase] : []
 
         if let slash = marks.firstIndex(of: "/") {

@@ -56,7 +56,8 @@ struct ACLCommand: BinaryRecord, Sendable {
         if resetIndex != nil || serverManagementToken != nil {
             return ""
         }
-        let verb = deleted.isEmpty ? (kind == .token ? "write" : "upsert") : "delete"
+        let writeVerb = kind == .token ? "write" : "upsert"
+        let verb = deleted.isEmpty ? writeVerb : "delete"
         return "Failed to apply \(kind.displayName) \(verb) request: "
     }
 }

@@ -92,7 +92,8 @@ extension StateStore {
         let entry = command.entry
         if command.isConditional {
             let existing = configEntries[entry.kind, entry.name]?.indexes.modify
-            guard existing ?? 0 == entry.indexes.modify,
+            let expectedIndex = existing ?? 0
+            guard entry.indexes.modify == expectedIndex,
                 command.operation != .delete || existing != nil
             else {
                 return .accepted(false)

@@ -304,7 +304,8 @@ struct RequestSettings: Sendable {
         discoveryMaxStale = configuration.queries.discoveryMaxStale
         usesCache = configuration.http.useCache
         disablesUnprintableFilter = configuration.http.disableUnprintableFilter
-        logsEachRequest = configuration.log.level ?? .info <= .debug
+        let logLevel = configuration.log.level ?? .info
+        logsEachRequest = logLevel <= .debug
         let limits = configuration.limits
         bodyLimit = max(limits.kvMaxValueSize, limits.txnMaxRequestLength, Self.minBodyLimit)
         writeTimeout = configuration.writeTimeout

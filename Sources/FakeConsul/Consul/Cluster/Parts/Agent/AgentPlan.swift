@@ -78,7 +78,8 @@ extension AgentConfiguration {
     }
 
     private func orDefault(_ timeout: Duration) -> Duration {
-        timeout > .zero ? timeout : .seconds(simulation.release.has(.shortWriteTimeout) ? 30 : 15 * 60)
+        guard timeout <= .zero else { return timeout }
+        return .seconds(simulation.release.has(.shortWriteTimeout) ? 30 : 15 * 60)
     }
 
     var raftTimings: RaftTimings {

@@ -170,7 +170,7 @@ struct Read {
     /// The value of `X-Consul-Effective-Consistency`; nil if the response has no such header.
     var shownConsistency: String? {
         guard showsConsistency else { return nil }
-        return options.consistency == .stale ? "stale" : options.consistency == .consistent ? "consistent" : "leader"
+        return options.consistency.name
     }
 
     var isCacheable: Bool { cacheType != nil }
@@ -290,6 +290,15 @@ enum ConsistencyMode: Sendable {
     case consistent
     /// Any server responds from its state, no matter how stale it is.
     case stale
+
+    /// The mode's name in Consul's responses.
+    var name: String {
+        switch self {
+        case .default: "leader"
+        case .consistent: "consistent"
+        case .stale: "stale"
+        }
+    }
 }
 
 /// The query parameters that all reads have in common.

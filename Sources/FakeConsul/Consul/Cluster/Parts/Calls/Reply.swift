@@ -23,6 +23,14 @@ struct Reply {
         case unchanged
         /// The server responded without reading its state: immediately, and without information about its leader.
         case stateUnread
+
+        init(isSame: Bool, isEmpty: Bool) {
+            if isSame {
+                self = .unchanged
+            } else {
+                self = isEmpty ? .notFound : .changed
+            }
+        }
     }
 
     var status: HTTPStatus

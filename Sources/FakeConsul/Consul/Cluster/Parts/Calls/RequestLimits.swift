@@ -101,14 +101,17 @@ struct RPCSpec: Equatable {
 
         name = Self.name(String(path.dropFirst(4)), caller.query, isRead: isRead)
         let isExempt = name.hasPrefix("Operator.") || name.hasPrefix("Status.") || operation.transport == .ownConnection
-        kind = isExempt ? .exempt : isRead ? .read : .write
+        let limitedKind: Kind = isRead ? .read : .write
+        kind = isExempt ? .exempt : limitedKind
     }
 
     private static func name(_ path: String, _ query: String, isRead: Bool) -> String {
         if path.hasPrefix("kv/"), isRead {
             let parameters = query.split(separator: "&").map { $0.prefix { $0 != "=" } }
-            return parameters.contains("keys")
-                ? "KVS.ListKeys" : parameters.contains("recurse") ? "KVS.List" : "KVS.Get"
+            if parameters.contains("keys") {
+                return "KVS.ListKeys"
+            }
+            return parameters.contains("recurse") ? "KVS.List" : "KVS.Get"
         }
 
         for entry in table where path.hasPrefix(entry.path) {

@@ -120,7 +120,8 @@ final class StreamNetwork {
         }
 
         let firstRebalance = agent.server == nil ? now : agent.startedAt + ServerList.minRebalanceDelay
-        if servers.rebalanceAt ?? firstRebalance <= now {
+        let nextRebalance = servers.rebalanceAt ?? firstRebalance
+        if nextRebalance <= now {
             servers.shuffle(using: &random.streams)
             let delay = servers.rebalanceDelay(
                 members: membership.memberCount(seenBy: agent),

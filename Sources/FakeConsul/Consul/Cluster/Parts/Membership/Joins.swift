@@ -168,7 +168,8 @@ final class Joins {
         let port = wan ? agent.identity.serfWANPort : agent.identity.serfLANPort
         // The host may be able to resolve names that the simulation doesn't know.
         let isForeign = isMultiProcess && !address.isEmpty
-        let foreign = isForeign ? address.contains(":") ? address : address.withPort(port) : nil
+        let addressWithPort = address.contains(":") ? address : address.withPort(port)
+        let foreign = isForeign ? addressWithPort : nil
         let resolved: String?
 
         do {

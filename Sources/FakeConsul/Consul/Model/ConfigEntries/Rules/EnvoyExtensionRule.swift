@@ -289,7 +289,7 @@ enum EnvoyWasmRule {
 
         _ = duration(target?.text("Timeout") ?? "", "HttpURI.Timeout", &validationErrors, " as a duration")
         let policy = remote?.record("RetryPolicy")
-        if policy?.int("NumRetries") ?? 0 < 0 {
+        if let retries = policy?.int("NumRetries"), retries < 0 {
             validationErrors.append("RetryPolicy.NumRetries must be greater than or equal to 0")
         }
 

@@ -248,7 +248,8 @@ struct RemoteJob {
             let arguments = object.strings("Args") ?? []
             let script = object.bytes("Script") ?? []
             wait = object.int64("Wait")
-            return !arguments.isEmpty ? .program(arguments) : !script.isEmpty ? .script(script) : .line(line)
+            guard arguments.isEmpty else { return .program(arguments) }
+            return script.isEmpty ? .line(line) : .script(script)
         }
 
         heartbeat = max(.nanoseconds(wait), Self.shortestHeartbeat)
