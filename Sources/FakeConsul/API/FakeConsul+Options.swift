@@ -152,7 +152,8 @@ extension FakeConsul.Options {
         simulation["from"] = copyOf.map { .string($0) }
         simulation["instance_counts"] = instances.isEmpty ? nil : .string(instanceCounts)
         simulation["consul_version"] = consulVersion.map { .string($0.description) }
-        simulation["acl"] = acl == .disabled ? nil : .string(acl == .denyByDefault ? "deny" : "allow")
+        let defaultPolicy = acl == .denyByDefault ? "deny" : "allow"
+        simulation["acl"] = acl == .disabled ? nil : .string(defaultPolicy)
         simulation["cold_start"] = startsCold ? .bool(true) : nil
         simulation["paused"] = clock == .manual ? .bool(true) : nil
         simulation["record"] = recordingFile.map { .string($0) }

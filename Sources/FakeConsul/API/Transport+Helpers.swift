@@ -118,7 +118,8 @@ struct ResponseValue {
     /// Returns a member that Consul omits or sets to null if it is empty.
     func optional(_ name: String) throws -> ResponseValue? {
         guard case .object = json else { throw invalid("an object") }
-        return json[name] ?? .null == .null ? nil : try self[name]
+        guard let member = json[name], member != .null else { return nil }
+        return try self[name]
     }
 
     func string() throws -> String {

@@ -63,7 +63,8 @@ extension FakeConsul {
             isOptional: Bool = false
         ) async throws -> ConsulResponse {
             // In the default mode, a new leader responds before it has applied the last writes of its predecessor.
-            let mode = method == "GET" ? (target.contains("?") ? "&" : "?") + "consistent" : ""
+            let separator = target.contains("?") ? "&" : "?"
+            let mode = method == "GET" ? separator + "consistent" : ""
             var request = ClientRequest(method, target + mode, headers: [], body: body)
             request.advancesClock = true
             request.isOwn = true

@@ -33,7 +33,7 @@ extension World {
     private func missingTarget(of failure: FailureMode) -> String? {
         switch failure {
         case .sessionGone:
-            cluster.serverAgents.contains { $0.server?.store.tables.sessions.count ?? 0 > 0 } ? nil : "session"
+            cluster.serverAgents.compactMap(\.server).contains { $0.store.tables.sessions.count > 0 } ? nil : "session"
         case .unknownService:
             cluster.agents.allSatisfy { $0.local.state.services.pairs.isEmpty && $0.local.state.checks.pairs.isEmpty }
                 ? "service or check" : nil

@@ -203,7 +203,8 @@ enum MetricsLine {
 
     /// Formats a number with six decimal places, like Go's `%f`, or with fewer.
     static func fixed(_ value: Double, digits: Int = 6) -> String {
-        guard value.isFinite else { return value.isNaN ? "NaN" : value < 0 ? "-Inf" : "+Inf" }
+        guard !value.isNaN else { return "NaN" }
+        guard value.isFinite else { return value < 0 ? "-Inf" : "+Inf" }
 
         let scale = (0..<digits).reduce(Int64(1)) { product, _ in product * 10 }
         let rounded = (value.magnitude * Double(scale)).rounded(.toNearestOrEven)

@@ -58,7 +58,7 @@ final class RunConditions {
 
     /// Returns true if a condition has been false since that time or longer.
     func toleratesViolation(since time: Instant) -> Bool {
-        tolerances.contains { $0.falseSince ?? .latest <= time }
+        tolerances.contains { ($0.falseSince ?? .latest) <= time }
     }
 
     // MARK: Observers

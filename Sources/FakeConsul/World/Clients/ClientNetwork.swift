@@ -178,8 +178,10 @@ package final class ClientNetwork {
         let isLocal = address.host == VirtualAddress.localhost
         return !isLocal && agent(at: address.host) != nil
             || cluster.instances.all.contains {
-                (!$0.variations.isEmpty || $0.settings.usesNodeAddress)
-                    && (isLocal ? $0.advertised?.port ?? $0.port == address.port : $0.advertised?.host == address.host)
+                guard !$0.variations.isEmpty || $0.settings.usesNodeAddress else { return false }
+
+                let port = $0.advertised?.port ?? $0.port
+                return isLocal ? port == address.port : $0.advertised?.host == address.host
             }
     }
 
@@ -253,7 +255,8 @@ package final class ClientNetwork {
 
         let host = isLocal ? address.host : cluster.agents[machine].identity.address
         let listener = listeners.first {
-            $0.address.port == address.port && $0.owner.agent ?? machine == machine && $0.isUDP == isUDP
+            let isOnMachine = $0.owner.agent == nil || $0.owner.agent == machine
+            return $0.address.port == address.port && isOnMachine && $0.isUDP == isUDP
                 && ($0.address.host == host || $0.address.host == VirtualAddress.anyHost)
         }
         if listener == nil, dns?.owns(port: address.port) == true {

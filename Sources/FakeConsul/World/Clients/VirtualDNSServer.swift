@@ -47,7 +47,8 @@ final class VirtualDNSServer {
     init(on driver: any WorldDriver) {
         self.driver = driver
         let configured = driver.world.cluster.agents[0].configuration.ports.dns
-        port = configured < 0 ? nil : configured == 0 ? 8600 : configured
+        let enabledPort = configured == 0 ? 8600 : configured
+        port = configured < 0 ? nil : enabledPort
     }
 
     func owns(port: Int) -> Bool {

@@ -5,6 +5,6 @@ extension Cluster {
     func runningLeader(of datacenter: String) -> Agent? {
         serverAgents
             .filter { $0.isLeader && $0.identity.datacenter == datacenter && links[$0.machine] == .running }
-            .max { $0.server?.raft.term ?? 0 < $1.server?.raft.term ?? 0 }
+            .max { ($0.server?.raft.term ?? 0) < ($1.server?.raft.term ?? 0) }
     }
 }

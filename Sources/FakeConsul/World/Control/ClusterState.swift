@@ -556,7 +556,8 @@ extension Cluster {
 
     func phase(of instance: Instance) -> AgentPhase {
         switch links[instance.machine] {
-        case .dead: !instance.exists ? .gone : instance.start != nil ? .starting : .down
+        case .dead where !instance.exists: .gone
+        case .dead: instance.start != nil ? .starting : .down
         case .frozen: .frozen
         case .running: .running
         }

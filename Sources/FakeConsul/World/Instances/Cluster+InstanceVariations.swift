@@ -104,7 +104,7 @@ extension Cluster {
         }
 
         var port = instance.variations.contains(.dynamicPort) ? 49_152 + instance.number % 10_000 : instance.port
-        while hosts.contains(where: { instances.instance(at: $0.withPort(port)) ?? instance !== instance }) {
+        while hosts.compactMap({ instances.instance(at: $0.withPort(port)) }).contains(where: { $0 !== instance }) {
             port = port % 65_535 + 1
         }
 
@@ -134,7 +134,8 @@ extension NodeService {
         if variations.contains(.oddMeta) ? meta?.isEmpty != false : meta == Self.oddMeta {
             meta = variations.contains(.oddMeta) ? Self.oddMeta : [:]
         }
-        if weights ?? Weights() == (variations.contains(.weights) ? Weights() : Self.oddWeights) {
+        let currentWeights = weights ?? Weights()
+        if currentWeights == (variations.contains(.weights) ? Weights() : Self.oddWeights) {
             weights = variations.contains(.weights) ? Self.oddWeights : Weights()
         }
     }

@@ -203,8 +203,9 @@ extension Cluster {
             let runner = agent.local.runners[id]
             // A probe without a timer is in flight, and restarts immediately, as does an alias check. An expired TTL
             // has no timer.
-            let next = runner.flatMap {
-                $0.kind == .alias ? now : due(.check($0.run)) ?? ($0.isProbed ? now : nil)
+            let next = runner.flatMap { runner -> Instant? in
+                guard runner.kind != .alias else { return now }
+                return due(.check(runner.run)) ?? (runner.isProbed ? now : nil)
             }
             saved.checks.append(
                 AgentCheckpoint.Check(

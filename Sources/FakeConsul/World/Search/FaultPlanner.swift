@@ -108,7 +108,9 @@ struct FaultPlanner {
             settings.schedule.maxRetries = maxRetries
             purposes[position] = purpose
             if case .random = purpose {
-                spareCount += attempt > 0 ? 1 : 0
+                if attempt > 0 {
+                    spareCount += 1
+                }
             } else {
                 settings.recordsProfile = true
             }
@@ -121,7 +123,7 @@ struct FaultPlanner {
         let single: SingleFaults.Candidate?
         switch slot {
         case .outage: single = outages.popFirst()
-        case .request where missed.first?.position ?? known < known: single = missed.removeFirst().candidate
+        case .request where missed.contains { $0.position < known }: single = missed.removeFirst().candidate
         case .request: single = requestFaults.popFirst()
         case .recovery: return recovery.take(before: known).map { ($0, .recovery) }
         case .random(let style):

@@ -74,9 +74,11 @@ struct RecoveryFaults {
     ) -> [Addition] {
         let start = outage.at + (outage.length.map { $0 + .seconds(5) } ?? min(.seconds(30), period.duration / 4))
         let priority: SingleFaults.Priority = outage.length == nil ? .first : .normal
-        var additions: [Addition] =
-            holder.usesSessions ? [(priority, .sessionLoss, sessionLoss(of: holder), start)] : []
 
+        var additions: [Addition] = []
+        if holder.usesSessions {
+            additions.append((priority, .sessionLoss, sessionLoss(of: holder), start))
+        }
         if let process = holder.process {
             let stop = Fault.restart(.named(process), graceful: true, down: SingleFaults.minOutage)
             additions.append((priority, .processCrash, Injection(stop), start))
@@ -128,7 +130,8 @@ struct RecoveryFaults {
 
         counts[key] = count + 1
         let failure = Injection(kind.failure(at: client.agent))
-        let priority: SingleFaults.Priority = count > 0 ? .normal : kind.path.hasPrefix("/v1/kv/") ? .first : .high
+        let firstPriority: SingleFaults.Priority = kind.path.hasPrefix("/v1/kv/") ? .first : .high
+        let priority = count == 0 ? firstPriority : .normal
         var additions: [Addition] = [(priority, .error, failure, first)]
 
         // No later request makes up for the last one, unless the client keeps sending them.

@@ -7,7 +7,9 @@ extension SingleFaults {
 
         // Nearly every outage also fails a renewal, and few programs do more than retry a request of their start.
         func rank(_ requests: ProgramProfile.Requests) -> Int {
-            requests.kind.moment == .renewal ? 2 : requests.isRecurring ? 0 : requests.kind.writesKeys ? 1 : 3
+            guard requests.kind.moment != .renewal else { return 2 }
+            guard !requests.isRecurring else { return 0 }
+            return requests.kind.writesKeys ? 1 : 3
         }
 
         var known: Set<RequestClass> = []
@@ -43,7 +45,8 @@ extension SingleFaults {
             $0.client.requests.contains { $0.kind == kind && $0.isRecurring == requests.isRecurring }
         }
         let agent = senders.count > 1 || profile.clients.count == 1 ? client.agent : nil
-        let priority: Priority = !isNew ? .normal : kind.moment == .renewal ? .high : .first
+        let firstPriority: Priority = kind.moment == .renewal ? .high : .first
+        let priority = isNew ? firstPriority : .normal
         let success = typicalTime(among: requests.successes)
         let long = outageTime(for: client)
 

@@ -97,7 +97,8 @@ struct SingleFaults {
 
         // Code outside of the declared processes is often the test's own.
         func rank(_ role: Role) -> Int {
-            role.isHolder ? -lockCount(role) : role.client.process == nil ? 2 : 1
+            guard !role.isHolder else { return -lockCount(role) }
+            return role.client.process == nil ? 2 : 1
         }
         roles = Array(distinct.sorted { rank($0) < rank($1) }.prefix(Self.maxRoles))
     }
@@ -131,6 +132,14 @@ struct SingleFaults {
 
     // MARK: Outages
 
+    /// A holder fails by missing that it has lost its lock, and other clients by mishandling an error.
+    private func outagePriorities(of role: Role) -> (silent: Priority, noticeable: Priority) {
+        guard !role.isHolder else { return (.first, .high) }
+
+        let isWaiter = roles.contains { $0.isHolder }
+        return isWaiter ? (.normal, .normal) : (.high, .first)
+    }
+
     private mutating func addOutages(of role: Role) {
         let client = role.client
         let agent = AgentSelector.named(client.agent)
@@ -149,17 +158,21 @@ struct SingleFaults {
             let start = start ?? role.start
             guard var candidate = outage(priority, kind, fault, at: start, for: length) else { return }
 
-            let timeout =
-                length > long ? length : client.expiryTime > .zero ? client.expiryTime + Self.takeoverTime : .zero
-            candidate.neededDuration = length >= long && start + timeout > period.duration ? start + timeout : nil
+            let expiry = client.expiryTime > .zero ? client.expiryTime + Self.takeoverTime : .zero
+            let timeout = length > long ? length : expiry
+            let isLong = length >= long
+            if isLong, start + timeout > period.duration {
+                candidate.neededDuration = start + timeout
+            }
+            if isLong && priority < .low || kind == .sessionLoss {
+                candidate.holder = holder
+            }
             candidate.needsSameSeed = role.isHolder || profile.clients.count > 1 || kind == .partition
-            candidate.holder = priority < .low && length >= long || kind == .sessionLoss ? holder : nil
             outages.append(candidate)
         }
 
-        // A holder fails by missing that it has lost its lock, and other clients by mishandling an error.
-        let silent: Priority = role.isHolder ? .first : holder == nil ? .high : .normal
-        let noticeable: Priority = role.isHolder ? .high : holder == nil ? .first : .normal
+        let (silent, noticeable) = outagePriorities(of: role)
+        let frozen: Priority = role.isHolder ? .first : .normal
         let process = client.process.map(AgentSelector.named)
 
         if registers, period.directory.members.contains(where: { $0.name == client.agent && !$0.isServer }) {
@@ -173,14 +186,14 @@ struct SingleFaults {
             add(silent, .partition, .partition([[agent, .named(server)]]), for: long)
         }
         if let process {
-            add(role.isHolder ? .first : .normal, .processPause, .pause(process), for: long)
+            add(frozen, .processPause, .pause(process), for: long)
             add(max(.high, noticeable), .processCrash, .restart(process, down: brief), for: brief)
             add(.low, .processCrash, .restart(process, down: long), for: long)
             add(.low, .processPause, .pause(process), for: .seconds(10))
             add(.normal, .processCrash, .restart(process, graceful: true, down: brief), for: brief)
         }
         if client.usesSessions {
-            add(role.isHolder ? .first : .high, .sessionLoss, .fail(.sessionGone, agent: client.agent), for: brief)
+            add(min(.high, silent), .sessionLoss, .fail(.sessionGone, agent: client.agent), for: brief)
         }
         if client.usesDNS {
             add(.high, .dns, .dns(.all, .serverFailure), for: long)
@@ -188,7 +201,7 @@ struct SingleFaults {
         }
 
         let wait = client.longestWait.roundedDown(to: .seconds(1)) + Self.takeoverTime
-        add(role.isHolder ? .first : .normal, .pause, .pause(agent), for: max(long, wait))
+        add(frozen, .pause, .pause(agent), for: max(long, wait))
         add(noticeable, .crash, .crash(agent), for: long)
         add(
             max(.high, noticeable),

@@ -69,7 +69,8 @@ extension ClusterInspector {
     package func allServersList(_ count: Int, of service: String, in datacenter: String) -> Bool {
         cluster.serverAgents
             .filter { $0.identity.datacenter == datacenter && cluster.links[$0.machine] == .running }
-            .allSatisfy { $0.server?.store.passingIDs(ofService: service).count ?? 0 >= count }
+            .map { $0.server?.store.passingIDs(ofService: service).count ?? 0 }
+            .allSatisfy { $0 >= count }
     }
 
     /// Returns the instances of a service in the catalog.

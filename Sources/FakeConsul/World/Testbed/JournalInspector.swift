@@ -62,7 +62,7 @@ package final class JournalInspector {
             guard let cluster = driver?.world.cluster, record.hasSucceeded, record.responseIndex > 0 else { return }
 
             let query = QueryParameters.parse(record.query)
-            if query["cached"] ?? query["stale"] != nil,
+            if query["cached"] != nil || query["stale"] != nil,
                 cluster.runningLeader(of: cluster.datacenter(of: record)) == nil
             {
                 observer()

@@ -56,7 +56,8 @@ extension Testbed {
             // A client notices that the connection broke before the end of the body.
             let response = try? outcome.get()
             let length = response?.headers[.contentLength].flatMap { Int($0) } ?? 0
-            completion(ConsulResponse(response?.body.count ?? 0 < length ? nil : response))
+            let received = response?.body.count ?? 0
+            completion(ConsulResponse(received < length ? nil : response))
         }
         exchange.start(to: target, within: limit)
     }

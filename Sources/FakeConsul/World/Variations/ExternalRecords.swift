@@ -112,7 +112,8 @@ extension ExternalRecords.Entry {
         if let listed = catalog.service(service.id, onNode: node)?.value.service,
             catalog.node(named: node)?.value.address == address,
             (listed.address, listed.port, listed.tags ?? []) == (service.address, service.port, service.tags ?? []),
-            listed.meta ?? [:] == service.meta ?? [:], listed.weights ?? Weights() == service.weights ?? Weights(),
+            (listed.meta ?? [:]) == (service.meta ?? [:]),
+            (listed.weights ?? Weights()) == (service.weights ?? Weights()),
             checks.allSatisfy({ new in stored.contains { $0.id == new.id && $0.status == new.status } })
         {
             return removals

@@ -17,7 +17,13 @@ final class VariationReconciler {
     private enum Progress: Comparable {
         case changing, waiting, settled
 
-        var interval: Duration { self == .changing ? .milliseconds(50) : .seconds(self == .waiting ? 1 : 5) }
+        var interval: Duration {
+            switch self {
+            case .changing: .milliseconds(50)
+            case .waiting: .seconds(1)
+            default: .seconds(5)
+            }
+        }
     }
 
     private weak var world: World?

@@ -77,7 +77,12 @@ final class HTTPProbeRun<Run: TaskContext<ProbeResult>>: ExternalTask {
         if exchange.isCompressed {
             body.append(Gzip.decompressPart(of: compressed, limit: Self.maxCompressedSize))
         }
-        let status: HealthStatus = (200...299).contains(head.code) ? .passing : head.code == 429 ? .warning : .critical
+        let status: HealthStatus =
+            switch head.code {
+            case 200...299: .passing
+            case 429: .warning
+            default: .critical
+            }
         run.finish(status, "HTTP \(method) \(probe.url): \(head.status) Output: \(body.text)")
     }
 }

@@ -190,7 +190,11 @@ final class ScriptProbe: ExternalTask, ReadinessHandler {
         run.loop.close(child.output)
         child.collect(on: run.loop) { [self] status in
             self.child = nil
-            run.finish(status == 0 ? .passing : status == 1 ? .warning : .critical, output)
+            switch status {
+            case 0: run.finish(.passing, output)
+            case 1: run.finish(.warning, output)
+            default: run.finish(.critical, output)
+            }
         }
     }
 
