@@ -150,7 +150,8 @@ final class ThreadStatus {
     }
 
     private static func hasMemory(_ folder: String) -> Bool {
-        (try? Files.read(folder + "/statm"))?.first ?? UInt8(ascii: "0") != UInt8(ascii: "0")
+        guard let firstDigit = (try? Files.read(folder + "/statm"))?.first else { return false }
+        return firstDigit != UInt8(ascii: "0")
     }
 
     /// True if it is running or waiting for a CPU; nil if the kernel doesn't say.

@@ -144,7 +144,8 @@ package final class SharedFiles: Sendable {
             if readers[path] == nil, readers.count < Self.maxFiles {
                 readers[path] = reader
             }
-            return readers[path] ?? reader != reader
+            guard let knownReader = readers[path] else { return false }
+            return knownReader != reader
         }
     }
 }

@@ -144,7 +144,11 @@ final class Tracee {
         var result = tracer_result(&current)
         let restart = PendingCall.Restart(rawValue: result)
         if let deadline = call.deadline, restart != nil || result == -EINTR {
-            result = isDue ? -Int(call.error) : restart == .always ? result : call.restart.rawValue
+            if isDue {
+                result = -Int(call.error)
+            } else if restart != .always {
+                result = call.restart.rawValue
+            }
             restartDeadline = isDue || call.restart == .always ? nil : deadline
         }
         isDue = false

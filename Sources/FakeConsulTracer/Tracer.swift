@@ -180,11 +180,11 @@ final class Tracer: ProgramHost {
 
     /// Fires one timer that is due, or else moves the clock to the next deadline or event.
     private func advance() {
-        let thread = threads.min { $0.deadline ?? .latest < $1.deadline ?? .latest }
+        let thread = threads.min { ($0.deadline ?? .latest) < ($1.deadline ?? .latest) }
         let timer = timers.min { $0.dueTime < $1.dueTime }
         let now = testbed.now
 
-        if let thread, thread.deadline ?? .latest <= now {
+        if let thread, let deadline = thread.deadline, deadline <= now {
             thread.expire()
             idleDetector.recordActivity(of: thread)
             mayBeBusy = true
@@ -209,7 +209,10 @@ final class Tracer: ProgramHost {
     /// Ends the run if it is cancelled, or if the programs never sleep. Only CPU time counts, so load has no effect.
     private func checkLimits() {
         let now = IdleDetector.time(of: CLOCK_MONOTONIC)
-        guard let (time, checkedAt, earlierClocks) = busy else { return busy = (.zero, now, nil) }
+        guard let (time, checkedAt, earlierClocks) = busy else {
+            busy = (.zero, now, nil)
+            return
+        }
         guard now - checkedAt > .milliseconds(100) else { return }
 
         let clocks = IdleDetector.cpuTime(of: threads) + IdleDetector.time(of: CLOCK_THREAD_CPUTIME_ID)
@@ -264,7 +267,10 @@ final class Tracer: ProgramHost {
     }
 
     private func handle(_ event: Event, of id: pid_t) {
-        guard let thread = threadsByID[id] else { return earlyEvents[id] = event }
+        guard let thread = threadsByID[id] else {
+            earlyEvents[id] = event
+            return
+        }
 
         idleDetector.recordActivity(of: thread)
         switch event {

@@ -321,7 +321,8 @@ struct CommandCall {
             guard !rest.isEmpty else { return }
 
             if flagsFirst {
-                return self.arguments = rest
+                self.arguments = rest
+                return
             }
 
             self.arguments.append(rest.removeFirst())

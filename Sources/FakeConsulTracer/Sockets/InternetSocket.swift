@@ -45,8 +45,9 @@ class InternetSocket: Channel {
         guard local == nil else { throw SystemError(EINVAL) }
 
         let port = address.port == 0 ? try network.freePort(for: self) : address.port
-        let sharesPort =
-            option(SOL_SOCKET, SO_REUSEPORT) ?? 0 != 0 || !isStream && option(SOL_SOCKET, SO_REUSEADDR) ?? 0 != 0
+        let reusePort = option(SOL_SOCKET, SO_REUSEPORT) ?? 0
+        let reuseAddress = option(SOL_SOCKET, SO_REUSEADDR) ?? 0
+        let sharesPort = reusePort != 0 || !isStream && reuseAddress != 0
         let isTaken =
             address.port != 0
             && network.sockets(at: port, beside: self).contains { other in
@@ -80,8 +81,8 @@ class InternetSocket: Channel {
     /// Returns an address as a `sockaddr` of this socket's family.
     func encode(_ address: VirtualAddress) -> [UInt8] {
         let isV6 = address.host.contains(":")
-        let host =
-            isV6 == (family == AF_INET6) ? address.host : isV6 ? VirtualAddress.localhost : "::ffff:" + address.host
+        let inOtherFamily = isV6 ? VirtualAddress.localhost : "::ffff:" + address.host
+        let host = isV6 == (family == AF_INET6) ? address.host : inOtherFamily
         return SocketAddress(ip: host, port: UInt16(address.port))?.bytes ?? []
     }
 

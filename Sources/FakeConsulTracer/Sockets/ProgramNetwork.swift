@@ -40,7 +40,8 @@ final class ProgramNetwork {
 
     private func isFlooding(_ agent: Int) -> Bool {
         let limit = tracer.testbed.now + Self.sustainedInterval * Self.maxBurst
-        return backlogs[tracer.testbed.agents[agent].name] ?? limit > limit
+        guard let backlog = backlogs[tracer.testbed.agents[agent].name] else { return false }
+        return backlog > limit
     }
 
     // MARK: Ports

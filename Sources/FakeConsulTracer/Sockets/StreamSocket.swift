@@ -32,7 +32,10 @@ final class StreamSocket: InternetSocket {
     private static let window = 4 << 20
 
     override var isStream: Bool { true }
-    override var wantsInput: Bool { state == .connected && localPeer?.unsentCount ?? sentCount < Self.window }
+    override var wantsInput: Bool {
+        let bufferedCount = localPeer?.unsentCount ?? sentCount
+        return state == .connected && bufferedCount < Self.window
+    }
 
     // MARK: Listening
 
@@ -78,7 +81,8 @@ final class StreamSocket: InternetSocket {
         if let listener = localListener(at: destination) {
             localPeer = listener.admit(local, at: address.host)
             localPeer?.localPeer = self
-            return state = .connected
+            state = .connected
+            return
         }
 
         if destination.port == ProgramNetwork.httpsPort, network.simulated.isMachine(destination.host) {
@@ -109,7 +113,8 @@ final class StreamSocket: InternetSocket {
         settings.idle = option(IPPROTO_TCP, TCP_KEEPIDLE).map { .seconds(max(1, $0)) } ?? settings.idle
         settings.interval = option(IPPROTO_TCP, TCP_KEEPINTVL).map { .seconds(max(1, $0)) } ?? settings.interval
         settings.count = option(IPPROTO_TCP, TCP_KEEPCNT) ?? settings.count
-        simulated?.keepAlive = option(SOL_SOCKET, SO_KEEPALIVE) ?? 0 == 0 ? nil : settings
+        let keepAlive = option(SOL_SOCKET, SO_KEEPALIVE) ?? 0
+        simulated?.keepAlive = keepAlive == 0 ? nil : settings
     }
 
     // MARK: To the program
@@ -140,7 +145,12 @@ final class StreamSocket: InternetSocket {
             }
             afterDelivery { [self] in shutdown(descriptor, Int32(SHUT_WR)) }
         case .failed(let failure):
-            error = failure == .timedOut ? ETIMEDOUT : failure == .refused ? ECONNREFUSED : ECONNRESET
+            error =
+                switch failure {
+                case .timedOut: ETIMEDOUT
+                case .refused: ECONNREFUSED
+                default: ECONNRESET
+                }
             disconnect(with: .eof)
             if state == .connected {
                 state = .broken

@@ -87,7 +87,8 @@ extension Tracee {
     func getSocketName(ofPeer: Bool) throws -> SystemCall.Action {
         guard let socket = channel as? InternetSocket else { return .proceed }
 
-        let peer = (socket as? StreamSocket)?.state ?? .connected == .connected ? socket.peer : nil
+        let state = (socket as? StreamSocket)?.state ?? .connected
+        let peer = state == .connected ? socket.peer : nil
         guard let address = ofPeer ? peer : socket.local ?? socket.anyAddress else { throw SystemError(ENOTCONN) }
 
         try write(socket.encode(address), to: self[1], lengthAt: self[2])
@@ -237,7 +238,7 @@ extension Tracee {
 
         socket.options[option] = try bytes(Int(min(int(4), 256)), at: self[3])
         (socket as? StreamSocket)?.applyKeepAlive()
-        if socket.option(IPPROTO_TCP, TCP_USER_TIMEOUT) ?? 0 > 0 {
+        if let timeout = socket.option(IPPROTO_TCP, TCP_USER_TIMEOUT), timeout > 0 {
             tracer.recordNote("the socket option TCP_USER_TIMEOUT has no effect: check a missing timeout in real time")
         }
         return .result(0)

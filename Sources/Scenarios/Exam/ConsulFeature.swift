@@ -108,7 +108,8 @@ struct FeatureUsage {
         /// The lower the rank, the more a fault of the service reveals about the program.
         fileprivate var rank: Int {
             guard isDependency else { return 5 }
-            return isCalled ? (healthyCount > 1 ? 0 : 1) : 4 - min(healthyCount, 2)
+            guard isCalled else { return 4 - min(healthyCount, 2) }
+            return healthyCount > 1 ? 0 : 1
         }
     }
 

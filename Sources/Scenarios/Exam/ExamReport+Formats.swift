@@ -21,7 +21,11 @@ extension ExamReport: CustomStringConvertible {
         var shown: [Cause] = []
         for finding in allFindings {
             let label =
-                finding.severity == .violation ? "FAIL" : finding.severity == .warning ? "Warning" : "Not checked"
+                switch finding.severity {
+                case .violation: "FAIL"
+                case .warning: "Warning"
+                case .notChecked: "Not checked"
+                }
             add("\(label): \(finding.rule.name) (\(finding.testCases.joined(separator: ", ")))")
             add(finding.message.prefix(1).uppercased() + finding.message.dropFirst() + ".", after: "  ")
             if finding.severity != .notChecked {

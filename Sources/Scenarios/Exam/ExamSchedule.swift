@@ -37,7 +37,10 @@ struct ExamSchedule {
     /// Records the end of an attempt. If it was overloaded, its test case waits again.
     mutating func end(_ attempt: Attempt, wasOverloaded: Bool) {
         defer { runningCount -= 1 }
-        guard wasOverloaded else { return failuresAlone = 0 }
+        guard wasOverloaded else {
+            failuresAlone = 0
+            return
+        }
 
         waiting.append(attempt.testCase)
         hasRepeated = true

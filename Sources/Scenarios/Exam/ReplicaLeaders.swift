@@ -18,12 +18,16 @@ struct ReplicaLeaders {
 
     var hasTwo: Bool { twoSince != nil && violation == nil }
     /// True if there was always a leader before the faults, and is none now.
-    var isVacant: Bool { leaders.isEmpty && steadyCount ?? 0 >= 3 }
+    var isVacant: Bool { leaders.isEmpty && (steadyCount ?? 0) >= 3 }
 
     /// - Parameter claims: the running replicas that make the claim, and whether they have since their restart.
     mutating func record(_ claims: [(replica: String, isInherited: Bool)], at now: Instant, hasHadFaults: Bool) {
         let leaders = claims.map(\.replica)
-        twoSince = leaders.count < 2 ? nil : leaders == self.leaders ? twoSince : now
+        if leaders.count < 2 {
+            twoSince = nil
+        } else if leaders != self.leaders {
+            twoSince = now
+        }
         self.leaders = leaders
         hasSeenClaim = hasSeenClaim || !leaders.isEmpty
         if hasSeenClaim, !hasHadFaults {

@@ -259,8 +259,8 @@ final class ReplicaRun {
         // A restarted program gets the time to learn its role.
         let settled = testbed.now - Self.attentionTime
         let claims = replicas.filter {
-            $0.state.map(StateText.claimsLock) == true
-                && (!$0.hasInheritedClaim || $0.firstSuccess ?? .latest < settled)
+            let firstSuccess = $0.firstSuccess ?? .latest
+            return $0.state.map(StateText.claimsLock) == true && (!$0.hasInheritedClaim || firstSuccess < settled)
         }
         leaders.record(
             claims.map { ($0.machine.name, $0.hasInheritedClaim) },
@@ -270,7 +270,8 @@ final class ReplicaRun {
 
         if !claims.isEmpty,
             let silent = replicas.first(where: {
-                $0.process?.state == .running && $0.process?.isTerminating == false && $0.failuresSinceClaim ?? 0 > 1
+                guard let process = $0.process, let failures = $0.failuresSinceClaim else { return false }
+                return process.state == .running && !process.isTerminating && failures > 1
             })
         {
             let message =
@@ -391,7 +392,8 @@ final class ReplicaRun {
         guard testbed.now >= nextRecoveryCheck else { return }
 
         if let time = log.continueRecovery() {
-            return nextRecoveryCheck = testbed.now + time
+            nextRecoveryCheck = testbed.now + time
+            return
         }
 
         let isPending = leaders.hasTwo || lacksLeader && !isLeaderOverdue || data?.isPending == true

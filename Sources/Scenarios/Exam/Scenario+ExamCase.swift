@@ -35,7 +35,7 @@ extension Scenario {
 }
 
 extension Step {
-    fileprivate var isOutage: Bool { action.isDisruptive && duration ?? .zero >= .seconds(15) }
+    fileprivate var isOutage: Bool { action.isDisruptive && (duration ?? .zero) >= .seconds(15) }
 }
 
 extension Action {

@@ -301,7 +301,8 @@ final class StateRules {
                 )
                 item.mustShow = true
                 item.mustDrop = .ignoresHealthChecks
-                presence[ObjectIdentifier(item)] = .some(instance.isPassing ? true : instance.isCritical ? false : nil)
+                let isClear = instance.isPassing || instance.isCritical
+                presence[ObjectIdentifier(item)] = .some(isClear ? instance.isPassing : nil)
             }
         }
 
@@ -337,7 +338,9 @@ final class StateRules {
             let own = reads.values.filter { Self.reads(item.source, $0.last) }
             if wasShown, !item.isShown, item.mustShow,
                 let error = own.first(where: { $0.last.hasFailed || isPortClosed }),
-                own.allSatisfy({ $0.success?.isEmptyResult == false && $0.success?.outdatedFor ?? .zero < .seconds(1) })
+                own.allSatisfy({
+                    $0.success?.isEmptyResult == false && ($0.success?.outdatedFor ?? .zero) < .seconds(1)
+                })
             {
                 let cause = error.last.hasFailed ? error.last.status.map { "a response with status \($0)" } : nil
                 report(.forgetsState, .violation, "the program drops \(item.name) after \(cause ?? "a failed request")")
@@ -350,7 +353,8 @@ final class StateRules {
             let since = max(item.changedAt, healthySince)
             let isRead = own.compactMap(\.success).contains { read in
                 let lead = Duration.milliseconds(read.wakeReason == .key && since == item.changedAt ? 1_500 : 0)
-                return read.endedAt ?? read.at > since - lead && (!read.isEmptyResult || read.key != nil)
+                let end = read.endedAt ?? read.at
+                return end > since - lead && (!read.isEmptyResult || read.key != nil)
             }
             item.readAt = isRead ? item.readAt ?? now : nil
             if item.isWrong, now > item.readAt.map({ $0 + Self.applyTime }) ?? since + interval + checker.retryTime {

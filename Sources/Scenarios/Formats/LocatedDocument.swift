@@ -96,7 +96,8 @@ private struct Parser {
     }
 
     private var found: String {
-        token.kind == .end ? "the end of the file" : token.spelling.utf8.count > 32 ? "this" : token.spelling
+        guard token.kind != .end else { return "the end of the file" }
+        return token.spelling.utf8.count > 32 ? "this" : token.spelling
     }
 
     private mutating func value(at path: String) throws(LocatedDocument.Failure) -> JSONValue {

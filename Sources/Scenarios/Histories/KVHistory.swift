@@ -186,7 +186,8 @@ struct KVRegister: Hashable {
     }
 
     private func matching(_ index: UInt64) -> KVRegister? {
-        index == 0 ? (value == nil ? self : nil) : pinned(to: index)
+        guard index == 0 else { return pinned(to: index) }
+        return value == nil ? self : nil
     }
 
     private func rejecting(_ index: UInt64) -> KVRegister? {

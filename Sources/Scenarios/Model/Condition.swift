@@ -239,7 +239,8 @@ package struct Condition: Sendable {
 
         let clients = load(in: scenario).map { Double(scenario.loads[$0].clients.count) }
         let countsClients = [.holders, .outdated, .missing].contains(measure)
-        let maximum = unit == .percent ? 100 : countsClients ? clients ?? .infinity : .infinity
+        let maxCount = countsClients ? clients ?? .infinity : .infinity
+        let maximum = unit == .percent ? 100 : maxCount
         let atLeast = bound <= 0
         let above = bound < 0
         let atMost = bound >= maximum

@@ -118,7 +118,8 @@ final class RunningProgram: ReadinessHandler, ProgramHandle {
     func send(_ signal: Int32) {
         guard let child else { return }
 
-        for id in marker == nil ? [-child.id] : Set(members + (hasExited ? [] : [child.id])).sorted() {
+        let running = hasExited ? [] : [child.id]
+        for id in marker == nil ? [-child.id] : Set(members + running).sorted() {
             ChildProcess.send(signal, to: id)
         }
     }

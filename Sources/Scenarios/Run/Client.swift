@@ -189,12 +189,15 @@ final class Client {
         then: @escaping (ConsulResponse, _ isSuccess: Bool) -> Void
     ) {
         let sent = record(nil)
-        let target = isRemote ? target + (target.contains("?") ? "&" : "?") + "dc=" + datacenter : target
+        let separator = target.contains("?") ? "&" : "?"
+        let target = isRemote ? target + separator + "dc=" + datacenter : target
         let completion = run.ifAlive { [self] (response: ConsulResponse) in
             runUnlessStopped { [self] in
                 let isSuccess = expectedStatuses.contains(response.status)
-                let message =
-                    isSuccess ? "" : "\(method) \(target): " + (response.status == 0 ? "no response" : response.text)
+                var message = ""
+                if !isSuccess {
+                    message = "\(method) \(target): " + (response.status == 0 ? "no response" : response.text)
+                }
                 end(sent, status: response.status, isSuccess: isSuccess, message.truncated)
                 then(response, isSuccess)
             }
@@ -270,7 +273,8 @@ final class Client {
                 case .instances(let known) = lastResult,
                 !known.isEmpty
             {
-                return view.distrustsList = true
+                view.distrustsList = true
+                return
             }
 
             view = View(datacenter: datacenter, lastResult: .instances(found))

@@ -493,7 +493,7 @@ extension RunningScenario {
     /// Returns true if a client has had no response since it sent a request before a given time. Only loads without
     /// blocking queries count.
     fileprivate func hasPendingRequest(of load: Int?, since time: Duration) -> Bool {
-        scenario.loads.indices.filter { load ?? $0 == $0 }.contains { load in
+        scenario.loads.indices.filter { load == nil || load == $0 }.contains { load in
             switch scenario.loads[load].clients {
             case .writers, .readers, .callers, .resolvers, .registrars: break
             case .watchers, .keyWatchers, .lockers, .like: return false

@@ -141,7 +141,8 @@ package struct ScenarioComparison: Sendable {
 
                 let verdict = Self.verdict(of: runs)
                 let share = "\(verdict.label): \(runs.count(where: \.verdict.isPass)) of \(runs.count) passed"
-                let result = runs.count > 1 ? share : verdict.isPass ? verdict.label : verdict.description
+                let single = verdict.isPass ? verdict.label : verdict.description
+                let result = runs.count > 1 ? share : single
                 return values + cells + [result]
             }
     }

@@ -182,7 +182,7 @@ extension RunningScenario {
             testbed.journal.mayLackRefusals
             ? ["refused connections are not checked, because a real port can't observe them"] : []
         if isCutShort, let stepsEndedAt,
-            timeline.faults.contains(where: { $0.step != nil && $0.to ?? now >= stepsEndedAt })
+            timeline.faults.contains(where: { $0.step != nil && ($0.to ?? now) >= stepsEndedAt })
         {
             notes.append("it exited during a fault, so its recovery is not tested")
         }

@@ -270,7 +270,8 @@ final class AgentProcess {
 
         writeLog(.info, "Caught", ["signal": Self.name(of: signal)])
         if signal == SIGHUP {
-            return _ = reloadConfiguration()
+            _ = reloadConfiguration()
+            return
         }
 
         if isLeaving {

@@ -202,7 +202,7 @@ struct AlertJudge {
 
         if activities.contains(where: \.hasMoved) {
             let grows = fidelity == .volume || name.hasSuffix("_count") || name.hasSuffix("_index")
-            guard grows, sign.hasPrefix(">"), alert.rule.comparison?.number ?? 0 > 0 else { return nil }
+            guard grows, sign.hasPrefix(">"), let bound = alert.rule.comparison?.number, bound > 0 else { return nil }
 
             let problem = "\(name) grows with data and traffic, so test it with -from, or a -scenario with more load"
             return explain(problem, [closest(in: runs)])

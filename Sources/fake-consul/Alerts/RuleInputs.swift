@@ -105,7 +105,7 @@ struct RuleInputs: Sendable {
             gaps.append("up includes targets of job \(other.name) that are not simulated; select only Consul's")
         }
 
-        for rule in rules.dropFirst() where rule.interval ?? .zero > Scraping.limits.upperBound {
+        for rule in rules.dropFirst() where (rule.interval ?? .zero) > Scraping.limits.upperBound {
             gaps.append("\(rule.name) goes stale between two evaluations; record it at least every 5m")
         }
         if reactionTime + (rules[0].interval ?? .zero) > AlertTest.maxPeriod {

@@ -91,14 +91,19 @@ extension Scraping {
         let host = String(target.address.prefix { $0 != "." })
         // Any machine can be named server1, so such a name only counts against other hints.
         guard let hinted = hints.first else { return host.contains("consul") ? Role(namedBy: host) : nil }
-        return hints.count == 1 && Role(namedBy: host) ?? hinted == hinted ? hinted : nil
+        let named = Role(namedBy: host) ?? hinted
+        return hints.count == 1 && named == hinted ? hinted : nil
     }
 
     /// Returns the role that `-target` gives an address or a job, directly or as an agent such as `s2`.
     private func statedRole(of key: String) -> Role? {
         guard let value = corrections[key] else { return nil }
         guard Int(value.dropFirst()) != nil else { return Role(rawValue: value) }
-        return value.first == "s" ? .servers : value.first == "c" ? .clients : nil
+        switch value.first {
+        case "s": return .servers
+        case "c": return .clients
+        default: return nil
+        }
     }
 }
 
@@ -108,7 +113,7 @@ extension Scraping.Role {
         let words = text.lowercased().split { !$0.isLetter }.map(String.init)
         let rest = words[(words.firstIndex(of: "consul").map { $0 + 1 } ?? 0)...]
         guard let role = rest.first.flatMap({ Self(suggestedBy: $0) }),
-            rest.allSatisfy({ $0 != "and" && Self(suggestedBy: $0) ?? role == role })
+            !rest.contains("and"), rest.compactMap({ Self(suggestedBy: $0) }).allSatisfy({ $0 == role })
         else {
             return nil
         }

@@ -38,10 +38,10 @@ extension RuleLint {
             return "\(function) needs a gauge, but \(name) is a counter; use increase or rate"
         case ("sum", _), ("avg", _), ("stddev", _), ("sum_over_time", .summary), ("avg_over_time", .summary):
             guard case .selector(let selector) = argument.kind, selector.metric == name else { return nil }
-            return spreadsNaN(call, function, selector)
-                ? "\(name) is NaN while an agent has no recent value, and then so is \(function); use "
-                    + (function.hasSuffix("_over_time") ? "max_over_time" : "max")
-                : nil
+            guard spreadsNaN(call, function, selector) else { return nil }
+
+            let alternative = function.hasSuffix("_over_time") ? "max_over_time" : "max"
+            return "\(name) is NaN while an agent has no recent value, and then so is \(function); use \(alternative)"
         default:
             return nil
         }

@@ -121,7 +121,8 @@ extension RuleLint {
     {
         let candidates = [values.lowerBound, values.upperBound, threshold.number].filter { values.contains($0) }
         let results = Set(candidates.map { Self.holds($0, threshold.sign, threshold.number) })
-        return results.count == 1 ? (results == [true] ? .alwaysFires : .neverFires, reason) : nil
+        guard results.count == 1 else { return nil }
+        return (results == [true] ? .alwaysFires : .neverFires, reason)
     }
 
     /// Names the metric or the function because of which an expression can't be negative.

@@ -249,7 +249,7 @@ struct RuleLint {
         case "unless":
             return left.isNothing || right.isNothing ? left : .unknown
         case "and":
-            return left.isNothing ? left : right.isNothing ? right : .unknown
+            return [left, right].first(where: \.isNothing) ?? .unknown
         default:
             break
         }
@@ -316,7 +316,8 @@ struct RuleLint {
             if !isExported || !scraping.hasExporter, let (role, reason) = idleRole(for: metric, selector) {
                 let needsLabel = selector.matchers.contains { $0.needsOne(of: metric.labels) }
                 let exists = metric.isDeclared(onServer: role == .servers) && !needsLabel
-                return exists ? .constant(isSummary ? .nan : 0, reason) : .nothing(reason)
+                guard exists else { return .nothing(reason) }
+                return .constant(isSummary ? .nan : 0, reason)
             }
             if metric.kind != .gauge || scraping.hidesHostname {
                 return .unknown

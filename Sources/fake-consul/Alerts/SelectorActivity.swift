@@ -40,7 +40,9 @@ struct SelectorActivity: Sendable {
                 hasMoved = most > least * 2 + Self.minimumDelay
             } else if name.hasSuffix("_expiry") {
                 let left = values.filter { $0 != 0 }
-                hasMoved = left.min() ?? 0 < (left.max() ?? 0) / 2
+                let lowest = left.min() ?? 0
+                let highest = left.max() ?? 0
+                hasMoved = lowest < highest / 2
             } else {
                 hasMoved = Self.changes(series, isCounter: kind == .counter)
             }
@@ -74,7 +76,7 @@ struct SelectorActivity: Sendable {
 
 extension PromQL.VectorSelector {
     func matches(name: String) -> Bool {
-        metric ?? name == name && matchers.allSatisfy { $0.label != "__name__" || $0.matches(name) }
+        (metric == nil || metric == name) && matchers.allSatisfy { $0.label != "__name__" || $0.matches(name) }
     }
 }
 

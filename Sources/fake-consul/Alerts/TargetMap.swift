@@ -221,7 +221,8 @@ extension Scraping {
         let candidates = all.filter { $0.role != .clients && !named.contains($0.address) }
         let known = candidates.filter { $0.role == .servers }.count
         let likely = candidates.filter { $0.rank == candidates[0].rank && $0.job == candidates[0].job }.count
-        let derived = known > 0 ? known : [5, 7].contains(likely) ? likely : 0
+        let guessed = [5, 7].contains(likely) ? likely : 0
+        let derived = known > 0 ? known : guessed
         let servers = servers ?? min(max(derived, highest("s"), scenario.servers), Scenario.serverRange.upperBound)
 
         let discoverers = jobs.contains { !$0.discoveries.isEmpty } ? 1 : 0

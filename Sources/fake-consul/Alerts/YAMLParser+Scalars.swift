@@ -323,7 +323,8 @@ extension YAMLParser {
                 }
             }
 
-            let location = isList ? "\(path)[\(name)]" : path.isEmpty ? name : path + "." + name
+            let memberPath = path.isEmpty ? name : path + "." + name
+            let location = isList ? "\(path)[\(name)]" : memberPath
             members.append((name, try flowValue(at: location)))
             try skipSpace()
 

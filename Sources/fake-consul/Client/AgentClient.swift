@@ -85,7 +85,8 @@ struct AgentClient {
 
     static func withPort(_ address: String, isSecure: Bool) -> String {
         let hasPort = address.last { ":]".contains($0) } == ":"
-        return hasPort ? address : address + (isSecure ? ":443" : ":80")
+        let defaultPort = isSecure ? ":443" : ":80"
+        return hasPort ? address : address + defaultPort
     }
 
     /// Sends a request over a new connection.

@@ -260,7 +260,8 @@ extension JSONValue {
     /// An intention in one line: `web => db (allow)`.
     fileprivate var intentionText: String {
         let count = list("Permissions").count
-        let action = count == 0 ? text("Action") : count == 1 ? "1 permission" : "\(count) permissions"
+        let permissions = count == 1 ? "1 permission" : "\(count) permissions"
+        let action = count == 0 ? text("Action") : permissions
         return "\(intentionSide("Source")) => \(intentionSide("Destination")) (\(action))"
     }
 }

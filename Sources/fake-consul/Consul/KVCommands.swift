@@ -164,11 +164,15 @@ extension Subcommand {
             throw CommandError("Cannot specify both -cas and -recurse!")
         }
 
-        let query = isTree ? [(name: "recurse", value: "")] : call.isOn("cas") ? [("cas", index)] : []
-        let what =
-            isTree
-            ? "Error! Did not delete prefix \(key)"
-            : call.isOn("cas") ? "Error! Did not delete key \(key)" : "Error deleting key \(key)"
+        var query: [(name: String, value: String)] = []
+        var what = "Error deleting key \(key)"
+        if isTree {
+            query = [("recurse", "")]
+            what = "Error! Did not delete prefix \(key)"
+        } else if call.isOn("cas") {
+            query = [("cas", index)]
+            what = "Error! Did not delete key \(key)"
+        }
 
         let isDone = try call.withErrorPrefix(what) {
             try call.consul().delete("/v1/kv/" + key.escaped, query)

@@ -387,7 +387,8 @@ extension JSONValue {
                     let words = name.split(separator: "_").map {
                         $0.prefix(1).uppercased() + $0.dropFirst()
                     }
-                    let newName = name == "id" ? (isCheck ? "CheckID" : "ID") : words.joined()
+                    let idField = isCheck ? "CheckID" : "ID"
+                    let newName = name == "id" ? idField : words.joined()
 
                     // These objects have user-defined keys.
                     if ["config", "header", "meta", "tagged_addresses"].contains(name) {

@@ -108,7 +108,8 @@ extension AgentFlags {
             flag = FlagSet.Flag(name, isSwitch: target == .dev || target == .bool, "")
             self.target = target
             let own = String(name.map { $0 == "-" ? "_" : $0 })
-            let path = spec.count > 1 ? spec[1] : (isOurs ? "simulation." + own.dropFirst(4) : own)
+            let defaultPath: String = isOurs ? "simulation." + own.dropFirst(4) : own
+            let path = spec.count > 1 ? spec[1] : defaultPath
             self.setting = path.split(separator: ".").map(String.init)
         }
     }

@@ -78,7 +78,8 @@ struct ClusterOptions {
 
     /// Throws if the flags for the size would have no effect on a cluster with this source or these datacenters.
     func checkSize(source: String, datacenters: String) throws {
-        let flag = servers != nil ? "servers" : clients != nil ? "clients" : nil
+        let clientsFlag = clients != nil ? "clients" : nil
+        let flag = servers != nil ? "servers" : clientsFlag
         if !source.isEmpty, flag != nil || self.datacenters != nil {
             throw CommandError(
                 "-\(flag ?? "datacenters"): a copy has the agents of its source. "

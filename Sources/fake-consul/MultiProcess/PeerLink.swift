@@ -54,7 +54,7 @@ final class PeerLink {
     func send(_ message: PeerMessage) {
         let bytes = message.binaryEncoding
         stream?.send(UInt32(bytes.count).bigEndianBytes + bytes)
-        if stream?.unsent ?? 0 > Self.maxUnsentBytes {
+        if let unsent = stream?.unsent, unsent > Self.maxUnsentBytes {
             close()
         }
     }

@@ -300,7 +300,7 @@ final class ReplicationTransport: HostReplication {
             resumeExternalWork()
             // If this server stored more entries during the partition, it rejoins with them, as it would after a
             // restart.
-            if rejoinState?.entries ?? 0 > storedEntries {
+            if let entries = rejoinState?.entries, entries > storedEntries {
                 handle(.hasNewerData)
             } else {
                 rejoinState = nil

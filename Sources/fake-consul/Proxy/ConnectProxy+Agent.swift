@@ -45,7 +45,7 @@ extension ConnectProxy {
                     }
 
                     // If the index has gone back, for example after a restore, start again without one.
-                    let isOlder = parameter == "index" && UInt64(new) ?? 0 < UInt64(known) ?? 0
+                    let isOlder = parameter == "index" && (UInt64(new) ?? 0) < (UInt64(known) ?? 0)
                     known = isOlder ? "" : new
                     let value = JSONValue.reading(response.body) ?? .null
                     loop.perform { onUpdate(value) }
@@ -147,7 +147,8 @@ extension ConnectProxy {
         let path = "/v1/agent/service/deregister/" + PercentEncoding.encodePath(service.text("ID"))
         for _ in 0..<3 {
             do {
-                return _ = try sendRequest("PUT", path, [], [])
+                _ = try sendRequest("PUT", path, [], [])
+                return
             } catch {
                 log(.warn, "service deregister failed", ["error": "\(error)"])
                 usleep(500_000)

@@ -183,7 +183,10 @@ final class ProxyTunnel {
         case .ready:
             break
         case .received(let bytes):
-            guard isOpen, let target else { return earlyBytes += bytes }
+            guard isOpen, let target else {
+                earlyBytes += bytes
+                return
+            }
             target.send(bytes)
             guard target.unsent > Self.maxQueuedBytes else { return }
             source?.isPaused = true

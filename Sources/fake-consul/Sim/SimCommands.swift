@@ -476,7 +476,8 @@ extension Subcommand {
             return ("SELECTOR", CommandHelp(of: "faults that restart").details)
         }
 
-        let targets = isGroup ? "between groups" : name == "deploy" ? "of instances" : "of agents"
+        let singleTargets = name == "deploy" ? "of instances" : "of agents"
+        let targets = isGroup ? "between groups" : singleTargets
         let help = CommandHelp(of: "faults " + targets)
         let details = help.details.replacing("{summary}", with: summary).replacing("{name}", with: name)
         return (help.arguments, details)

@@ -145,7 +145,12 @@ extension ACLKind {
 
     /// Returns the error message for flags that do not select a record.
     func missingSelectorMessage(_ command: String) -> String {
-        let flag = record == .token ? "-accessor-id" : record == .authMethod ? "-name" : "-id"
+        let flag =
+            switch record {
+            case .token: "-accessor-id"
+            case .authMethod: "-name"
+            default: "-id"
+            }
         if ["update", "clone"].contains(command), record != .policy {
             let article = name.hasPrefix("a") ? "an" : "a"
             return "Cannot update \(article) \(name) without specifying the \(flag) parameter"

@@ -98,7 +98,8 @@ extension ACLRecords {
             )
         }
 
-        let flag = (isNew ? "" : appends ? "append-" : "replace-") + "templated-policy"
+        let updatePrefix = appends ? "append-" : "replace-"
+        let flag = (isNew ? "" : updatePrefix) + "templated-policy"
         let new = try call.templatedPolicies(named: flag, orIn: flag + "-file")
         return replaces ? new : known + new
     }

@@ -52,11 +52,11 @@ struct ACLRecords {
         var prefix = call.text(kind.record == .token ? "accessor-id" : "id")
         if prefix.isEmpty, kind.record == .token, !call.lacks("id") {
             let advice = "Use the -accessor-id parameter"
-            Terminal.printError(
-                command == "clone"
-                    ? "The -id parameter is deprecated. \(advice) instead."
-                    : "\(advice) to specify token by Accessor ID" + (command == "delete" ? "." : "")
-            )
+            switch command {
+            case "clone": Terminal.printError("The -id parameter is deprecated. \(advice) instead.")
+            case "delete": Terminal.printError("\(advice) to specify token by Accessor ID.")
+            default: Terminal.printError("\(advice) to specify token by Accessor ID")
+            }
 
             prefix = call.text("id")
         }

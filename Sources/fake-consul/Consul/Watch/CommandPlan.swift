@@ -59,7 +59,11 @@ struct PlanResponse: Sendable {
 
     /// The error message for any status but 200.
     var failure: String? {
-        status == 200 ? nil : status == 0 ? text : "\(ConsulClient.StatusError(status: status, text: text))"
+        switch status {
+        case 200: nil
+        case 0: text
+        default: "\(ConsulClient.StatusError(status: status, text: text))"
+        }
     }
 }
 

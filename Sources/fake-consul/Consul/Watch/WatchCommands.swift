@@ -140,9 +140,13 @@ extension CommandCall {
         }
 
         let command: (String, JSONValue) =
-            line == "-"
-            ? ("Script", .string(Base64.standard.encode(script)))
-            : usesShell ? ("Command", .string(line)) : ("Args", .array(arguments.map { .string($0) }))
+            if line == "-" {
+                ("Script", .string(Base64.standard.encode(script)))
+            } else if usesShell {
+                ("Command", .string(line))
+            } else {
+                ("Args", .array(arguments.map { .string($0) }))
+            }
 
         return .object([command, ("Wait", .number("\(wait.nanoseconds)"))])
     }
