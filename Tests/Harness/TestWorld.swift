@@ -196,7 +196,12 @@ final class TestWorld {
                 return ProbeResult(status: .critical, output: "Get \"\(probe.url)\": EOF")
             }
             let line = "\(status) \(HTTPStatus(status).reason ?? "")"
-            let health: HealthStatus = status == 429 ? .warning : (200...299).contains(status) ? .passing : .critical
+            let health: HealthStatus =
+                switch status {
+                case 200...299: .passing
+                case 429: .warning
+                default: .critical
+                }
             let body = status == 204 ? "" : "status \(status)"
             return ProbeResult(status: health, output: "HTTP GET \(probe.url): \(line) Output: \(body)")
         case .tcp(let address, _):

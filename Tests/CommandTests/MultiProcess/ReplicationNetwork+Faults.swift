@@ -128,7 +128,8 @@ extension ReplicationNetwork {
 
             let event = host.makeRequestEvent(serial, "PUT", "/v1/kv/last", "x") { [self] response in
                 if response?.status == .ok {
-                    return _ = deaf.remove(processes[number].name)
+                    _ = deaf.remove(processes[number].name)
+                    return
                 }
                 after(.milliseconds(100)) { write(number, serial + 100) }
             }

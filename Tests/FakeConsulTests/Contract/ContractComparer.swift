@@ -350,7 +350,7 @@ struct ContractComparer {
         }
 
         for (other, value) in indexes {
-            let holds = other < recorded ? value < actual : other > recorded ? value > actual : value == actual
+            let holds = (other < recorded) == (value < actual) && (other == recorded) == (value == actual)
             if !holds {
                 throw Mismatch(
                     "\(path): index \(actual) (recorded \(recorded)) is out of order with \(value) (recorded \(other))"

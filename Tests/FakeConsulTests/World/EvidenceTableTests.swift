@@ -194,7 +194,7 @@ struct EvidenceTableTests {
         let script = steps.joined() + (subject == .neverRecovering ? #"[ -z "$has_failed" ]"# : "true")
         let flags = ["-sim-paused", "-sim-seed=\(seed)", "-sim-random-faults=1m", "-hcl=" + subject.settings]
         let outcome = try await BuiltCommand.run(["run"] + flags + ["--", "sh", "-c", script, BuiltCommand.path])
-        return (outcome.status == 0 ? "passed" : outcome.status == 3 ? "inconclusive" : "failed", outcome.errors)
+        return ([0: "passed", 3: "inconclusive"][outcome.status] ?? "failed", outcome.errors)
     }
 
     /// Returns a seed and a time at which its only fault rejects writes. Others could wait for the paused clock.

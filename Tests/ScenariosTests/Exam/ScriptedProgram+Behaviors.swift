@@ -162,7 +162,8 @@ extension ScriptedProgram {
                 isIgnoring =
                     bug == .keepsFirstValue || bug != nil && hasFailed
                     || bug == .ignoresValuesAfterAnError && isIgnoring
-                let next = hasFailed ? index : response.indexOrZero < index ? 0 : response.indexOrZero
+                let newIndex = response.indexOrZero < index ? 0 : response.indexOrZero
+                let next = hasFailed ? index : newIndex
                 testbed.after(.seconds(1)) { watch(from: next) }
             }
         }

@@ -30,7 +30,8 @@ struct OutageNameTests {
             if word == "lost" || word == "loss" {
                 return "lose"
             }
-            return word.dropLast(word.hasSuffix("ed") ? 2 : word.hasSuffix("s") ? 1 : 0)
+            let suffix = ["ed", "s"].first { word.hasSuffix($0) } ?? ""
+            return word.dropLast(suffix.count)
         }
 
         let spellings = Dictionary(grouping: Set(names)) { $0.split(separator: "-").map(stem).sorted() }

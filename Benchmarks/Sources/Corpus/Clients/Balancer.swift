@@ -67,7 +67,7 @@ extension Balancer: Subject {
         }
 
         sim.always("every response is understood") { backends != nil }
-        sim.always("no instance is listed twice") { backends?.count ?? 0 <= 3 }
+        sim.always("no instance is listed twice") { (backends ?? []).count <= 3 }
         try await sim.randomFaults(for: .seconds(120))
         try await sim.eventually("the balancer has all instances", within: .seconds(180)) {
             await Set(sim.consul.instances.map(\.address)) == backends

@@ -82,11 +82,8 @@ struct ConfigurationKeysTests {
             let name =
                 field.target.map { "\($0)".split(separator: ".").dropFirst().map(propertyName) }?
                 .joined(separator: ".") ?? ""
-            let own = Key(
-                path: path + field.name,
-                field: field,
-                setting: name.isEmpty ? "" : setting.isEmpty ? name : setting + "." + name
-            )
+            let qualified = setting.isEmpty ? name : setting + "." + name
+            let own = Key(path: path + field.name, field: field, setting: name.isEmpty ? "" : qualified)
 
             guard field.ignoreReason == nil,
                 case .table(let inner) = field.kind,

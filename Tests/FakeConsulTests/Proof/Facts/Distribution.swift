@@ -89,7 +89,14 @@ struct TimeComparison {
 
     /// A row of the table that the command prints.
     var row: String {
-        var verdict = isRight ? "ok" : measured.count < 5 ? "not among them" : isInside ? "median" : "no"
+        var verdict =
+            if isRight {
+                "ok"
+            } else if measured.count < 5 {
+                "not among them"
+            } else {
+                isInside ? "median" : "no"
+            }
         if measured.count >= 5, outside > 0 {
             verdict += ", \(outside) of \(sample.values.count) outside"
         }

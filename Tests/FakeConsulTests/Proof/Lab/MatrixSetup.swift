@@ -33,7 +33,12 @@ struct MatrixSetup {
         let leader = lab.leader ?? 0
         accessor = lab.cluster.agents[leader].server?.store.acl.token(secret: Self.secret)?.accessorID ?? ""
         let follower = lab.servers.first { $0 != leader } ?? 0
-        agent = role == "client" ? lab.clients.lowerBound : role == "follower" ? follower : leader
+        agent =
+            switch role {
+            case "client": lab.clients.lowerBound
+            case "follower": follower
+            default: leader
+            }
         leaderAddress = lab.cluster.agents[leader].identity.serverAddress
         let hits = matrix.rows.filter { $0.cells[place]?.cache == "HIT" }.map(\.target)
         let view = "/v1/health/service/"

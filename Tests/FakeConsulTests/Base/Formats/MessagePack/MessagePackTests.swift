@@ -48,7 +48,8 @@ struct MessagePackTests {
         let value = MessagePack.bytes([UInt8](repeating: 0x61, count: count))
         let written = bytes(value)
         // No `str 8` format for 32 to 255 bytes: older readers don't support it.
-        expectEqual(written[0], count < 32 ? 0xa0 | UInt8(count) : count < 65_536 ? 0xda : 0xdb)
+        let longFormat: UInt8 = count < 65_536 ? 0xda : 0xdb
+        expectEqual(written[0], count < 32 ? 0xa0 | UInt8(count) : longFormat)
         var reader = MessagePackReader(written)
         try expectEqual(reader.value(), value)
     }

@@ -20,7 +20,7 @@ struct LogReplayTests {
     /// Restarts all servers, and returns the name of the leader once it has begun to apply entries.
     private func restart(_ world: TestWorld, replay: Duration? = nil) throws -> String {
         try world.inject(.restart(.servers, replay: replay))
-        expect(world.wait { world.leader?.server?.lastApplied ?? 0 > 0 })
+        expect(world.wait { (world.leader?.server?.lastApplied ?? 0) > 0 })
         return try require(world.leader).name
     }
 

@@ -50,7 +50,7 @@ struct MetricsFamiliesTests {
         lab.run(for: .seconds(20))
         let leader = try require(lab.leader)
         let follower = try require(lab.servers.first { $0 != leader })
-        let scrape = lab.scrape(part == "l" ? leader : part == "f" ? follower : lab.clients.lowerBound)
+        let scrape = lab.scrape(["l": leader, "f": follower][part] ?? lab.clients.lowerBound)
 
         for (name, family) in Self.recorded.sorted(by: { $0.key < $1.key }) where family.agents.contains(part) {
             expectEqual(scrape.families[name]?.type, family.type, "\(name)")
