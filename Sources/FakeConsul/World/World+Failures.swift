@@ -324,8 +324,8 @@ extension World {
     func dispatchWithoutClient(_ request: Request, at agent: Int, continuing original: RequestID? = nil) {
         lastInternalRequest += 1
         let id = RequestID(.failureMode, serial: lastInternalRequest)
-        if let original, let details = cluster.journal.details {
-            details[id] = details[original]
+        if let original, let proposals = cluster.journal.proposals, let record = proposals.requests[original] {
+            proposals.requests.set(record, for: id)
         }
         dispatch(request, id: id, at: agent)
         cluster.settle()

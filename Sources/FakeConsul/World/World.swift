@@ -46,7 +46,9 @@ package final class World {
     var launchTimes: [String: Instant] = [:]
     /// Called before an agent handles a request or DNS query, so that an exam can prepare the cluster for it. While
     /// it returns false, the request waits. It is not recorded or replicated.
-    var isReadyForRequest: ((_ method: String, _ path: String, _ query: String) -> Bool)?
+    var isReadyForRequest: ((RequestAccess) -> Bool)?
+    /// The cache of `access(of:at:)`.
+    var knownAccesses: [String: RequestAccess] = [:]
 
     /// The application process that sends an agent's requests over real sockets, which don't show their sender.
     var socketClients: [Int: String] = [:]
@@ -221,8 +223,8 @@ package final class World {
 
     private func receivedDNS(_ packet: [UInt8], id: RequestID, at agent: Int, isTCP: Bool, client: String) {
         if let isReadyForRequest,
-            let question = try? DNSDecoder.decode(packet).questions.first,
-            !isReadyForRequest(HTTPMethod.dns.name, question.name.text, "")
+            let message = try? DNSDecoder.decode(packet), let question = message.questions.first,
+            !isReadyForRequest(dns.access(of: question, in: message, at: cluster.agents[agent]))
         {
             cluster.schedule(after: Self.readinessInterval, owner: self) {
                 $0.receivedDNS(packet, id: id, at: agent, isTCP: isTCP, client: client)
@@ -358,7 +360,7 @@ package final class World {
     }
 
     private func handle(_ request: Request, id: RequestID, at agent: Agent) {
-        if isReadyForRequest?(request.method.name, request.rawPath, request.rawQuery) == false {
+        if isReadyForRequest?(access(of: request, at: agent.number)) == false {
             return cluster.received(id, at: agent, .stall(Self.readinessInterval)) { [weak self] in
                 self?.handle(request, id: id, at: agent)
             }

@@ -46,8 +46,9 @@ package enum ConsulFeature: String, Sendable, CaseIterable {
         case .http:
             return require(requests.contains { $0.method != "DNS" }, else: "the program sends no HTTP requests")
         case .serverRequests:
-            let prefixes = ["kv", "catalog", "health", "session", "txn", "query"].map { "/v1/" + $0 }
-            let isUsed = requests.contains { request in prefixes.contains { request.path.hasPrefix($0) } }
+            let isUsed = requests.contains {
+                $0.method != "DNS" && $0.access?.usesServers == true && !$0.operations.isEmpty
+            }
             return Self.http.skipReason(for: usage)
                 ?? require(isUsed, else: "the program sends no requests that need a server")
         case .instances:
@@ -58,7 +59,7 @@ package enum ConsulFeature: String, Sendable, CaseIterable {
             let isUsed = dependencies.contains { $0.healthyCount > 1 }
             return require(isUsed, else: "the program looks up no service that has several healthy instances")
         case .blockingQueries:
-            let isUsed = requests.contains { $0.options.index != nil && $0.method == "GET" }
+            let isUsed = requests.contains { $0.options.index != nil && $0.isRead }
             return require(isUsed, else: "the program sends no blocking queries")
         case .services:
             return require(looksUpOverHTTP, else: "the program looks up no services over HTTP") ?? onlyItself
@@ -66,11 +67,9 @@ package enum ConsulFeature: String, Sendable, CaseIterable {
             let isUsed = looksUpOverHTTP && dependencies.count > 1
             return require(isUsed, else: "the program does not look up several services")
         case .locks:
-            return require(requests.contains { $0.path.hasPrefix("/v1/session/") }, else: "the program uses no locks")
+            return require(requests.contains { $0.has(\.isOnSessions) }, else: "the program uses no locks")
         case .registrations:
-            let isUsed = requests.contains {
-                $0.path.hasPrefix("/v1/agent/service/register") || $0.path.hasPrefix("/v1/agent/check/")
-            }
+            let isUsed = requests.contains { $0.has { $0.registersWithAgent || $0.isHeartbeat } }
             return require(isUsed, else: "the program registers no services")
         case .dns:
             return require(requests.contains { $0.method == "DNS" }, else: "the program sends no DNS queries")
@@ -127,12 +126,14 @@ struct FeatureUsage {
 extension JournalEntry {
     /// The time at which the request completed or was abandoned; nil if it is still pending.
     var endedAt: Instant? { duration.map { at + $0 } }
-    var lookup: Lookup? { Lookup(method: method, path: path, query: query) }
-    /// The key or prefix of a KV request; nil for other requests.
-    var key: String? { path.hasPrefix("/v1/kv/") ? Lookup.decode(path.dropFirst("/v1/kv/".count)) : nil }
-    /// True for an attempt to acquire a lock.
-    var isAcquire: Bool { query.contains("acquire=") }
-    var isRead: Bool { method == "GET" || method == "DNS" }
+    var operations: [DataOperation] { access?.operations ?? [] }
+    var lookup: Lookup? { access.flatMap(Lookup.init) }
+    var isRead: Bool { access?.isRead ?? false }
+
+    /// Returns true if any of its operations meets the condition.
+    func has(_ condition: (DataOperation) -> Bool) -> Bool {
+        operations.contains(where: condition)
+    }
 
     /// True if the request got no successful response. A client that disconnects is assumed to have timed out.
     var hasFailed: Bool { isError || status == nil && dnsStatus == nil && duration != nil }

@@ -19,7 +19,7 @@ final class ExamCaseRun {
     // These are created after the setup, whose services and requests are not the program's.
     private lazy var services = ServiceTracker(on: testbed, agent: agent)
     private lazy var checker = RuleChecker(ofProgramAt: agent, on: testbed)
-    private lazy var data = StateRules(on: testbed, in: datacenter, services: services, checker: checker)
+    private lazy var data = StateRules(on: testbed, services: services, checker: checker)
     private var leader = LeaderRules()
     private var calls: CallRules
     private var ownFindings: [RuleFinding] = []
@@ -55,6 +55,8 @@ final class ExamCaseRun {
     /// The outages are so short that no exponential back-off grows beyond this.
     private static let retryTime = Duration.seconds(90)
     private static let maxRecoveryTime = Duration.seconds(300)
+    /// Covers a wait of a minute, with its jitter.
+    private static let maxAwaitedWait = Duration.seconds(65)
 
     init(
         _ testCase: Scenario,
@@ -101,10 +103,10 @@ final class ExamCaseRun {
         checker.retryTime = Self.retryTime
         checker.maxRecoveryTime = Self.maxRecoveryTime
         checker.disabledRules = subject.disabledRules
-        testbed.holdRequests { [weak self] in self?.prepare(method: $0, path: $1, query: $2) ?? true }
+        testbed.holdRequests { [weak self] in self?.prepare(for: $0) ?? true }
         testbed.journal.observeRequests { [weak data] in data?.record($0) }
         for service in subject.services {
-            services.startInstances(of: service)
+            services.startInstances(of: service, in: datacenter)
         }
 
         guard let late = testCase.programStartTime else { return start() }
@@ -149,17 +151,17 @@ final class ExamCaseRun {
     // MARK: Observation
 
     /// Called before an agent handles a request. Returns false if the request has to wait.
-    private func prepare(method: String, path: String, query: String) -> Bool {
+    private func prepare(for access: RequestAccess) -> Bool {
         // A program that has lost its lock often acquires it again at once, and the rival must be first.
-        if query.contains("acquire=") {
+        if access.has(\.isAcquire) {
             recordLocks()
         }
-        if rival?.delaysRequest(withQuery: query) == true {
+        if rival?.delays(access) == true {
             return false
         }
 
         guard phase == .starting || phase == .baseline || testCase.programStartTime != nil,
-            let lookup = Lookup(method: method, path: path, query: query)
+            let lookup = Lookup(access)
         else {
             return true
         }
@@ -295,11 +297,11 @@ final class ExamCaseRun {
             running.timeline.steps.contains(where: { running.scenario.steps[$0.step].action.isFailure(.sessionGone) })
         else { return }
 
-        let path = Client.path(of: lock.key)
-        let request = testbed.journal.requests(after: lastRequest).last {
-            $0.path == path && $0.isAcquire
+        var flags: UInt64 = 0
+        for case .acquire(KVKey(lock.key), _, let used) in requests.flatMap(\.operations) {
+            flags = used
         }
-        rival = Rival(for: lock, query: request?.query ?? "", on: testbed, agent: agent)
+        rival = Rival(for: lock, flags: flags, on: testbed, agent: agent)
     }
 
     private func sampleState() {
@@ -321,7 +323,7 @@ final class ExamCaseRun {
                 claim: StateText.claimsLock(state),
                 at: queriedAt,
                 hasHadFaults: checker.hasHadFaults,
-                hasRecovered: checker.healthySince() < testbed.now && checker.unmet.isEmpty
+                hasRecovered: checker.healthySince < testbed.now && checker.unmet.isEmpty
             )
             if hasStateCommandFailed || leader.hasSteppedDown {
                 data.forgetReads()
@@ -429,6 +431,7 @@ final class ExamCaseRun {
                 if case (.aborted, let reason)? = run.problem {
                     return fail(reason)
                 }
+                checker.maxAwaitedWait = Self.maxAwaitedWait
                 enter(.recovery, at: testbed.now)
                 awaitRecovery()
             }
@@ -495,7 +498,7 @@ final class ExamCaseRun {
         calls.gotEmptyList = requests.contains { $0.lookup != nil && $0.isEmptyResult }
         calls.mayStop =
             calls.mayStop || leader.hasLostLock
-            || requests.contains { $0.hasFailed && $0.path.hasPrefix("/v1/session/") }
+            || requests.contains { $0.hasFailed && $0.has(\.isOnSessions) }
 
         var findings = calls.findings
         if calls.affectsInstances, calls.calls.isEmpty, !data.followsInstances {

@@ -61,6 +61,8 @@ final class ReplicaRun {
     private static let dataChanges = [25, 65, 105].map { Duration.seconds($0) }
     private static let startupTimeout = Duration.seconds(60)
     private static let maxHeadStart = Duration.seconds(10)
+    /// Covers Consul's default wait of five minutes, with its jitter.
+    private static let maxAwaitedWait = Duration.seconds(320)
     private static let restartDelay = Duration.seconds(5)
     /// The state command is expensive, so it runs every second only for this long after a change.
     private static let attentionTime = Duration.seconds(6)
@@ -115,10 +117,11 @@ final class ReplicaRun {
         enter(.starting)
         lastRequest = testbed.journal.newestRequest
         locks = testbed.state.locks(in: datacenter)
+        log.rules.maxAwaitedWait = Self.maxAwaitedWait
         log.rules.disabledRules = exam.disabledRuleSet.union(settings.reportedRules)
 
-        testbed.holdRequests { [weak self, weak services] method, path, query in
-            guard self?.isBeforeFaults == true, let lookup = Lookup(method: method, path: path, query: query) else {
+        testbed.holdRequests { [weak self, weak services] access in
+            guard self?.isBeforeFaults == true, let lookup = Lookup(access) else {
                 return true
             }
             return services?.prepare(for: lookup) ?? true
@@ -353,7 +356,7 @@ final class ReplicaRun {
         let requests = testbed.journal.requests(after: lastRequest).filter {
             $0.agent == testbed.agents[firstAgent].name
         }
-        data = StateRules(on: testbed, in: datacenter, services: services, checker: log.rules)
+        data = StateRules(on: testbed, services: services, checker: log.rules)
         data?.interval = interval
         data?.begin(with: state, after: requests, values: exam.secondValues)
         data?.change(includingInstances: true)
@@ -412,7 +415,7 @@ final class ReplicaRun {
     }
 
     private var isLeaderOverdue: Bool {
-        phase == .recovery && testbed.now - max(phaseStart, log.rules.healthySince()) > log.rules.retryTime
+        phase == .recovery && testbed.now - max(phaseStart, log.rules.healthySince) > log.rules.retryTime
     }
 
     /// The findings of the rules that need the state.
@@ -423,7 +426,7 @@ final class ReplicaRun {
         if hasSeenLock, !leaders.hasSeenClaim, replicas.count > 1 {
             findings.append(RuleFinding(.twoLeaders, .notChecked, "print leader=true or leader=false with -state"))
         }
-        if lacksLeader, isLeaderOverdue, log.rules.unmet.isEmpty {
+        if lacksLeader, isLeaderOverdue, log.rules.unmet.isEmpty, !log.rules.hasStalledClient {
             let message = "no replica reports that it is the leader, \(timeInPhase.roughText) after the faults"
             findings.append(RuleFinding(.doesNotReacquireItsLock, .violation, message))
         }

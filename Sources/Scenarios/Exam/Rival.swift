@@ -17,7 +17,7 @@ final class Rival {
     /// The end of the lock-delay. The exam detects the loss up to 250 ms late, so the real end can be earlier.
     private let freeAt: Instant
     /// The program's `flags` parameter. Consul's Go client rejects a lock that has other flags.
-    private let flags: String
+    private let flags: UInt64
     private var session: String?
 
     private static let holdTime = Duration.seconds(15)
@@ -25,14 +25,12 @@ final class Rival {
     private static let timeout = Duration.seconds(5)
 
     /// Starts to contend for a lock.
-    ///
-    /// - Parameter query: the query with which the program acquired the lock.
-    init(for lock: ClusterInspector.HeldLock, query: String, on testbed: Testbed, agent: Int) {
+    init(for lock: ClusterInspector.HeldLock, flags: UInt64, on testbed: Testbed, agent: Int) {
         key = lock.key
         self.testbed = testbed
         self.agent = agent
         freeAt = testbed.now + lock.lockDelay
-        flags = query.split(separator: "&").first { $0.hasPrefix("flags=") }.map(String.init) ?? "flags=0"
+        self.flags = flags
 
         // The cluster may be in the middle of handling a request.
         testbed.after(.zero) { [self] in
@@ -44,19 +42,16 @@ final class Rival {
     }
 
     /// Returns true if a request has to wait so that the rival is first.
-    func delaysRequest(withQuery query: String) -> Bool {
-        guard isActive, period == nil, query.contains("acquire="), session.map({ query.contains($0) }) != true else {
-            return false
-        }
-
-        return testbed.now >= freeAt - .milliseconds(500)
+    func delays(_ access: RequestAccess) -> Bool {
+        guard isActive, period == nil, testbed.now >= freeAt - .milliseconds(500) else { return false }
+        return access.has { if case .acquire(_, let other, _) = $0 { other != session } else { false } }
     }
 
     private func acquire() {
         let isTaken = testbed.state.locks(in: testbed.agents[agent].datacenter).contains { $0.key == key }
         guard let session, !isTaken, testbed.now < freeAt + Self.timeout else { return leave() }
 
-        send("PUT", "\(Client.path(of: key))?acquire=\(session)&\(flags)", "rival") { [self] response in
+        send("PUT", "\(Client.path(of: key))?acquire=\(session)&flags=\(flags)", "rival") { [self] response in
             guard response.text.hasPrefix("true") else { return testbed.after(.milliseconds(100), acquire) }
 
             period = testbed.now...(testbed.now + Self.holdTime)

@@ -6,13 +6,14 @@ import FakeConsul
 final class ServiceTracker {
     /// The services that the program looks up, in the order of their first lookup.
     private(set) var lookedUp: [String] = []
-    /// The service of each simulated instance in the program's datacenter.
+    /// The service of each simulated instance.
     private(set) var serviceOfInstance: [String: String] = [:]
 
     private let testbed: Testbed
     private let agent: Int
     private let datacenter: String
-    private var known: Set<String> = []
+    /// The datacenters in which the program looks up each service, by its lowercased name.
+    private var known: [String: [String]] = [:]
     /// The simulated instances by the lowercased name of their service, because Consul ignores its case.
     private var instances: [String: [ClusterInspector.ServiceInstance]] = [:]
     private var instanceCount = 0
@@ -35,14 +36,16 @@ final class ServiceTracker {
         datacenter = testbed.agents[agent].datacenter
         foreignIDs = Set(testbed.state.localServices(of: agent).map(\.id))
         updateInstances()
-        listed = Array((instances.keys.sorted() + ["web", "api"]).unique.prefix(2))
+        listed = Array(
+            (instances.keys.sorted().filter { !self.instances(of: $0).isEmpty } + ["web", "api"]).unique.prefix(2)
+        )
     }
 
     private func updateInstances() {
         guard instanceCount != testbed.state.instanceCount else { return }
 
         instanceCount = testbed.state.instanceCount
-        let all = testbed.state.instances(since: testbed.now).filter { $0.datacenter == datacenter }
+        let all = testbed.state.instances(since: testbed.now)
         instances = Dictionary(grouping: all) { $0.service.lowercased() }
         serviceOfInstance.merge(all.map { ($0.name, $0.service) }) { first, _ in first }
         for instance in all {
@@ -56,32 +59,37 @@ final class ServiceTracker {
     ///
     /// - Returns: false if the lookup has to wait, because the new instances are not in the catalog yet.
     func prepare(for lookup: Lookup) -> Bool {
+        let datacenter = lookup.datacenter
+        guard testbed.agents.contains(where: { $0.datacenter == datacenter }) else { return true }
+
         updateInstances()
         var isReady = true
         for name in lookup.service.map({ [$0] }) ?? listed {
             let key = name.lowercased()
-            if known.count < Self.maxServices, known.insert(key).inserted {
+            let group = key + "@" + datacenter
+            if known.count < Self.maxServices, known[key]?.contains(datacenter) != true {
+                known[key, default: []].append(datacenter)
                 let spellings = instances[key]?.first.map { [$0.service] + $0.otherServices }
                 let service = spellings?.first { $0.lowercased() == key } ?? name
-                lookedUp.append(service)
+                lookedUp += known[key]?.count == 1 ? [service] : []
                 // If a process has several services, attribute its calls to the requested service.
                 for instance in instances[key] ?? [] where !instance.otherServices.isEmpty {
                     serviceOfInstance[instance.name] = service
                 }
 
-                if !exists(name) {
-                    deadlines[key] = testbed.now + Self.registrationTimeout
+                if !exists(name, in: datacenter) {
+                    deadlines[group] = testbed.now + Self.registrationTimeout
                     // The cluster is in the middle of handling a request.
-                    testbed.after(.zero) { [self] in startInstances(of: name, tags: lookup.tags) }
+                    testbed.after(.zero) { [self] in startInstances(of: name, in: datacenter, tags: lookup.tags) }
                 }
             }
 
-            guard let deadline = deadlines[key] else { continue }
+            guard let deadline = deadlines[group] else { continue }
 
             if testbed.now >= deadline
                 || testbed.state.allServersList(Self.instancesPerService, of: name, in: datacenter)
             {
-                deadlines[key] = nil
+                deadlines[group] = nil
             } else {
                 isReady = false
             }
@@ -90,17 +98,28 @@ final class ServiceTracker {
         return isReady
     }
 
-    private func exists(_ service: String) -> Bool {
-        instances[service.lowercased()] != nil || testbed.state.isInCatalog(service, in: datacenter)
-            || registered.contains(service)
+    /// Returns the datacenters in which the program looks up a service, or else its own.
+    func datacenters(of service: String) -> [String] {
+        known[service.lowercased()] ?? [datacenter]
+    }
+
+    private func instances(of service: String) -> [ClusterInspector.ServiceInstance] {
+        instances[service.lowercased()]?.filter { datacenters(of: service).contains($0.datacenter) } ?? []
+    }
+
+    private func exists(_ service: String, in datacenter: String) -> Bool {
+        instances(of: service).contains { $0.datacenter == datacenter }
+            || testbed.state.isInCatalog(service, in: datacenter)
+            || datacenter == self.datacenter && registered.contains(service)
     }
 
     /// Starts instances of a service, unless it has some.
-    func startInstances(of service: String, tags: [String] = []) {
+    func startInstances(of service: String, in datacenter: String, tags: [String] = []) {
         updateInstances()
-        if !exists(service) {
+        if !exists(service, in: datacenter) {
             // Few of an exam's faults affect the leader. At the limit of instances, the service stays empty.
-            let host = testbed.state.leader(of: datacenter) ?? 0
+            let host =
+                testbed.state.leader(of: datacenter) ?? testbed.agents.firstIndex { $0.datacenter == datacenter } ?? 0
             _ = try? testbed.perform(.addInstances(Self.instancesPerService, service: service, tags: tags, agent: host))
             started.append((service, tags, host))
             updateInstances()
@@ -119,70 +138,44 @@ final class ServiceTracker {
     /// Adds an instance to each service that the exam has started, or removes it again.
     func setExtraInstances(_ isPresent: Bool) {
         for (service, tags, host) in started {
-            let removal = ControlOperation.inject(Injection(.scale(service, to: Self.instancesPerService)))
+            let isUnique = Set(instances[service.lowercased(), default: []].map(\.datacenter)).count == 1
+            let group = isUnique ? service : service + "@" + testbed.agents[host].datacenter
+            let removal = ControlOperation.inject(Injection(.scale(group, to: Self.instancesPerService)))
             _ = try? testbed.perform(isPresent ? .addInstances(1, service: service, tags: tags, agent: host) : removal)
         }
     }
 
     /// Returns the names of a service's simulated instances, in order.
     func instanceNames(of service: String) -> [String] {
-        instances[service.lowercased()]?.map(\.name) ?? []
+        instances(of: service).map(\.name)
     }
 
     /// The simulated instances whose checks all pass, of the services that the program looks up.
     var healthyInstances: Set<String> {
         updateInstances()
-        return Set(lookedUp.flatMap { testbed.state.passingInstances(of: $0, in: datacenter) })
+        let healthy = lookedUp.flatMap { service in
+            datacenters(of: service).flatMap { testbed.state.passingInstances(of: service, in: $0) }
+        }
+        return Set(healthy)
     }
 }
 
 /// A request or DNS query for the instances of a service, or for all services.
-struct Lookup: Equatable {
+struct Lookup {
     /// The service's name; nil for all services.
     var service: String?
     /// The tags that the instances must have.
     var tags: [String] = []
-}
+    let datacenter: String
 
-extension Lookup {
-    /// Returns nil for other requests. The parameters are those of a journal entry.
-    init?(method: String, path: String, query: String) {
-        if method == "DNS" {
-            let labels = path.lowercased().split(separator: ".")
-            guard let index = labels.firstIndex(of: "service"), index > 0 else { return nil }
-
-            // The form of RFC 2782: _web._tcp.service.consul, or with a tag in place of tcp.
-            if index > 1, labels[index - 1].hasPrefix("_") {
-                let tag = String(labels[index - 1].dropFirst())
-                self.init(service: String(labels[index - 2].dropFirst()), tags: tag == "tcp" ? [] : [tag])
-            } else {
-                let tag = labels[..<(index - 1)].joined(separator: ".")
-                self.init(service: String(labels[index - 1]), tags: tag.isEmpty ? [] : [tag])
-            }
-            return
-        }
-
-        guard method == "GET" else { return nil }
-
-        if path == "/v1/catalog/services" || path.hasPrefix("/v1/health/state/") {
-            self.init(service: nil)
-            return
-        }
-
-        let parts = path.split(separator: "/")
-        guard parts.count == 4,
-            ["health", "catalog"].contains(parts[1]),
-            ["service", "connect"].contains(parts[2]),
-            let name = Self.decode(parts[3])
-        else {
+    /// Returns nil for other requests.
+    init?(_ access: RequestAccess) {
+        datacenter = access.datacenter
+        if case .readService(let service, let tags)? = access.operations.last, !service.isEmpty {
+            self.service = service
+            self.tags = tags
+        } else if access.operations != [.readServices] {
             return nil
         }
-
-        let tags = query.split(separator: "&").filter { $0.hasPrefix("tag=") }
-        self.init(service: name, tags: tags.compactMap { Self.decode($0.dropFirst(4)) })
-    }
-
-    static func decode(_ text: Substring) -> String? {
-        PercentEncoding.decodePath(Array(text.utf8)).map { String(decoding: $0, as: UTF8.self) }
     }
 }

@@ -8,7 +8,7 @@ import FakeConsul
 /// instances. A program may filter or validate its data. It must only follow what it has followed without faults.
 final class StateRules {
     private enum Source: Equatable {
-        case key(String)
+        case key(String, datacenter: String)
         case service(String)
     }
 
@@ -42,6 +42,7 @@ final class StateRules {
     /// A key that the exam switches between two values. An added key has no original one.
     private struct Edit {
         let key: String
+        let datacenter: String
         let flags: UInt64
         let original: (value: String, item: Item)?
         var other: (value: String, item: Item)?
@@ -50,7 +51,6 @@ final class StateRules {
     private let testbed: Testbed
     private let services: ServiceTracker
     private let checker: RuleChecker
-    private let datacenter: String
     private var items: [Item] = []
     private var edits: [Edit] = []
     /// The services whose instances were all in the state without faults.
@@ -59,7 +59,7 @@ final class StateRules {
     private var isChanged = false
     private var isLearning = true
     private var lastChange: Instant
-    /// The program's latest read of each path that has ended, and the latest that has succeeded.
+    /// The program's latest read of each target that has ended, and the latest that has succeeded.
     private var reads: [String: (last: JournalEntry, success: JournalEntry?)] = [:]
     private(set) var findings: [RuleFinding] = []
     /// The time between the program's polls.
@@ -79,9 +79,8 @@ final class StateRules {
 
     private var now: Instant { testbed.now }
 
-    init(on testbed: Testbed, in datacenter: String, services: ServiceTracker, checker: RuleChecker) {
+    init(on testbed: Testbed, services: ServiceTracker, checker: RuleChecker) {
         self.testbed = testbed
-        self.datacenter = datacenter
         self.services = services
         self.checker = checker
         lastChange = testbed.now
@@ -94,19 +93,8 @@ final class StateRules {
     /// - Parameter values: the second valid values that the user has named, by key.
     func begin(with state: String, after requests: [JournalEntry], values: [String: String]) {
         let words = StateText.valueWords(in: state)
-        let reads = requests.filter(\.isRead)
-        let repeated = Dictionary(grouping: reads, by: \.path).values.filter { $0.count > 1 }.map { $0[0] }
-        let written = Set(requests.filter { !$0.isRead && $0.at > requests[0].at + .seconds(5) }.compactMap(\.key))
-        let keys = testbed.state.plainKeys(in: datacenter).filter { key, _ in
-            !written.contains(key) && repeated.contains { Self.reads(.key(key), $0) }
-        }
-
-        let showsOnlyKeys = requests.allSatisfy { $0.key != nil } && words.count <= 2 * keys.count
-        for (key, flags) in keys.prefix(Self.maxKeys) {
-            planEdit(of: key, flags: flags, to: values[key], shownAmong: words, showsOnlyKeys: showsOnlyKeys)
-        }
-        for prefix in repeated.filter(\.listsKeys).compactMap(\.key).sorted() {
-            planNewKey(below: prefix, like: keys.first { $0.key.hasPrefix(prefix) && !$0.key.hasSuffix("/") }?.key)
+        for datacenter in requests.compactMap(\.access?.datacenter).unique {
+            planEdits(in: datacenter, after: requests, values: values, shownAmong: words)
         }
         for key in values.keys.sorted() where !edits.contains(where: { $0.key == key && $0.other != nil }) {
             report(
@@ -117,7 +105,7 @@ final class StateRules {
         }
 
         for service in services.lookedUp where !services.registered.contains(service) {
-            let healthy = testbed.state.health(of: service, in: datacenter).filter(\.isPassing)
+            let healthy = health(of: service).filter(\.isPassing)
             if healthy.count > 1, healthy.allSatisfy({ words.contains($0.id) || words.contains($0.address) }) {
                 listedServices.insert(service)
             }
@@ -125,8 +113,52 @@ final class StateRules {
         compare(state, isPortClosed: false)
     }
 
+    private func health(of service: String) -> [(id: String, address: String, isPassing: Bool, isCritical: Bool)] {
+        services.datacenters(of: service).flatMap { testbed.state.health(of: service, in: $0) }
+    }
+
+    private func planEdits(
+        in datacenter: String,
+        after all: [JournalEntry],
+        values: [String: String],
+        shownAmong words: Set<String>
+    ) {
+        let requests = all.filter { $0.access?.datacenter == datacenter }
+        let reads = Dictionary(grouping: requests.flatMap(\.operations).filter(\.readsKeys)) { $0 }
+        let repeated = reads.filter { $0.value.count > 1 }.keys
+        let written = Set(
+            requests.filter { $0.at > all[0].at + .seconds(5) }.flatMap(\.operations).filter(\.writesKeys).compactMap(
+                \.key
+            )
+        )
+        let keys = testbed.state.plainKeys(in: datacenter).filter { key, _ in
+            !written.contains(KVKey(key)) && repeated.contains { $0.covers(KVKey(key)) }
+        }
+
+        let showsOnlyKeys = all.allSatisfy { $0.has { $0.key != nil } } && words.count <= 2 * keys.count
+        for (key, flags) in keys.prefix(Self.maxKeys) {
+            planEdit(
+                of: key,
+                in: datacenter,
+                flags: flags,
+                to: values[key],
+                shownAmong: words,
+                showsOnlyKeys: showsOnlyKeys
+            )
+        }
+
+        let prefixes: [String] = repeated.compactMap {
+            if case .readKeys(let prefix, _) = $0 { prefix.text } else { nil }
+        }
+        for prefix in prefixes.sorted().unique {
+            let sibling = keys.first { $0.key.hasPrefix(prefix) && !$0.key.hasSuffix("/") }
+            planNewKey(below: prefix, in: datacenter, like: sibling?.key)
+        }
+    }
+
     private func planEdit(
         of key: String,
+        in datacenter: String,
         flags: UInt64,
         to named: String?,
         shownAmong words: Set<String>,
@@ -147,14 +179,18 @@ final class StateRules {
         }
         guard let word = shown?.word else { return }
 
-        let original = item(.key(key), "the value \(word) of \(key)", words: [word])
+        let original = item(.key(key, datacenter: datacenter), "the value \(word) of \(key)", words: [word])
         original.mustShow = true
-        var edit = Edit(key: key, flags: flags, original: (value, original))
+        var edit = Edit(key: key, datacenter: datacenter, flags: flags, original: (value, original))
         let candidates =
             namedWords?.subtracting(StateText.valueWords(in: value)).sorted() ?? StateText.replacements(for: word)
         if let new = candidates.first(where: { new in !words.contains(new) && !items.contains { $0.words.contains(new) }
         }) {
-            let other = item(.key(key), "the value \(new) of \(key)", words: named == nil ? [new] : Set(candidates))
+            let other = item(
+                .key(key, datacenter: datacenter),
+                "the value \(new) of \(key)",
+                words: named == nil ? [new] : Set(candidates)
+            )
             other.mustShow = named != nil
             edit.other = (named ?? StateText.replacing(word: word, with: new, in: value), other)
         }
@@ -162,14 +198,20 @@ final class StateRules {
     }
 
     /// The new key has the folder and the value of another one, so that the program can parse it.
-    private func planNewKey(below prefix: String, like sibling: String?) {
+    private func planNewKey(below prefix: String, in datacenter: String, like sibling: String?) {
         let folder = sibling.flatMap { key in key.lastIndex(of: "/").map { String(key[...$0]) } } ?? ""
         let name = "exam\(edits.count)"
         let key = (folder.hasPrefix(prefix) ? folder : prefix) + name
         guard let value = sibling.flatMap({ testbed.state.value(of: $0, in: datacenter) }) else { return }
 
         edits.append(
-            Edit(key: key, flags: 0, original: nil, other: (value, item(.key(key), "the key \(key)", words: [name])))
+            Edit(
+                key: key,
+                datacenter: datacenter,
+                flags: 0,
+                original: nil,
+                other: (value, item(.key(key, datacenter: datacenter), "the key \(key)", words: [name]))
+            )
         )
     }
 
@@ -197,11 +239,10 @@ final class StateRules {
             }
         }
 
-        if !items.contains(where: \.mustShow),
-            !items.isEmpty
-                || !testbed.state.plainKeys(in: datacenter).isEmpty
-                    && reads.keys.contains(where: { $0.hasPrefix("/v1/kv/") })
-        {
+        let readsKeys = reads.values.compactMap(\.last.access).contains {
+            $0.has(\.readsKeys) && !testbed.state.plainKeys(in: $0.datacenter).isEmpty
+        }
+        if !items.contains(where: \.mustShow), !items.isEmpty || readsKeys {
             report(
                 .missesUpdates,
                 .notChecked,
@@ -214,7 +255,8 @@ final class StateRules {
 
     /// Adds and changes keys and instances, or undoes that. Does nothing without a leader.
     func change(includingInstances: Bool) {
-        guard testbed.state.leader(of: datacenter) != nil else { return }
+        let datacenters = edits.map(\.datacenter) + services.lookedUp.flatMap(services.datacenters)
+        guard datacenters.unique.allSatisfy({ testbed.state.leader(of: $0) != nil }) else { return }
 
         isChanged.toggle()
         lastChange = now
@@ -227,7 +269,7 @@ final class StateRules {
     }
 
     private func write(_ value: String?, to edit: Edit) {
-        if let leader = testbed.state.leader(of: datacenter) {
+        if let leader = testbed.state.leader(of: edit.datacenter) {
             testbed.write(
                 value == nil ? "DELETE" : "PUT",
                 Client.path(of: edit.key) + "?flags=\(edit.flags)",
@@ -241,15 +283,16 @@ final class StateRules {
 
     private static func reads(_ source: Source, _ request: JournalEntry) -> Bool {
         switch source {
-        case .key(let key): request.key.map { $0 == key || request.listsKeys && key.hasPrefix($0) } ?? false
+        case .key(let key, let datacenter):
+            request.access?.datacenter == datacenter && request.has { $0.covers(KVKey(key)) }
         case .service(let name): request.lookup?.service?.lowercased() == name.lowercased()
         }
     }
 
     /// Records a request of the program that has ended.
     func record(_ request: JournalEntry) {
-        if request.isRead, reads.count < Self.maxItems {
-            reads[request.path] = (request, request.hasFailed ? reads[request.path]?.success : request)
+        if let target = request.access?.target, request.isRead, reads.count < Self.maxItems {
+            reads[target] = (request, request.hasFailed ? reads[target]?.success : request)
         }
     }
 
@@ -266,7 +309,7 @@ final class StateRules {
         let absence: Bool? = losesData ? nil : false
         var presence: [ObjectIdentifier: Bool?] = [:]
         for edit in edits {
-            let stored = testbed.state.value(of: edit.key, in: datacenter)
+            let stored = testbed.state.value(of: edit.key, in: edit.datacenter)
             for case (let value, let item)? in [edit.original, edit.other] {
                 presence[ObjectIdentifier(item)] = stored == value
             }
@@ -276,7 +319,7 @@ final class StateRules {
         let counted = services.lookedUp.filter {
             !listedServices.contains($0) && !services.instanceNames(of: $0).isEmpty
         }
-        let counts = Set(counted.map { testbed.state.passingCount($0, in: datacenter) })
+        let counts = Set(counted.map { health(of: $0).count(where: \.isPassing) })
         for service in counted {
             if counts.count > 1 {
                 for item in items where item.source == .service(service) {
@@ -289,7 +332,7 @@ final class StateRules {
         }
 
         for service in listedServices.sorted() {
-            let instances = testbed.state.health(of: service, in: datacenter)
+            let instances = health(of: service)
             for item in items where item.source == .service(service) {
                 item.mustDrop = .trustsDeadInstances
             }
@@ -320,7 +363,7 @@ final class StateRules {
         let words = StateText.valueWords(in: state)
         // A replaced instance keeps its ID, and two values can have a word in common.
         let unexplained = words.subtracting(items.filter { $0.isPresent != false }.flatMap(\.words))
-        let healthySince = checker.healthySince()
+        let healthySince = checker.healthySince
 
         for item in items {
             let wasShown = item.isShown
@@ -354,7 +397,7 @@ final class StateRules {
             let isRead = own.compactMap(\.success).contains { read in
                 let lead = Duration.milliseconds(read.wakeReason == .key && since == item.changedAt ? 1_500 : 0)
                 let end = read.endedAt ?? read.at
-                return end > since - lead && (!read.isEmptyResult || read.key != nil)
+                return end > since - lead && (!read.isEmptyResult || read.has(\.readsKeys))
             }
             item.readAt = isRead ? item.readAt ?? now : nil
             if item.isWrong, now > item.readAt.map({ $0 + Self.applyTime }) ?? since + interval + checker.retryTime {
@@ -374,7 +417,7 @@ final class StateRules {
 
     private func reportMismatch(of item: Item) {
         // Another rule reports a program that has stopped reading.
-        guard item.readAt != nil || !checker.unmet.contains(where: { $0.rule == .recoversSlowly }) else { return }
+        guard item.readAt != nil || !checker.hasStalledClient else { return }
 
         let time = (now - item.changedAt).roughText
         guard item.isShown, let rule = item.mustDrop else {
@@ -409,7 +452,7 @@ final class StateRules {
     var isPending: Bool {
         let isAwaited = { [self] (item: Item) in
             guard !item.isWrong else {
-                return now < max(item.changedAt, checker.healthySince()) + interval + checker.retryTime + .seconds(5)
+                return now < max(item.changedAt, checker.healthySince) + interval + checker.retryTime + .seconds(5)
             }
             return isLearning && item.differs && now < (item.readAt ?? item.changedAt + interval) + Self.filterTime
         }
@@ -418,10 +461,8 @@ final class StateRules {
 }
 
 extension JournalEntry {
-    fileprivate var listsKeys: Bool { key != nil && (query.contains("recurse") || query.contains("keys")) }
-
     /// True for a successful read that has found nothing.
     var isEmptyResult: Bool {
-        !hasFailed && (status == 404 || dnsStatus == "NXDOMAIN" || status == 200 && key == nil && bytes < 5)
+        !hasFailed && (status == 404 || dnsStatus == "NXDOMAIN" || status == 200 && !has(\.readsKeys) && bytes < 5)
     }
 }

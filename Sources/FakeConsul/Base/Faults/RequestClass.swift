@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// The requests that probably come from one place in a program, such as `PUT /v1/kv/jobs/*?acquire`.
+/// The requests that probably come from one place in a program, such as `PUT /v1/kv/jobs/*?acquire`. It is a pattern
+/// for aiming faults. `RequestAccess` says what the requests do.
 struct RequestClass: Hashable, Sendable {
     let method: String
     /// The decoded path, in which `*` stands for any string.
@@ -44,26 +45,22 @@ struct RequestClass: Hashable, Sendable {
 
     private static func operation(in query: QueryParameters) -> String? {
         // A query with the index 0 doesn't block.
-        operations.first { $0 == "index" ? query[$0].flatMap { UInt64($0) } ?? 0 > 0 : query.has($0) }
+        let index = query["index"].flatMap { UInt64($0) } ?? 0
+        return operations.first { $0 == "index" ? index > 0 : query.has($0) }
     }
 
     var text: String { "\(method) \(path)" + (operation.map { "?" + $0 } ?? "") }
-    var isRead: Bool { method == HTTPMethod.get.name }
-    var isBlocking: Bool { isRead && operation == "index" }
-    var writesKeys: Bool { !isRead && (path.hasPrefix("/v1/kv/") || path == "/v1/txn") }
-    var registersWithAgent: Bool { path.hasPrefix("/v1/agent/") && path.hasSuffix("/register") }
+    /// True if a fault for this class also applies to queries that are already parked.
+    var isBlocking: Bool { moment == .read && operation == "index" }
 
-    /// True if the response depends on the agent having a service or a check, unlike that to a service's registration.
-    var needsRegistration: Bool {
-        ["service", "check", "health"].contains { path.hasPrefix("/v1/agent/" + $0) }
-            && path != "/v1/agent/service/register"
-    }
-
+    /// The moment with which a trigger matches this class.
     var moment: Fault.Moment {
-        if isRead {
+        if method == HTTPMethod.get.name {
             return .read
+        } else if operation == "acquire" {
+            return .lock
         }
-        return operation == "acquire" ? .lock : Fault.Moment.isRenewal(path) ? .renewal : .write
+        return Fault.Moment.isRenewal(path) ? .renewal : .write
     }
 
     /// The class of the same requests for any key or name.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// The part of the journal that exists only for a timeline: the details of recent requests, and their order.
+/// The part of the journal that exists only for a timeline: the details of requests, and their order.
 final class DetailLog {
     /// False to leave out the simulated clients that run beside a command.
     var listsInProcessClients = true
@@ -13,10 +13,6 @@ final class DetailLog {
     var willClear: () -> Void = {}
 
     private var lastOrder = 0
-    private var recent: [RequestID: RequestDetails] = [:]
-    private var older: [RequestID: RequestDetails] = [:]
-    /// The requests whose log entries have not been committed.
-    private var proposals: [RequestDetails.LogPosition: RequestID] = [:]
 
     /// Returns a number that orders the requests and events of one instant.
     func nextOrder() -> Int {
@@ -24,24 +20,11 @@ final class DetailLog {
         return lastOrder
     }
 
-    /// The details of a request, even if its client has disconnected.
-    subscript(id: RequestID) -> RequestDetails? {
-        get { recent[id] ?? older[id] }
-        set {
-            if recent.count == Journal.defaultCapacity {
-                older = recent
-                recent = [:]
-            }
-            recent[id] = newValue
-        }
-    }
-
     /// - Parameter request: nil for a DNS query or a failed connection.
-    func add(_ request: Request?, id: RequestID, isInProcess: Bool) -> RequestDetails {
+    func add(_ request: Request?, isInProcess: Bool) -> RequestDetails {
         let details = RequestDetails(request, isListed: listsInProcessClients || !isInProcess, showsValues: showsValues)
         details.order = nextOrder()
         secrets.add(request?.sentToken ?? "")
-        self[id] = details
         return details
     }
 
@@ -50,25 +33,6 @@ final class DetailLog {
         details.awaitsDelivery = false
         details.deliveredAt = now
         details.order = nextOrder()
-    }
-
-    /// Records that a leader has appended a request's write to its log.
-    func recordProposal(_ id: RequestID, at position: RequestDetails.LogPosition) {
-        if proposals.count < Journal.maxCapacity {
-            proposals[position] = id
-        }
-    }
-
-    /// Returns the request that a committed entry belongs to; nil for the cluster's own writes.
-    func takeProposal(at position: RequestDetails.LogPosition) -> RequestID? {
-        proposals.removeValue(forKey: position)
-    }
-
-    /// Forgets the requests of a cluster that has been replaced.
-    func removeRequests() {
-        recent = [:]
-        older = [:]
-        proposals = [:]
     }
 }
 

@@ -28,16 +28,22 @@ final class Journal {
     var testsSimulatedClients = true
     /// Nil unless a timeline is being recorded.
     var details: DetailLog?
+    /// Nil unless a timeline or the rules need it.
+    private(set) var proposals: ProposalLog?
+    /// Returns the meaning of a request. It is nil unless rules or a search need that.
+    var describe: ((Request, _ receiver: Int) -> RequestAccess?)?
     /// Called when a request of the code under test has ended. They must not use the journal.
     var outcomeObservers: [(JournalRecord) -> Void] = []
     /// Called once, when the next such request starts. It must not use the journal.
     var onNextRequest: (() -> Void)?
-    /// Called when such a request has started, before its receiver handles it. A DNS query has no `Request`.
-    var onStart: ((JournalRecord, Request?) -> Void)?
+    /// Called when such a request has started, before its receiver handles it.
+    var onStart: ((JournalRecord) -> Void)?
     /// Called when a client stops waiting for a request that will still get a response.
     var onHangUp: ((JournalRecord) -> Void)?
     /// Called when the port of an agent or an instance closes or reopens.
     var onPortChange: ((_ receiver: Int) -> Void)?
+    /// Called when an agent has probed the target of a check.
+    var onProbe: ((CheckReport) -> Void)?
 
     static let defaultCapacity = 10_000
     static let maxCapacity = 1_000_000
@@ -48,6 +54,10 @@ final class Journal {
 
     var dropped: UInt64 { total - UInt64(records.count) }
 
+    func recordProposals() {
+        proposals = proposals ?? ProposalLog()
+    }
+
     func recordStart(_ request: Request, id: RequestID, at agent: Int, now: Instant) {
         let isHelper = request.userAgent == Request.helperUserAgent
         let isOwn = request.isOwn
@@ -55,7 +65,7 @@ final class Journal {
             coverage.recordSocketClient(of: agent)
         }
 
-        add(id, request, isOwn: isOwn, isSimulated: request.isSimulated, now: now) { number in
+        add(id, isOwn: isOwn, isSimulated: request.isSimulated, now: now) { number in
             JournalRecord(
                 number: number,
                 at: now,
@@ -67,17 +77,21 @@ final class Journal {
                 userAgent: isHelper ? "" : request.userAgent,
                 token: fingerprint(of: request.sentToken),
                 requestIndex: request.rawQuery.isEmpty ? 0 : request.query["index"].flatMap { UInt64($0) } ?? 0,
-                process: request.sender?.process
+                process: request.sender?.process,
+                access: isOwn ? nil : describe?(request, agent)
             )
         }
 
         addDetails(of: request, id: id)
+        if let proposals, request.method != .get, let record = open(id) {
+            proposals.requests.set(record, for: id)
+        }
     }
 
     private func addDetails(of request: Request?, id: RequestID) {
         guard let details else { return }
 
-        update(id) { $0.details = details.add(request, id: id, isInProcess: $0.client == Request.inProcessAddress) }
+        update(id) { $0.details = details.add(request, isInProcess: $0.client == Request.inProcessAddress) }
     }
 
     /// Records a DNS query for a name and a record type, such as `SRV`.
@@ -86,6 +100,7 @@ final class Journal {
         _ type: String,
         from client: String,
         process: String? = nil,
+        access: RequestAccess? = nil,
         id: RequestID,
         at agent: Int,
         now: Instant
@@ -106,7 +121,8 @@ final class Journal {
                 userAgent: HTTPMethod.dns.name,
                 token: .none,
                 requestIndex: 0,
-                process: process
+                process: process,
+                access: access
             )
         }
 
@@ -216,7 +232,6 @@ final class Journal {
 
     private func add(
         _ id: RequestID,
-        _ request: Request? = nil,
         isOwn: Bool = false,
         isSimulated: Bool,
         now: Instant,
@@ -232,7 +247,7 @@ final class Journal {
             records[position(of: stalled.number)] = record
             open[id] = stalled.number
             if record.isUnderTest {
-                onStart?(record, request)
+                onStart?(record)
             }
             return
         }
@@ -244,7 +259,7 @@ final class Journal {
         if record.isUnderTest {
             exposure.requestStarted(&record)
             onNextRequest.take()?()
-            onStart?(record, request)
+            onStart?(record)
         }
         if record.endedAt != nil {
             countOutcome(of: &record)
@@ -279,8 +294,7 @@ final class Journal {
 
             if record.isError, isComplete {
                 record.message = String(decoding: response.body.prefix(200), as: UTF8.self)
-                record.missingPermission =
-                    record.rule.isEmpty ? response.deniedPermission ?? record.missingPermission : nil
+                record.missingPermission = record.rule.isEmpty ? record.missingPermission : nil
             }
 
             record.responseIndex = response.headers[.consulIndex].flatMap { UInt64($0) } ?? 0
@@ -375,6 +389,10 @@ final class Journal {
 
     /// Records that a request has read the data of a server that has applied this index.
     func recordRead(_ id: RequestID, upTo index: UInt64, in datacenter: String, now: Instant) {
+        if describe != nil {
+            update(id) { $0.readIndex = index }
+        }
+
         guard let outdatedSince = indexes[datacenter]?.firstTime(above: index) else { return }
         update(id) { $0.outdatedFor = now - outdatedSince }
     }
@@ -500,19 +518,14 @@ final class Journal {
     }
 }
 
-extension Response {
-    /// The permission that one of Consul's errors names, unless the agent could not resolve the token.
-    fileprivate var deniedPermission: String? {
-        guard status == .forbidden || status == .conflict else { return nil }
-        // The errors of a transaction are strings in JSON.
-        let error = JSONValue.reading(body)?["Errors"]?.elements.first?.text("What")
-        let message = error ?? String(decoding: body.prefix(1_000), as: UTF8.self)
-        guard let (subject, rest) = message.cut(at: " lacks permission "), !subject.hasSuffix("'primary-dc-down'")
-        else {
-            return nil
-        }
-        return rest.cut(at: ". The anonymous token")?.0 ?? rest
-    }
+/// The result of a probe, or the status in a heartbeat.
+struct CheckReport {
+    let agent: Int
+    let checkID: String
+    let isCritical: Bool
+    /// True if the service itself has chosen the status, unlike after a timeout or a refused connection.
+    let isFromService: Bool
+    let output: String
 }
 
 extension RequestID {

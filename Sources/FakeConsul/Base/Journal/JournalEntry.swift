@@ -50,6 +50,8 @@ public struct JournalEntry: Sendable, Hashable {
     package let rule: String?
     /// True if `Exposure` counts the request as affected by a fault.
     package let isAffected: Bool
+    /// The meaning of the request; nil for a call to an instance, and unless rules or a search observe the run.
+    package let access: RequestAccess?
 
     /// The consistency mode and blocking parameters of a request.
     package struct Options: Sendable, Hashable {
@@ -106,6 +108,7 @@ public struct JournalEntry: Sendable, Hashable {
         duration = record.endedAt.map { $0 - record.at }
         rule = record.rule.isEmpty ? nil : record.rule
         isAffected = record.isAffected
+        access = record.access
     }
 }
 

@@ -35,6 +35,10 @@ struct JournalRecord {
     let requestIndex: UInt64
     /// The application process that has sent the request.
     var process: String?
+    /// Nil for a call to an instance, and unless rules or a search observe the run.
+    var access: RequestAccess?
+    /// The index that the server had applied when it read the data; zero if there is no `access`, or no such read.
+    var readIndex: UInt64 = 0
     var responseIndex: UInt64 = 0
     var wakeReason = JournalWakeReason.none
     /// The response status; zero if there is no response, and for DNS queries.

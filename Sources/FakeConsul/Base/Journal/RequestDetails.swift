@@ -2,13 +2,6 @@
 
 /// The data that a request wrote and read. The journal keeps this only for a timeline.
 final class RequestDetails {
-    /// The position of a write in a datacenter's Raft log.
-    struct LogPosition: Hashable {
-        let datacenter: String
-        let index: UInt64
-        let term: UInt64
-    }
-
     /// False if the timeline leaves the request out.
     let isListed: Bool
     /// The position of its end among the events of the same instant.

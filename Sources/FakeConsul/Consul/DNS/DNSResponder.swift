@@ -40,10 +40,53 @@ final class DNSResponder {
             question.type.name,
             from: client,
             process: process,
+            access: cluster.journal.describe == nil
+                ? nil : access(of: question, in: request, at: cluster.agents[agent]),
             id: id,
             at: agent,
             now: cluster.now
         )
+    }
+
+    /// Returns the meaning of a question, which follows from the first lookup that its answer needs.
+    func access(of question: DNSQuestion, in request: DNSMessage, at agent: Agent) -> RequestAccess {
+        let name = question.name.text
+        let settings = settings(of: agent)
+        let access = RequestAccess(.dns, path: name, query: QueryParameters(pairs: []), datacenter: settings.datacenter)
+        access.target += question.type.name
+        guard DNSRouter.route(question, settings) == .zone else { return access }
+
+        var answerer = DNSAnswerer(
+            settings: settings,
+            request: request,
+            question: question,
+            name: name,
+            isTCP: false,
+            client: "",
+            clock: 0,
+            results: [:],
+            random: SeededRandom(seed: 0)
+        )
+        _ = answerer.answerInZone()
+
+        switch answerer.missing.first {
+        case .service(let lookup)?:
+            access.operations = [.readService(lookup.service, tags: lookup.tag.isEmpty ? [] : [lookup.tag])]
+            access.datacenter = lookup.datacenter
+        case .virtualIP(let service, _)?:
+            access.operations = [.readService(service, tags: [])]
+        case .node(let node, let datacenter, _)?:
+            access.operations = [.readNode(node)]
+            access.datacenter = datacenter
+        case .preparedQuery(let query, let datacenter, _)?:
+            access.operations = [.executeQuery(query)]
+            access.datacenter = datacenter
+            access.resolvePreparedQuery(in: cluster)
+        default:
+            break
+        }
+        access.usesServers = !access.operations.isEmpty
+        return access
     }
 
     private func handle(

@@ -55,21 +55,35 @@ struct API {
             return respond(with: Response(status: .badRequest), to: request, id: id, from: agent)
         }
 
+        switch destination(of: request, at: agent) {
+        case .redirect(let path):
+            respond(with: Redirect.ofMux(to: path, for: request, at: agent), to: request, id: id, from: agent)
+        case .route(let route, let tailStart):
+            run(route, for: request, id: id, at: agent, tailStart: tailStart)
+        case .indexPage:
+            respond(with: IndexPage.response(for: request, at: agent), to: request, id: id, from: agent)
+        }
+    }
+
+    enum Destination {
+        case route(Route, tailStart: Int)
+        /// The clean path, percent-encoded.
+        case redirect(String)
+        case indexPage
+    }
+
+    func destination(of request: Request, at agent: Agent) -> Destination {
         // Since Go 1.22, the mux leaves escapes as they are. A redirect then escapes them again.
         let hasEscapes = request.path.count < request.rawPath.utf8.count
         let keepsEscapes = hasEscapes && agent.identity.release.has(.keysAsWritten)
         let path = keepsEscapes ? Array(request.rawPath.utf8) : request.path
         let clean = GoPath.clean(path)
 
-        switch router.match(clean, agent.identity.release) {
-        case .redirectToSlash:
-            redirect(request, to: clean + [UInt8(ascii: "/")], id: id, at: agent)
-        case _ where clean != path:
-            redirect(request, to: clean, id: id, at: agent)
-        case .route(let route, let tailStart):
-            run(route, for: request, id: id, at: agent, tailStart: tailStart)
-        case .none:
-            respond(with: IndexPage.response(for: request, at: agent), to: request, id: id, from: agent)
+        return switch router.match(clean, agent.identity.release) {
+        case .redirectToSlash: .redirect(PercentEncoding.encodePath(clean + [UInt8(ascii: "/")]))
+        case _ where clean != path: .redirect(PercentEncoding.encodePath(clean))
+        case .route(let route, let tailStart): .route(route, tailStart: tailStart)
+        case .none: .indexPage
         }
     }
 
@@ -244,12 +258,6 @@ struct API {
             response.headers[.connection] = "close"
         }
         cluster.respond(with: response, to: id, from: agent)
-    }
-
-    /// Redirects a client to the clean path.
-    private func redirect(_ request: Request, to path: [UInt8], id: RequestID, at agent: Agent) {
-        let location = PercentEncoding.encodePath(path)
-        respond(with: Redirect.ofMux(to: location, for: request, at: agent), to: request, id: id, from: agent)
     }
 }
 

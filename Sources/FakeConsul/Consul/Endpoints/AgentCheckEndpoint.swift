@@ -14,6 +14,7 @@ enum AgentCheckEndpoint: Endpoint {
 
     /// Lists the checks. Consul binds the filter to the first check, so without checks any selector is accepted.
     @Sendable static func checks(_ call: Call) throws(ConsulError) -> Operation {
+        call.declare(.readRegistrations)
         try call.rejectNamespaces()
         let filter = call.query["filter"] ?? ""
         return .local(as: call.token) { (view, authorizer) throws(ConsulError) in
@@ -33,6 +34,7 @@ enum AgentCheckEndpoint: Endpoint {
     }
 
     @Sendable static func register(_ call: Call) throws(ConsulError) -> Operation {
+        call.declare(.registerCheck)
         try call.rejectNamespaces()
         let definition = try call.decode(CheckDefinition.shape, orReject: Call.undecodable) { CheckDefinition(&$0) }
         let type = definition.type
@@ -69,6 +71,7 @@ enum AgentCheckEndpoint: Endpoint {
     }
 
     @Sendable static func deregister(_ call: Call) throws(ConsulError) -> Operation {
+        call.declare(.deregisterCheck(id: call.tailText))
         try call.rejectNamespaces()
         let id = call.tailText
         return .changingLocal(as: call.token) { (view, authorizer) throws(ConsulError) in
@@ -97,6 +100,7 @@ enum AgentCheckEndpoint: Endpoint {
         _ output: String,
         _ call: Call
     ) throws(ConsulError) -> Operation {
+        call.declare(.updateCheck(id: call.tailText, isCritical: status == .critical))
         try call.rejectNamespaces()
         let id = call.tailText
         return .changingLocal(as: call.token) { (view, authorizer) throws(ConsulError) in
@@ -116,6 +120,7 @@ enum AgentHealthEndpoint: Endpoint {
     ]
 
     @Sendable static func byID(_ call: Call) throws(ConsulError) -> Operation {
+        call.declare(.readLocalHealth)
         let id = call.tailText
         if id.isEmpty {
             throw .internal("Missing serviceID")
@@ -138,6 +143,7 @@ enum AgentHealthEndpoint: Endpoint {
 
     /// Returns the health of all instances. The worst one determines the status code.
     @Sendable static func byName(_ call: Call) throws(ConsulError) -> Operation {
+        call.declare(.readLocalHealth)
         let name = call.tailText
         if name.isEmpty {
             throw .internal("Missing service Name")

@@ -11,6 +11,7 @@ enum AgentServiceEndpoint: Endpoint {
     ]
 
     @Sendable static func services(_ call: Call) throws(ConsulError) -> Operation {
+        call.declare(.readRegistrations)
         try call.rejectNamespaces()
         let filter = call.query["filter"] ?? ""
         return .local(as: call.token) { (view, authorizer) throws(ConsulError) in
@@ -34,6 +35,7 @@ enum AgentServiceEndpoint: Endpoint {
 
     /// Returns a service. With `?hash`, the request blocks until the service's content hash changes.
     @Sendable static func service(_ call: Call) throws(ConsulError) -> Operation {
+        call.declare(.readRegistrations)
         let id = call.tailText
         let wait = try call.waitOptions()
         try call.rejectNamespaces()
@@ -75,6 +77,7 @@ enum AgentServiceEndpoint: Endpoint {
     }
 
     @Sendable static func deregister(_ call: Call) throws(ConsulError) -> Operation {
+        call.declare(.deregisterService(id: call.tailText))
         try call.rejectNamespaces()
         let id = call.tailText
         return .changingLocal(as: call.token) { (view, authorizer) throws(ConsulError) in
@@ -84,6 +87,7 @@ enum AgentServiceEndpoint: Endpoint {
     }
 
     @Sendable static func maintenance(_ call: Call) throws(ConsulError) -> Operation {
+        call.declare(.setMaintenance(serviceID: call.tailText))
         let id = call.tailText
         if id.isEmpty {
             throw .badRequest("Missing service ID")
@@ -108,6 +112,7 @@ enum AgentServiceEndpoint: Endpoint {
         try call.rejectNamespaces()
         let definition = try decode(call)
         let service = definition.nodeService
+        call.declare(.registerService(id: service.id.isEmpty ? service.name : service.id, name: service.name))
         let replaces = call.query["replace-existing-checks"].map { $0.isEmpty || $0 == "true" } ?? false
         var main = ServiceRegistration(service: service, checks: definition.checks, token: call.token)
         main.service.connect.sidecarService = nil

@@ -93,6 +93,7 @@ enum CatalogEndpoint: Endpoint {
     }
 
     private static func nodes(_ call: Call) throws(ConsulError) -> Operation {
+        call.declare(.readNodes)
         try call.rejectPartitions()
         let meta = call.nodeMeta
         let source = call.source
@@ -106,6 +107,7 @@ enum CatalogEndpoint: Endpoint {
     }
 
     private static func services(_ call: Call) throws(ConsulError) -> Operation {
+        call.declare(.readServices)
         try call.rejectNamespaces()
         let meta = call.nodeMeta
         let options = try call.queryOptions()
@@ -149,6 +151,7 @@ enum CatalogEndpoint: Endpoint {
         let source = call.source
         let peer = call.release.has(.catalogOfPeers) ? call.query["peer"] ?? "" : ""
         let name = try call.name(orReject: "Missing service name")
+        call.declare(.readService(name, tags: tags ?? []))
         let previous = PreviousResult<[UInt8]>([])
         return read(options, cacheType: "catalog-services") { (view) throws(ConsulError) in
             let authorizer = try view.initialAuthorizer()
@@ -196,6 +199,7 @@ enum CatalogEndpoint: Endpoint {
     // MARK: One node
 
     private static func nodeServices(_ call: Call) throws(ConsulError) -> Operation {
+        call.declare(.readNode(call.tailText))
         try call.rejectNamespaces()
         let options = try call.queryOptions()
         let name = try call.name(orReject: "Missing node name")
@@ -224,6 +228,7 @@ enum CatalogEndpoint: Endpoint {
 
     /// Returns a node with its services as a list. If the node doesn't exist, both fields are null.
     private static func nodeServiceList(_ call: Call) throws(ConsulError) -> Operation {
+        call.declare(.readNode(call.tailText))
         try call.rejectNamespaces()
         let options = try call.queryOptions()
         let name = try call.name(orReject: "Missing node name")

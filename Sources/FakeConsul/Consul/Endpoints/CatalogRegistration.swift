@@ -10,6 +10,7 @@ enum CatalogRegistration {
         }
 
         let datacenter = call.nonEmpty(request.datacenter) ?? call.agent.identity.datacenter
+        call.declare(.writeNode(request.node.name))
         return call.write(.catalogRegister, in: datacenter) { (view) throws(ConsulError) in
             let authorizer = try view.authorizer()
             let command = try request.command(datacenter: datacenter, by: authorizer, view.store.release)
@@ -24,6 +25,7 @@ enum CatalogRegistration {
             DeregisterRequest(&$0)
         }
         let datacenter = call.nonEmpty(request.datacenter) ?? call.agent.identity.datacenter
+        call.declare(.writeNode(request.command.node))
         return call.write(.catalogDeregister, in: datacenter) { (view) throws(ConsulError) in
             let peer = request.command.peer
             if !peer.isEmpty, view.store.release.has(.deregisterWithoutPeer) {
@@ -68,7 +70,7 @@ private struct DeregisterRequest {
 
 private struct RegisterRequest {
     var datacenter: String
-    private var node: Node
+    private(set) var node: Node
     private var service: NodeService?
     private var checks: [HealthCheck]
     private var skipNodeUpdate: Bool

@@ -68,6 +68,7 @@ enum EventEndpoint: Endpoint {
     /// Lists the events. The index identifies the newest event but is not monotonic, so a request blocks until that
     /// index differs from the client's.
     @Sendable static func list(_ call: Call) throws(ConsulError) -> Operation {
+        call.declare(.readEvents)
         let options = try call.waitOptions()
         let name = call.query["name"] ?? ""
         var cachedAuthorizer: Authorizer?

@@ -24,19 +24,22 @@ enum HealthEndpoint: Endpoint {
     // MARK: Checks
 
     private static func nodeChecks(_ call: Call) throws(ConsulError) -> Operation {
-        try checks(call, near: QuerySource(), of: "node name") { view, node, _ in
+        call.declare(.readNode(call.tailText))
+        return try checks(call, near: QuerySource(), of: "node name") { view, node, _ in
             view.store.catalog.nodeChecks(node, watch: &view.watch)
         }
     }
 
     private static func serviceChecks(_ call: Call) throws(ConsulError) -> Operation {
-        try checks(call, near: call.source, of: "service name") { view, service, meta in
+        call.declare(.readService(call.tailText, tags: []))
+        return try checks(call, near: call.source, of: "service name") { view, service, meta in
             view.store.catalog.serviceChecks(service, meta: meta, watch: &view.watch)
         }
     }
 
     private static func checksInState(_ call: Call) throws(ConsulError) -> Operation {
-        try checks(call, near: call.source, of: "check state") { view, state, meta in
+        call.declare(.readServices)
+        return try checks(call, near: call.source, of: "check state") { view, state, meta in
             view.store.catalog.checks(inState: state, meta: meta, watch: &view.watch)
         }
     }
@@ -87,6 +90,7 @@ enum HealthEndpoint: Endpoint {
         }
 
         let name = try call.name(orReject: "Missing service name")
+        call.declare(.readService(name, tags: tags ?? []))
         if passing == .invalid && call.release.has(.passingAtServers) {
             throw .badRequest(invalidPassing)
         }

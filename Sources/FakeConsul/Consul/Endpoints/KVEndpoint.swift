@@ -41,17 +41,20 @@ enum KVEndpoint: Endpoint {
     ) throws(ConsulError) -> Operation {
         if call.query.has("keys") {
             try call.rejectNamespaces()
+            call.declare(.readKeys(prefix: key, withValues: false))
             return .read(keys(withPrefix: key, separator: separator(call), options))
         }
 
         if call.query.has("recurse") {
             try call.rejectNamespaces()
+            call.declare(.readKeys(prefix: key, withValues: true))
             return .read(list(key, options))
         }
 
         guard !key.isEmpty else { throw .missingKeyName }
 
         try call.rejectNamespaces()
+        call.declare(.readKey(key))
         let plainText = call.release.has(.charset) ? "text/plain; charset=utf-8" : "text/plain"
         return .read(get(key, rawAs: call.query.has("raw") ? plainText : nil, options))
     }
@@ -217,12 +220,13 @@ enum KVEndpoint: Endpoint {
     }
 
     private static func write(_ verb: KVVerb, _ pair: KVPair, _ call: Call) -> Operation {
-        call.write(.kvsApply) { (view) throws(ConsulError) in
+        call.declare(DataOperation(verb, pair))
+        return call.write(.kvsApply) { (view) throws(ConsulError) in
             try view.authorizer().vet(verb, pair.key)
             // The leader checks the lock-delay before it proposes the entry, because replicas could disagree on whether
             // it has expired.
             if case .lock = verb, let end = view.cluster.lockDelayEnd(for: pair.key, on: view.agent) {
-                view.cluster.journal.details?[view.request]?.lockDelayEnd = end
+                view.cluster.journal.proposals?.requests[view.request]?.details?.lockDelayEnd = end
                 view.cluster.log(
                     .warn,
                     AgentLog.Line(
@@ -269,6 +273,24 @@ enum KVEndpoint: Endpoint {
         if let error = call.request.bodyError {
             throw .internal(error.goMessage)
         }
+    }
+}
+
+extension DataOperation {
+    init(_ verb: KVVerb, _ pair: KVPair) {
+        self =
+            switch verb {
+            case .get, .getOrEmpty: .readKey(pair.key)
+            case .getTree: .readKeys(prefix: pair.key, withValues: true)
+            case .checkSession, .checkIndex, .checkNotExists, .reap, .unknown: .checkKey(pair.key)
+            case .set: .setKey(pair.key, isConditional: false)
+            case .cas: .setKey(pair.key, isConditional: true)
+            case .lock: .acquire(pair.key, session: pair.session, flags: pair.flags)
+            case .unlock: .release(pair.key, session: pair.session)
+            case .delete: .deleteKey(pair.key, isConditional: false)
+            case .deleteCAS: .deleteKey(pair.key, isConditional: true)
+            case .deleteTree: .deleteKeys(prefix: pair.key)
+            }
     }
 }
 

@@ -117,6 +117,7 @@ enum PreparedQueryEndpoint: Endpoint {
     }
 
     private static func execute(_ call: Call, _ name: String) throws(ConsulError) -> Operation {
+        call.declare(.executeQuery(name))
         var execution = PreparedQueryExecution(
             query: name,
             source: call.source,

@@ -34,6 +34,7 @@ protocol Endpoint {
 
 /// A path pattern with its methods (`consul agent/http_register.go`). The longest matching pattern applies.
 struct Route: Sendable {
+    /// Parses a request. It must have no effect, because it also runs for requests that never reach their agent.
     typealias Handler = @Sendable (Call) throws(ConsulError) -> Operation
 
     let pattern: String
@@ -97,6 +98,8 @@ final class Call {
     /// The decoded path after the route's pattern.
     let tail: [UInt8]
     private let caller: Caller
+    /// Nil unless the handler runs only to describe the request.
+    var access: RequestAccess?
 
     init(request: Request, from caller: Caller, tail: [UInt8]) {
         self.request = request
@@ -108,6 +111,11 @@ final class Call {
     var tailText: String { String(decoding: tail, as: UTF8.self) }
     var query: QueryParameters { request.query }
     var release: ConsulRelease { agent.identity.release }
+
+    /// Declares what the request does, for the rules and the search.
+    func declare(_ operation: @autoclosure () -> DataOperation) {
+        access?.operations.append(operation())
+    }
 
     /// Returns the body. Handlers must read it this way, because an unread body can close the connection.
     func readBody() -> [UInt8] {

@@ -15,6 +15,7 @@ enum SessionEndpoint: Endpoint {
     ]
 
     private static func create(_ call: Call) throws(ConsulError) -> Operation {
+        call.declare(.createSession)
         try call.rejectNamespaces()
         let request = try SessionRequest(call)
         let configuration = call.agent.configuration
@@ -37,6 +38,7 @@ enum SessionEndpoint: Endpoint {
     }
 
     private static func destroy(_ call: Call) throws(ConsulError) -> Operation {
+        call.declare(.destroySession(call.tailText))
         try call.rejectNamespaces()
         let id = try call.name(orReject: "Missing session")
         return call.write(.sessionApply) { (view) throws(ConsulError) in
@@ -53,6 +55,7 @@ enum SessionEndpoint: Endpoint {
 
     /// Resets the session's TTL timer. Only the leader tracks it, so nothing is written to the Raft log.
     private static func renew(_ call: Call) throws(ConsulError) -> Operation {
+        call.declare(.renewSession(call.tailText))
         _ = try call.queryOptions()
         try call.rejectNamespaces()
         let id = try call.name(orReject: "Missing session")
@@ -81,6 +84,7 @@ enum SessionEndpoint: Endpoint {
     }
 
     private static func info(_ call: Call) throws(ConsulError) -> Operation {
+        call.declare(.readSessions)
         let options = try call.queryOptions()
         try call.rejectNamespaces()
         let id = try call.name(orReject: "Missing session")
@@ -95,6 +99,7 @@ enum SessionEndpoint: Endpoint {
     }
 
     private static func list(_ call: Call) throws(ConsulError) -> Operation {
+        call.declare(.readSessions)
         let options = try call.queryOptions()
         try call.rejectNamespaces()
         return .read(Read(options: options, addsMetadataToErrors: true)) { (view) throws(ConsulError) in
@@ -104,6 +109,7 @@ enum SessionEndpoint: Endpoint {
     }
 
     private static func node(_ call: Call) throws(ConsulError) -> Operation {
+        call.declare(.readSessions)
         let options = try call.queryOptions()
         try call.rejectNamespaces()
         let node = try call.name(orReject: "Missing node name")

@@ -9,6 +9,7 @@ enum TransactionEndpoint: Endpoint {
         if request.hasNull {
             return .hangUp
         }
+        call.access.map(request.describe)
         return request.isReadOnly ? .read(try read(request, call)) : write(request, call)
     }
 
@@ -54,10 +55,12 @@ enum TransactionEndpoint: Endpoint {
     }
 
     private static func reply(_ result: TransactionResult) -> Reply {
-        Reply(
+        var reply = Reply(
             result.failures.isEmpty ? .ok : .conflict,
             body: .json { json in json.object { write(result, to: &$0) } }
         )
+        reply.missingPermission = result.failures.first?.missingPermission
+        return reply
     }
 
     /// Returns the reply to a read-only transaction, which includes the metadata of Consul's RPC response.
@@ -67,7 +70,7 @@ enum TransactionEndpoint: Endpoint {
         index: UInt64,
         isFiltered: Bool = false
     ) -> Reply {
-        var reply = Reply(result.failures.isEmpty ? .ok : .conflict)
+        var reply = reply(result)
         reply.contact = contact
         let meta = queryMeta(contact, index: index, isFiltered: isFiltered)
         reply.body = .json { json in
@@ -137,6 +140,23 @@ struct TransactionRequest: Sendable {
             case .kv(let verb, _): !verb.isWrite
             case .node(let verb, _), .service(let verb, _, _), .check(let verb, _): verb == .get
             }
+        }
+    }
+
+    fileprivate func describe(in access: RequestAccess) {
+        access.isRead = isReadOnly
+        access.operations = operations.map { operation in
+            switch operation {
+            case .kv(let verb, let pair): DataOperation(verb, pair)
+            case .node(let verb, let node): verb == .get ? .readNode(node.name) : .writeNode(node.name)
+            case .service(let verb, _, let node): verb == .get ? .readNode(node) : .writeNode(node)
+            case .check(let verb, let check): verb == .get ? .readNode(check.node) : .writeNode(check.node)
+            }
+        }
+
+        // All transactions have the same path.
+        if let key = access.operations.lazy.compactMap({ $0.key }).first {
+            access.qualify(with: (isReadOnly ? " to read " : " to write ") + key.text)
         }
     }
 
@@ -252,8 +272,10 @@ struct TransactionRequest: Sendable {
         var checked = operations
         var failures: [TransactionResult.Failure] = []
         for position in checked.indices {
-            if let message = Self.check(&checked[position], in: store, by: authorizer, delayEnd: delayEnd) {
-                failures.append(TransactionResult.Failure(operation: position, message: message))
+            if let error = Self.check(&checked[position], in: store, by: authorizer, delayEnd: delayEnd) {
+                failures.append(
+                    .init(operation: position, message: error.message, missingPermission: error.missingPermission)
+                )
             }
         }
 
@@ -265,12 +287,12 @@ struct TransactionRequest: Sendable {
         in store: StateStore,
         by authorizer: Authorizer,
         delayEnd: (KVKey) -> Instant?
-    ) -> String? {
+    ) -> ConsulError? {
         if store.release.has(.unknownVerbs), let message = validationError(ofVerbIn: operation) {
-            return message
+            return .internal(message)
         }
         if let message = normalizeAndValidate(&operation, store.release) {
-            return message
+            return .internal(message)
         }
 
         do {
@@ -280,7 +302,7 @@ struct TransactionRequest: Sendable {
                 exemptsConsul: trustsNames
             )
         } catch {
-            return error.message
+            return error
         }
 
         guard case .kv(.lock, let pair) = operation,
@@ -289,7 +311,7 @@ struct TransactionRequest: Sendable {
             return nil
         }
 
-        return "failed to lock key \(GoQuote.quote(pair.key.text)) due to lock delay"
+        return .internal("failed to lock key \(GoQuote.quote(pair.key.text)) due to lock delay")
     }
 
     /// Returns the operation as it is used for ACL checks, where a health check has the service name from the catalog.

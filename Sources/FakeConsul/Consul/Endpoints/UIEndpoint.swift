@@ -14,6 +14,7 @@ enum UIEndpoint: Endpoint {
     }
 
     private static func nodes(_ call: Call) throws(ConsulError) -> Operation {
+        call.declare(.readNodes)
         let options = try call.queryOptions()
         try call.rejectNamespaces()
         return read(options) { (view) throws(ConsulError) in
@@ -35,6 +36,7 @@ enum UIEndpoint: Endpoint {
     }
 
     private static func node(_ call: Call) throws(ConsulError) -> Operation {
+        call.declare(.readNode(call.tailText))
         let options = try call.queryOptions()
         try call.rejectNamespaces()
         let name = try call.name(orReject: "Missing node name")
@@ -68,6 +70,7 @@ enum UIEndpoint: Endpoint {
     }
 
     private static func services(_ call: Call) throws(ConsulError) -> Operation {
+        call.declare(.readServices)
         let options = try call.queryOptions()
         let peer = call.query["peer"] ?? ""
         try call.rejectNamespaces()

@@ -45,7 +45,7 @@ struct KVPair: BinaryRecord, JSONWritable, Hashable, Sendable {
 
 extension KVKey: BinaryCodable {
     /// The key as a string. Invalid UTF-8 becomes U+FFFD, as in Go's JSON.
-    var text: String { GoText.string(bytes) }
+    package var text: String { GoText.string(bytes) }
 
     package func write(to writer: inout BinaryWriter) {
         writer.bytes(bytes)

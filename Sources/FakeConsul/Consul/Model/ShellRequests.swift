@@ -67,6 +67,8 @@ struct HTTPProbeHeader: Hashable, Sendable {
 package struct ProbeResult: Hashable, Sendable {
     package var status: HealthStatus
     package var output: String
+    /// True if an HTTP response has failed the check. Only the rules need that, so recordings leave it out.
+    var isErrorResponse = false
 }
 
 /// Identifies one run of a `consul exec` command.

@@ -41,6 +41,8 @@ struct TransactionResult: Sendable {
         /// The operation's position in the transaction, from 0.
         let operation: Int
         let message: String
+        /// The permission that the token lacks, for the journal.
+        var missingPermission: String?
     }
 
     /// The results in order. A deletion has none, `get-tree` has one for each pair.

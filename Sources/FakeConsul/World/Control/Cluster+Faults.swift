@@ -63,12 +63,6 @@ extension Cluster {
         return latest?.raft.membership.latest.hasVote(ServerID(agent.identity.nodeID)) ?? false
     }
 
-    /// Returns the state store of the datacenter's server that has applied the most entries.
-    func newestStore(of datacenter: String) -> StateStore? {
-        let servers = serverAgents.filter { $0.identity.datacenter == datacenter }.compactMap(\.server)
-        return servers.max { $0.lastApplied < $1.lastApplied }?.store
-    }
-
     /// Applies a fault now.
     ///
     /// - Throws: `FakeConsulError` if the fault is invalid. Then nothing has changed, not even the random stream.

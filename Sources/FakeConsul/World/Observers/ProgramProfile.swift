@@ -5,6 +5,8 @@ struct ProgramProfile: Sendable {
     /// The requests of one client in one class.
     struct Requests: Sendable {
         let kind: RequestClass
+        /// The meaning of the first few that differ. All transactions are in one class, for example.
+        var accesses: [RequestAccess] = []
         /// The arrival times of those that Consul has served or parked.
         var times: [Instant] = []
         /// The same, without writes that got `false`.
@@ -13,6 +15,16 @@ struct ProgramProfile: Sendable {
         var timeout: (request: Instant, after: Duration)?
 
         var isRecurring: Bool { times.count > 2 || kind.isBlocking }
+        var isRead: Bool { accesses.allSatisfy(\.isRead) }
+        var usesServers: Bool { accesses.contains(where: \.usesServers) }
+        var writesKeys: Bool { has(\.writesKeys) }
+        var isRenewal: Bool { has(\.isRenewal) }
+        var keys: [KVKey] { accesses.flatMap(\.operations).compactMap(\.key) }
+
+        /// Returns true if any of their operations meets the condition.
+        func has(_ condition: (DataOperation) -> Bool) -> Bool {
+            accesses.contains { $0.has(condition) }
+        }
     }
 
     /// A time in which a session held a lock, or a slot of a semaphore.
@@ -38,11 +50,13 @@ struct ProgramProfile: Sendable {
         var longestWait = Duration.zero
         /// The server that answers the stale reads of its agent.
         var server: String?
+        /// The services that it looks up, in any way. Their names are in lower case.
+        var services: [Instances.Group] = []
         var usesDNS = false
         var allowsStaleReads = false
 
         var name: String { "\(process ?? "")@\(agent)" }
-        var usesSessions: Bool { requests.contains { $0.kind.path == "/v1/session/create" } }
+        var usesSessions: Bool { requests.contains { $0.has { $0 == .createSession } } }
     }
 
     /// In the order of their first responses.
@@ -65,12 +79,12 @@ struct ProgramProfile: Sendable {
 final class ProfileRecorder {
     private(set) var profile = ProgramProfile()
     private var batch: (count: Int, end: Instant)?
-    private var classes: [String: RequestClass] = [:]
 
     private static let maxClients = 32
     private static let maxClasses = 40
     /// Further keys or names of one endpoint share a class.
     private static let maxClassesPerEndpoint = 4
+    private static let maxAccessesPerClass = 8
     /// The limit for all other lists.
     private static let maxCount = 1_000
     private static let maxSessions = 100
@@ -83,31 +97,39 @@ final class ProfileRecorder {
         batch = (earlier + 1, cluster.now)
         profile.longestBatch = max(profile.longestBatch, earlier + 1)
 
-        guard record.agent < Instance.first, record.method != .tcp, let index = client(of: record, in: cluster) else {
+        guard let access = record.access, record.method != .tcp, let index = client(of: record, in: cluster) else {
             return
         }
-        guard record.method != .dns else { return profile.clients[index].usesDNS = true }
+        for case .readService(let name, _) in access.operations {
+            let group = Instances.Group(service: name.lowercased(), datacenter: access.datacenter)
+            if profile.clients[index].services.count < Self.maxClasses, !profile.clients[index].services.contains(group)
+            {
+                profile.clients[index].services.append(group)
+            }
+        }
+        guard record.method != .dns else {
+            profile.clients[index].usesDNS = true
+            return
+        }
 
         // A write can be parked too, until its agent has synced.
-        let hasWaited = record.parkedAt != nil && record.method == .get
+        let hasWaited = record.parkedAt != nil && access.isRead
         guard
             record.hasSucceeded || hasWaited || record.status == 404 || record.status == 409
                 || record.wakeReason == .hangUp
         else { return }
 
-        let query = QueryParameters.parse(record.query)
-        let kind = requestClass(of: record, query)
-        add(record, as: kind, to: &profile.clients[index].requests)
-        if query.has("stale") || query.has("cached") {
+        add(record, access, to: &profile.clients[index].requests)
+        if access.allowsStale {
             profile.clients[index].allowsStaleReads = true
             profile.clients[index].server =
                 profile.clients[index].server ?? cluster.agents[record.agent].preferredServer.map(cluster.name)
         }
         if hasWaited {
-            profile.clients[index].longestWait = max(profile.clients[index].longestWait, record.longestWait)
+            profile.clients[index].longestWait = max(profile.clients[index].longestWait, access.wait)
         }
-        if !kind.isRead, kind.moment != .renewal, !record.isDeclined {
-            recordWrite(record, kind, query, by: index, in: cluster)
+        if !access.isRead, !access.has({ $0.isRenewal }), !record.isDeclined {
+            recordWrite(record, access, by: index, in: cluster)
         }
     }
 
@@ -122,17 +144,8 @@ final class ProfileRecorder {
         return profile.clients.count - 1
     }
 
-    /// Most requests repeat, and finding a class takes long in a debug build.
-    private func requestClass(of record: JournalRecord, _ query: QueryParameters) -> RequestClass {
-        let key = record.endpoint + "?" + record.query
-        let kind = classes[key] ?? RequestClass(method: record.method, rawPath: record.path, query: query)
-        if classes.count < Self.maxCount {
-            classes[key] = kind
-        }
-        return kind
-    }
-
-    private func add(_ record: JournalRecord, as kind: RequestClass, to all: inout [ProgramProfile.Requests]) {
+    private func add(_ record: JournalRecord, _ access: RequestAccess, to all: inout [ProgramProfile.Requests]) {
+        let kind = access.requestClass
         var position = all.firstIndex { $0.kind == kind }
         if position == nil {
             let general = kind.generalized
@@ -145,8 +158,12 @@ final class ProfileRecorder {
         }
         guard let position else { return }
 
+        if all[position].accesses.count < Self.maxAccessesPerClass, !all[position].accesses.contains(access) {
+            all[position].accesses.append(access)
+        }
         if record.wakeReason == .hangUp, record.parkedAt == nil, let end = record.endedAt {
-            return all[position].timeout = all[position].timeout ?? (record.at, end - record.at)
+            all[position].timeout = all[position].timeout ?? (record.at, end - record.at)
+            return
         }
 
         Self.append(record.at, to: &all[position].times)
@@ -165,41 +182,31 @@ final class ProfileRecorder {
 
     // MARK: Sessions, locks and checks
 
-    private func recordWrite(
-        _ record: JournalRecord,
-        _ kind: RequestClass,
-        _ query: QueryParameters,
-        by index: Int,
-        in cluster: Cluster
-    ) {
-        guard let state = cluster.newestStore(of: cluster.datacenter(of: record))?.tables else { return }
+    private func recordWrite(_ record: JournalRecord, _ access: RequestAccess, by index: Int, in cluster: Cluster) {
+        guard let state = cluster.newestStore(of: access.datacenter)?.tables else { return }
 
         let agent = cluster.agents[record.agent]
-        let sessions = state.sessions.all.prefix(Self.maxSessions).filter {
-            $0.node == agent.identity.nodeName || $0.id == query["acquire"]
+        var sessions = state.sessions.all.prefix(Self.maxSessions).filter { $0.node == agent.identity.nodeName }
+        for case .acquire(_, let id, _) in access.operations {
+            sessions += state.sessions[id].map { [$0] } ?? []
         }
 
         // Consul waits for up to twice a session's TTL, and looks for services to remove every 30 seconds.
         var times = sessions.map { ($0.ttlDuration ?? .zero) * 2 + $0.lockDelay }
-        if kind.registersWithAgent {
+        if access.has({ $0.registersWithAgent }) {
             times += agent.local.runners.all.map { $0.type.ttl + ($0.reapAfter.map { $0 + .seconds(30) } ?? .zero) }
         }
         profile.clients[index].expiryTime =
             times.filter { $0 <= Self.maxExpiryTime }.reduce(profile.clients[index].expiryTime, max)
 
         endHoldings(in: state, at: cluster.now)
-        guard kind.writesKeys else { return }
-
-        let path = PercentEncoding.decodePath(Array(record.path.utf8)) ?? []
-        let written = KVKey(Array(path.dropFirst("/v1/kv/".count)))
-        for id in sessions.map(\.id) {
-            if kind.path == "/v1/txn" {
-                for key in state.kv.keys(heldBy: id).prefix(Self.maxSessions) {
-                    add(.init(key: key, session: id, isSlot: false, start: cluster.now), to: index, in: state)
+        for operation in access.operations {
+            if case .acquire(let key, let id, _) = operation {
+                add(.init(key: key, session: id, isSlot: false, start: cluster.now), to: index, in: state)
+            } else if case .setKey(let key, isConditional: true) = operation {
+                for id in sessions.map(\.id) where state.kv.pairs[key]?.session != id {
+                    add(.init(key: key, session: id, isSlot: true, start: cluster.now), to: index, in: state)
                 }
-            } else if kind.operation == "acquire" || kind.operation == "cas" {
-                let isSlot = kind.operation == "cas" && state.kv.pairs[written]?.session != id
-                add(.init(key: written, session: id, isSlot: isSlot, start: cluster.now), to: index, in: state)
             }
         }
     }
@@ -229,7 +236,13 @@ final class ProfileRecorder {
 
     private static func isValid(_ holding: ProgramProfile.Holding, in state: StateSnapshot) -> Bool {
         guard let pair = state.kv.pairs[holding.key] else { return false }
-        guard holding.isSlot else { return pair.session == holding.session }
-        return ByteSearch(Array(holding.session.utf8)).end(in: pair.value[...]) != nil
+        return holding.isSlot ? pair.lists(holding.session) : pair.session == holding.session
+    }
+}
+
+extension KVPair {
+    /// Returns true if the value contains a session's ID, as that of a semaphore does for each holder.
+    func lists(_ session: String) -> Bool {
+        ByteSearch(Array(session.utf8)).end(in: value[...]) != nil
     }
 }

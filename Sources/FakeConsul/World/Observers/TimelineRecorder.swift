@@ -80,7 +80,6 @@ package final class TimelineRecorder {
         if new.journal !== cluster.journal {
             keepRequests()
             add("the simulation is reset", .anomaly)
-            log.removeRequests()
             earlierTotal = 0
             faults = []
             frozenSince = [:]
@@ -106,6 +105,7 @@ package final class TimelineRecorder {
         }
 
         cluster.journal.details = log
+        cluster.journal.recordProposals()
         cluster.addObserver { [weak self] in self?.record($1) }
         for fault in cluster.faults.active where !fault.isArmed && !faults.contains(where: { $0.id == fault.id }) {
             record(.fault(fault, isOver: false))
@@ -276,8 +276,9 @@ package final class TimelineRecorder {
         }
 
         let command: Command? = if case .command(let command) = server.raft.log[index]?.kind { command } else { nil }
-        let id = log.takeProposal(at: .init(datacenter: datacenter, index: index, term: term))
-        let request = id.flatMap { log[$0] }
+        let proposals = cluster.journal.proposals
+        let id = proposals?.proposers[.init(datacenter: datacenter, index: index, term: term)]
+        let request = id.flatMap { proposals?.requests[$0]?.details }
         let origin: DataChanges.Origin = request != nil ? .client : id != nil ? .otherRequest : .leader
         let changes = DataChanges(old: old, new: server.store.tables, command: command, origin: origin)
         if changes.hasEffect {

@@ -49,7 +49,7 @@ package struct RuleFinding: Hashable, Sendable {
     /// The program's behaviour, or the reason why it was not checked.
     package let message: String
     /// The ID of the unmet obligation, if only the run without faults shows that the client still has it.
-    var ongoingID: String?
+    var ongoingID: ClientActivity?
     /// The time at which the behaviour became a violation; nil for the end of the run.
     var time: Instant?
     /// The journal's number of the request that shows the behaviour; nil if no single one does.
@@ -61,6 +61,14 @@ package struct RuleFinding: Hashable, Sendable {
         self.message = message
     }
 
+    /// Returns the finding with its place in the run.
+    func at(_ time: Instant, request: UInt64?) -> Self {
+        var finding = self
+        finding.time = time
+        finding.request = request
+        return finding
+    }
+
     /// The same finding, but at most a warning.
     package var asWarning: Self { severity == .violation ? Self(rule, .warning, message) : self }
 }
@@ -68,9 +76,10 @@ package struct RuleFinding: Hashable, Sendable {
 /// The rules that need only requests and Consul's data.
 extension ClientRule {
     static let ofEveryRun: [Self] = [
-        .neverStarts, .exits, .noBackOff, .noTimeout, .timesOutTooEarly, .ignoresAnIndexThatGoesBack, .missesRenewals,
-        .doesNotReacquireItsLock, .leaksSessions, .registersOnce, .leaksRegistrations, .doesNotRestoreItsChecks,
-        .missesHeartbeats, .recoversSlowly, .sendsFailingRequests, .sendsTooManyRequests, .lacksAPermission,
+        .neverStarts, .losesUpdates, .breaksALock, .exits, .noBackOff, .noTimeout, .timesOutTooEarly,
+        .ignoresAnIndexThatGoesBack, .missesRenewals, .doesNotReacquireItsLock, .leaksSessions, .registersOnce,
+        .leaksRegistrations, .doesNotRestoreItsChecks, .missesHeartbeats, .neverBecomesHealthy, .recoversSlowly,
+        .sendsFailingRequests, .sendsTooManyRequests, .lacksAPermission, .failsWithConsul,
     ]
 
     /// A process sends no request, because it fails at every start.
@@ -78,6 +87,34 @@ extension ClientRule {
         name: "never starts",
         reason: "The test shows nothing about a process that does not run.",
         advice: "Fix its start. For code that needs no network, use a plain task instead of a process."
+    )
+    /// A process overwrites a change that another process has made since its read.
+    public static let losesUpdates = Self(
+        name: "loses updates",
+        reason: "Two replicas use the same number, or one undoes the change of the other.",
+        advice:
+            "Write with ?cas and the ModifyIndex of your read, and read again if that returns false. Or hold a lock."
+    )
+    /// A process takes a lock, or a slot of a semaphore, away from its live holder.
+    public static let breaksALock = Self(
+        name: "breaks a lock",
+        reason: "The holder keeps working while another process gets the lock.",
+        advice: """
+            Unlock with ?release and your own session. Delete a lock only with ?cas, after a read has shown that it is \
+            free or yours. Remove another holder only if Consul says that its session is gone.
+            """
+    )
+    /// A check of a process's service never passes, even without faults.
+    public static let neverBecomesHealthy = Self(
+        name: "never becomes healthy",
+        reason: "The service gets no traffic.",
+        advice: "Compare the check's address, port and path with those that the program serves."
+    )
+    /// A service fails its own health check because its requests to Consul fail.
+    public static let failsWithConsul = Self(
+        name: "fails with Consul",
+        reason: "A Consul outage takes all replicas out of service, although they could do their work.",
+        advice: "Leave Consul out of the health that the program reports to Consul."
     )
     /// Consul rejects a request, or filters its response, because of the process's token.
     public static let lacksAPermission = Self(
@@ -142,7 +179,7 @@ extension ClientRule {
         reason: "Once every replica has lost its session, none does the work.",
         advice: """
             Keep contending for the lock. Give the session a TTL, create a new one if Consul no longer knows it, and \
-            destroy one that you abandon.
+            destroy one that you abandon. Remove the holders of a semaphore whose sessions are gone.
             """
     )
     /// The code abandons sessions that never expire.
@@ -186,7 +223,8 @@ extension ClientRule {
         name: "recovers slowly",
         reason: "The program keeps using stale data after Consul has recovered.",
         advice: """
-            Retry after every kind of error, without a limit on the attempts. Cap the back-off at a minute or less.
+            Continue after every kind of error and after an empty result, without a limit on the attempts. Cap the \
+            back-off at a minute or less.
             """
     )
     /// The code keeps sending a request that Consul always rejects.
@@ -194,8 +232,8 @@ extension ClientRule {
         name: "sends failing requests",
         reason: "The program assumes that its requests succeed, but Consul rejects them.",
         advice: """
-            Check the request's path, its body and its token. A 404 for a heartbeat means that the check is not \
-            registered.
+            Check the request's path, parameters, body and token. A redirect means that the path has an extra slash, \
+            and a 404 for a heartbeat that the check is not registered.
             """
     )
     /// The code sends requests at a very high rate without any fault.

@@ -7,6 +7,8 @@ final class LockObserver {
         let datacenter: String
         /// Nil once its process has stopped.
         var client: ObservedClient?
+        /// The names of all clients that have renewed it, or have tried to acquire a lock with it.
+        var users: Set<String> = []
         var ttl: Duration?
         /// The latest renewal, or else the first use.
         var renewedAt: Instant
@@ -43,7 +45,7 @@ final class LockObserver {
             lastUse = now
         }
 
-        var id: String { "lock " + name }
+        var activity: ClientActivity { ClientActivity(.lock, name) }
     }
 
     private unowned let checker: RuleChecker
@@ -65,9 +67,21 @@ final class LockObserver {
     private var now: Instant { checker.now }
     var isEmpty: Bool { locks.isEmpty }
 
-    /// Returns true if a key is a lock, or a prefix of one.
-    func isLock(_ key: String?) -> Bool {
-        key.map { key in locks.contains { $0.name.hasPrefix(key) } } ?? false
+    /// Returns true if a request is about a lock, or a prefix of one.
+    func isOnLock(_ access: RequestAccess) -> Bool {
+        access.has { operation in
+            guard let key = operation.key?.text else { return false }
+            return locks.contains { $0.datacenter == access.datacenter && $0.name.hasPrefix(key) }
+        }
+    }
+
+    func hasUsed(_ session: String, _ client: ObservedClient) -> Bool {
+        sessions.contains { $0.id == session && $0.users.contains(client.name) }
+    }
+
+    /// Returns true if a session only makes a key expire. Consul has no TTL for keys, so caches lock them instead.
+    func isOfCache(_ id: String) -> Bool {
+        sessions.contains { $0.id == id && $0.deletesKeys && $0.ttl != nil && !$0.isRenewed } && locks.count > 1
     }
 
     private func stored(_ session: SessionUse) -> Session? {
@@ -76,56 +90,19 @@ final class LockObserver {
 
     // MARK: Events
 
-    private enum Operation {
-        case create
-        case renew(session: String)
-        case destroy(session: String)
-        case acquire(key: String, session: String)
-        case release(key: String)
-    }
-
-    private func operations(of request: ObservedRequest) -> [Operation] {
-        guard !request.isRead else { return [] }
-
-        if let key = request.path(after: "/v1/kv/") {
-            let isRelease = request.query.has("release") || request.record.method == .delete
-            return request.query["acquire"].map { [.acquire(key: key, session: $0)] }
-                ?? (isRelease ? [.release(key: key)] : [])
-        } else if let id = request.path(after: "/v1/session/renew/") {
-            return [.renew(session: id)]
-        } else if let id = request.path(after: "/v1/session/destroy/") {
-            return [.destroy(session: id)]
-        }
-        guard request.record.path == "/v1/txn", request.client.hasRoles else {
-            return request.record.path == "/v1/session/create" ? [.create] : []
-        }
-
-        return (JSONValue.reading(request.body)?.elements ?? []).compactMap { $0.field("KV") }.compactMap { operation in
-            let key = operation.field("Key")?.text ?? ""
-            return switch operation.field("Verb")?.text {
-            case "lock": .acquire(key: key, session: operation.field("Session")?.text ?? "")
-            case "unlock", "delete", "delete-cas": .release(key: key)
-            default: nil
-            }
-        }
-    }
-
     func started(_ request: ObservedRequest) {
-        guard !request.isRead else { return }
-
-        if request.record.path.hasPrefix("/v1/session/") || request.query.has("cas") {
-            request.client.hasRoles = true
+        if !request.access.isRead {
+            checkExpiries()
         }
-        checkExpiries()
     }
 
     func ended(_ request: ObservedRequest) {
         let record = request.record
-        for operation in operations(of: request) {
+        for operation in request.access.operations {
             switch operation {
-            case .create:
+            case .createSession:
                 checkForLeaks(after: request)
-            case .renew(let id):
+            case .renewSession(let id):
                 let session = use(id, by: request)
                 if record.hasSucceeded {
                     session.isRenewed = session.isRenewed || now - session.renewedAt > .milliseconds(500)
@@ -134,13 +111,17 @@ final class LockObserver {
                 for lock in locks where lock.attempts.contains(where: { $0.session === session }) {
                     lock.lastUse = now
                 }
-            case .acquire(let key, let id):
-                recordAttempt(on: key, with: use(id, by: request), request)
-            case .destroy(let id):
+            case .acquire(let key, let id, _):
+                recordAttempt(on: key.text, with: use(id, by: request), request)
+            case .destroySession(let id):
                 locks.filter { $0.acquisition?.session.id == id }.forEach(release)
-            case .release(let key):
-                locks.filter { $0.attempts.contains { $0.key == key && $0.client === request.client } }
-                    .filter { $0.acquisition?.session.client === request.client }.forEach(release)
+            case .release, .deleteKey, .deleteKeys:
+                locks.filter {
+                    $0.attempts.contains { operation.covers(KVKey($0.key)) && $0.client === request.client }
+                }
+                .filter { $0.acquisition?.session.client === request.client }.forEach(release)
+            default:
+                break
             }
         }
     }
@@ -158,13 +139,14 @@ final class LockObserver {
         let record = request.record
         let session =
             sessions.lastIndex { $0.id == id }.map { sessions.remove(at: $0) }
-            ?? SessionUse(id, in: checker.cluster.datacenter(of: record), at: now)
+            ?? SessionUse(id, in: request.access.datacenter, at: now)
         if sessions.count == Self.maxCount {
             sessions.removeFirst()
         }
         sessions.append(session)
 
         session.client = request.client
+        session.users.insert(request.client.name)
         if record.hasSucceeded {
             if session.lastSuccess == nil, let stored = stored(session) {
                 session.ttl = stored.ttlDuration
@@ -179,8 +161,11 @@ final class LockObserver {
     }
 
     private func recordAttempt(on key: String, with session: SessionUse, _ request: ObservedRequest) {
-        let name =
-            key.utf8.count < 36 || session.id.isEmpty ? key : key.cut(at: session.id).map { $0 + "*" + $1 } ?? key
+        var name = key
+        if key.utf8.count >= 36, !session.id.isEmpty, let (before, after) = key.cut(at: session.id) {
+            name = before + "*" + after
+        }
+
         var found = locks.last { $0.name == name && $0.datacenter == session.datacenter }
         if found == nil, locks.count < Self.maxCount {
             locks.append(Lock(name, in: session.datacenter, at: now))
@@ -242,7 +227,7 @@ final class LockObserver {
         creationCount += 1
         guard creationCount < Self.maxCount, !checker.hasHadFaults,
             request.client.isProcess,
-            let store = checker.commits.store(of: checker.cluster.datacenter(of: request.record))
+            let store = checker.commits.store(of: request.access.datacenter)
         else { return }
 
         // A process with many workers creates their sessions at about the same time.
@@ -250,17 +235,14 @@ final class LockObserver {
             $0.client === request.client && $0.ttl == nil && stored($0) != nil && store.kv.keys(heldBy: $0.id).isEmpty
         }
         if Set(idle.map { ($0.renewedAt - checker.start).milliseconds / 1_000 }).count >= Self.maxIdleSessions {
-            request.client.report(.leaksSessions, "has left \(idle.count) sessions without a TTL behind")
+            request.client.report(
+                .leaksSessions,
+                "has left \(idle.count) sessions without a TTL behind",
+                by: request.record
+            )
         } else if idle.count > 2 {
             let problem = "has \(idle.count) idle sessions"
-            possibleLeak = request.client.obligation(
-                .leaksSessions,
-                "",
-                problem,
-                .incomplete,
-                since: now,
-                ownTime: .seconds(30)
-            )
+            possibleLeak = request.client.observation(for: .leaksSessions, problem, until: now + .seconds(30))
         }
     }
 
@@ -272,31 +254,21 @@ final class LockObserver {
     }
 
     /// A lock that was first taken late in the run belongs to a single job. One without renewals is meant to expire.
-    var ongoingIDs: [String] {
+    var ongoing: [ClientActivity] {
         locks.filter { lock in
-            let isOld = checker.isExam || lock.rhythm.first - checker.start <= now - lock.rhythm.first
+            let isOld = checker.hasBegunEarly(lock.rhythm)
             let isKept = lock.acquisition.map { $0.session.isRenewed || $0.session.ttl == nil } ?? true
             return !lock.attempts.isEmpty
                 && (lock.rhythm.continues(at: now) || isOld && isKept && !holders(of: lock).isEmpty)
-        }.map(\.id)
+        }.map(\.activity)
     }
 
     var unmet: [Obligation] {
         checkExpiries()
-        let unrenewed = leases.filter { !$0.session.isRenewed && $0.ttl <= Self.maxAwaitedTTL }.map {
-            lock,
-            _,
-            client,
-            ttl in
-            let problem = "has not renewed the session of \(lock.name)"
-            return client.obligation(
-                .missesRenewals,
-                "",
-                problem,
-                .incomplete,
-                since: lock.rhythm.first,
-                ownTime: ttl * 2 + .seconds(2)
-            )
+        let unrenewed = leases.filter { !$0.session.isRenewed && $0.ttl <= Self.maxAwaitedTTL }.map { lease in
+            let problem = "has not renewed the session of \(lease.lock.name)"
+            let end = lease.lock.rhythm.first + lease.ttl * 2 + .seconds(2)
+            return lease.client.observation(for: .missesRenewals, problem, until: end)
         }
         return unrenewed + (possibleLeak.map { [$0] } ?? []) + checker.clients.compactMap(obligation)
             + locks.compactMap(obligation)
@@ -304,12 +276,15 @@ final class LockObserver {
 
     private func obligation(toReplaceSessionOf client: ObservedClient) -> Obligation? {
         let own = sessions.filter { $0.client === client }
-        guard let session = own.last, let rejections = session.rejections, rejections.continues(at: now),
-            !own.contains(where: { $0 !== session && $0.lastSuccess ?? rejections.first > rejections.first })
-        else { return nil }
+        guard let session = own.last, let rejections = session.rejections, rejections.continues(at: now) else {
+            return nil
+        }
+
+        let successesOfOthers = own.dropLast().compactMap(\.lastSuccess)
+        guard !successesOfOthers.contains(where: { $0 > rejections.first }) else { return nil }
 
         let problem = "keeps using the session \(session.id.withShortIDs.shortened(to: 40)), which is gone"
-        return client.obligation(.doesNotReacquireItsLock, "", problem, .certain, since: rejections.first)
+        return client.obligation(.doesNotReacquireItsLock, nil, problem, .certain, since: rejections.first)
     }
 
     private func obligation(toTake lock: Lock) -> Obligation? {
@@ -322,7 +297,7 @@ final class LockObserver {
 
         // A holder that has lost its session releases the lock too, so only a job without any trouble counts.
         if holders.isEmpty, let (session, at, isReleased) = lock.acquisition, isReleased,
-            session.client?.hasFailed(since: at) != true, at > checker.healthySince()
+            session.client?.hasFailed(since: at) != true, at > checker.healthySince
         {
             return nil
         }
@@ -333,14 +308,15 @@ final class LockObserver {
         let isBlocked = !holders.isEmpty && lock.rhythm.continues(at: now)
         return Obligation(
             rule: .doesNotReacquireItsLock,
-            id: lock.id,
+            activity: lock.activity,
             problem: holders.isEmpty
                 ? "no contender acquires \(lock.name) again"
                 : "\(lock.name) stays locked by a session that is no longer used",
             proof: isBlocked && isOfProcess ? .notGivenUp : .silence,
             since: isOfProcess || isBlocked ? lock.acquisition?.at ?? lock.rhythm.first : lock.lastUse,
             ownTime: lock.handoverTime + lock.rhythm.interval,
-            isOfLiveProcess: isOfProcess
+            isOfLiveProcess: isOfProcess,
+            clients: lock.attempts.map(\.client.name)
         )
     }
 
@@ -348,7 +324,7 @@ final class LockObserver {
     private func mayBeUnneeded(_ lock: Lock) -> Bool {
         lock.attempts.contains { client, _, _ in
             let hasSession = sessions.contains { $0.client === client && $0.isRenewed && stored($0) != nil }
-            return client.queries.ongoing.contains { $0.hasPrefix("GET /v1/kv/") && !isLock($0.cut(at: "/v1/kv/")?.1) }
+            return client.queries.continuing.contains { $0.access.has(\.readsKeys) && !isOnLock($0.access) }
                 && (hasSession || checker.mayLackWork(after: lock.rhythm.last, interval: lock.rhythm.interval))
         }
     }

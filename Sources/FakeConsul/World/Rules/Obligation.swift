@@ -17,45 +17,55 @@ package struct Obligation {
     }
 
     package var rule: ClientRule
-    /// A name for the obligation that is the same in every run.
-    let id: String
+    /// The activity to which it belongs; nil if the proof needs no run without faults.
+    let activity: ClientActivity?
     package var problem: String
     var proof: Proof
-    /// The client's latest attempt.
+    /// The client's latest attempt. If the proof is incomplete, the end of the observation.
     var since: Instant
     /// The time that the client's own intervals, waits and TTLs explain.
     var ownTime = Duration.zero
     /// False if the test may have stopped the client, because it is no running process.
     var isOfLiveProcess = true
+    /// The names of the clients that could meet it.
+    let clients: [String]
+    /// The journal's number of the request that shows the problem.
+    var request: UInt64?
+    /// The time from which it can no longer be met.
+    var abandonedAt: Instant?
 }
 
 /// A request of the code under test, with what the rules need to know about it.
 struct ObservedRequest {
     var record: JournalRecord
     let client: ObservedClient
-    let query: QueryParameters
-    let body: [UInt8]
+    let access: RequestAccess
 
-    var isRead: Bool { record.method == .get || record.method == .dns }
-    var isBlocking: Bool { record.method == .get && (record.requestIndex > 0 || query.has("hash")) }
-    /// The time for which Consul may park the request.
-    var wait: Duration { isBlocking ? query.longestWait : .zero }
     /// True if the client has closed a query that Consul was not yet due to answer.
     var isCancelled: Bool {
-        record.wakeReason == .hangUp && record.status == 0 && (record.endedAt ?? .latest) < record.at + wait
+        guard record.wakeReason == .hangUp, record.status == 0, let end = record.endedAt else { return false }
+        return end < record.at + access.wait
     }
+
+    /// True if Consul has served the request, even if its status says that a key is missing or a service is unhealthy.
+    var hasSucceeded: Bool {
+        guard !record.hasSucceeded else { return true }
+        guard record.rule.isEmpty, !record.isTruncated, record.missingPermission == nil else { return false }
+
+        return switch record.status {
+        case 409: !access.operations.isEmpty
+        case 429, 503: access.operations == [.readLocalHealth]
+        default: false
+        }
+    }
+
+    /// True if a write has had no effect, because its condition was false.
+    var isDeclined: Bool { record.isDeclined || record.status == 409 && !access.isRead }
 
     /// True if the request has failed for a reason that a retry can overcome.
     var hasTransientFailure: Bool {
-        record.hasFailed && !isCancelled
-            && (record.isAffected || !record.rule.isEmpty || record.status < 400 || record.status >= 429)
-    }
-
-    /// Returns the decoded rest of the path; nil if it has another prefix.
-    func path(after prefix: String) -> String? {
-        guard record.path.hasPrefix(prefix) else { return nil }
-        let rest = PercentEncoding.decodePath(Array(record.path.utf8.dropFirst(prefix.utf8.count)))
-        return rest.map { String(decoding: $0, as: UTF8.self) }
+        guard record.hasFailed, !isCancelled, record.status < 400 || !hasSucceeded else { return false }
+        return record.isAffected || !record.rule.isEmpty || record.status < 400 || record.status >= 429
     }
 }
 
@@ -65,6 +75,7 @@ struct Rhythm {
     private(set) var last: Instant
     /// The longest time between two repetitions without a failure in between.
     private(set) var interval = Duration.zero
+    private var count = 1
 
     init(at now: Instant) {
         first = now
@@ -75,8 +86,12 @@ struct Rhythm {
         if lastFailure.map({ $0 < last }) ?? true {
             interval = max(interval, now - last)
         }
+        count += now - last > .milliseconds(100) ? 1 : 0
         last = now
     }
+
+    /// True if no pause was much longer than the average, unlike between requests on demand.
+    var isSteady: Bool { count > 1 && interval <= (last - first) * 2 / (count - 1) }
 
     /// Returns true if the next repetition is not late yet. A burst of requests at a start is no rhythm.
     func continues(at now: Instant) -> Bool {
@@ -87,13 +102,14 @@ struct Rhythm {
 extension JournalRecord {
     /// The method and the path, without secrets.
     var summary: String {
-        method == .tcp ? "a connection" : "\(method.name) \(Redaction.path(path).withShortIDs.shortened(to: 100))"
+        guard method != .tcp else { return "a connection" }
+
+        let target = Redaction.path(path) + (access?.qualifier ?? "")
+        return "\(method.name) \(target.withShortIDs.shortened(to: 100))"
     }
 }
 
-extension JSONValue {
-    /// Returns a member of a request's body. Consul ignores the case of their names.
-    func field(_ name: String) -> JSONValue? {
-        members.last { $0.name.equalsIgnoringASCIICase(name) }?.value
-    }
+extension KVKey {
+    /// The key in a message.
+    var summary: String { text.withShortIDs.shortened(to: 100) }
 }

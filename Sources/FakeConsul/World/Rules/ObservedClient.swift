@@ -9,9 +9,11 @@ final class ObservedClient {
     unowned let checker: RuleChecker
 
     private(set) lazy var rates = RateObserver(self)
+    private(set) lazy var rejections = RejectionObserver(self)
     private(set) lazy var timeouts = TimeoutObserver(self)
     private(set) lazy var queries = QueryObserver(self)
     private(set) lazy var registrations = RegistrationObserver(self)
+    private(set) lazy var checks = CheckObserver(self)
 
     /// True if it competes with others, so that its work can move to them.
     var hasRoles = false
@@ -40,7 +42,10 @@ final class ObservedClient {
     var now: Instant { checker.now }
 
     /// True if nothing has succeeded since its latest failure.
-    var isFailing: Bool { lastFailure != nil && lastSuccess.map(hasFailed) ?? true }
+    var isFailing: Bool { lastFailure != nil && (lastSuccess.map(hasFailed) ?? true) }
+
+    /// The latest time at which it was stopped, had a failure or waited for a late response.
+    var unhinderedSince: Instant { [lastFailure, timeouts.waitedUntil].compactMap { $0 }.reduce(runningSince, max) }
 
     func hasFailed(since time: Instant) -> Bool {
         lastFailure.map { $0 >= time } ?? false
@@ -50,6 +55,11 @@ final class ObservedClient {
 
     func started(_ request: ObservedRequest) {
         abandoned = []
+        if !hasRoles, !request.access.isRead {
+            hasRoles = request.access.has { $0.isOnSessions || $0.isAcquire || $0.isConditional }
+        }
+
+        rejections.started(request)
         timeouts.started(request)
         queries.started(request)
         registrations.started(request)
@@ -60,11 +70,12 @@ final class ObservedClient {
             lostConnection()
         } else if request.hasTransientFailure || request.record.status == 404 && request.record.isAffected {
             lastFailure = now
-        } else if request.record.hasSucceeded {
+        } else if request.hasSucceeded {
             lastSuccess = now
         }
 
         rates.ended(request)
+        rejections.ended(request)
         timeouts.ended(request)
         queries.ended(request)
         registrations.ended(request)
@@ -81,15 +92,8 @@ final class ObservedClient {
     /// - Parameter exit: nil if a fault has stopped the process.
     func stopped(by exit: ApplicationProcess.Exit?, restarts: Bool) {
         abandoned = []
-        if let exit, !restarts, isFailing {
-            abandoned = (registrations.unmet + queries.unmet).filter { $0.proof != .incomplete }.map { obligation in
-                var obligation = obligation
-                obligation.rule = .exits
-                obligation.problem = "after a failed request, \(name) \(exit.summary), and is not restarted"
-                obligation.proof = hasRoles ? .suspicion : obligation.proof
-                obligation.isOfLiveProcess = obligation.proof == .notGivenUp
-                return obligation
-            }
+        if let exit, !restarts {
+            abandoned = obligations(abandonedBy: exit)
         }
 
         // A standby may exit for as long as another process has the lock.
@@ -105,48 +109,88 @@ final class ObservedClient {
         lastSuccess = nil
         queries = QueryObserver(self)
         registrations = RegistrationObserver(self)
+        checks = CheckObserver(self)
+    }
+
+    private func obligations(abandonedBy exit: ApplicationProcess.Exit) -> [Obligation] {
+        guard isFailing || !hasRoles else { return [] }
+
+        let open = isFailing ? registrations.unmet + queries.unmet : queries.expectedPolls
+        let cause = isFailing ? "a failed request" : "a fault"
+        return open.filter { $0.proof != .incomplete }.map { obligation in
+            var obligation = obligation
+            obligation.rule = .exits
+            obligation.problem = "after \(cause), \(name) \(exit.summary), and is not restarted"
+            obligation.proof = hasRoles ? .suspicion : obligation.proof
+            obligation.isOfLiveProcess = obligation.proof == .notGivenUp
+            obligation.abandonedAt = now
+            return obligation
+        }
     }
 
     // MARK: Obligations
 
-    /// Returns an obligation whose ID and problem begin with the client's name.
+    /// Returns an obligation whose problem begins with the client's name.
     func obligation(
         _ rule: ClientRule,
-        _ subject: String,
+        _ activity: ClientActivity?,
         _ problem: String,
         _ proof: Obligation.Proof,
         since: Instant,
-        ownTime: Duration = .zero
+        ownTime: Duration = .zero,
+        request: UInt64? = nil
     ) -> Obligation {
         Obligation(
             rule: rule,
-            id: id(of: subject),
+            activity: activity,
             problem: "\(name) \(problem)",
             proof: proof == .notGivenUp && !isProcess ? .silence : proof,
             since: since,
             ownTime: ownTime,
-            isOfLiveProcess: isProcess
+            isOfLiveProcess: isProcess,
+            clients: [name],
+            request: request
         )
     }
 
-    func id(of subject: String) -> String {
-        "\(name): \(subject)"
+    /// Returns an obligation that only keeps the run going, because a rule needs to see more.
+    func observation(for rule: ClientRule, _ problem: String, until end: Instant) -> Obligation {
+        obligation(rule, nil, problem, .incomplete, since: end)
     }
 
-    func report(_ rule: ClientRule, _ behavior: String) {
-        checker.report(RuleFinding(rule, .violation, "\(name) \(behavior)"))
+    func activity(_ kind: ClientActivity.Kind, _ subject: String) -> ClientActivity {
+        ClientActivity(kind, subject, of: name)
     }
 
-    var unmet: [Obligation] { abandoned + registrations.unmet + queries.unmet + timeouts.unmet + unmetStart }
+    /// Returns its activities of one kind that are known to outlast the test.
+    func expected(_ kind: ClientActivity.Kind) -> [ClientActivity] {
+        checker.expectedActivities.filter { $0.client == name && $0.kind == kind }.sorted()
+    }
+
+    func finding(_ rule: ClientRule, _ behavior: String, by record: JournalRecord? = nil) -> RuleFinding {
+        RuleFinding(rule, .violation, "\(name) \(behavior)").at(now, request: record?.number)
+    }
+
+    func report(_ rule: ClientRule, _ behavior: String, by record: JournalRecord? = nil) {
+        checker.report(finding(rule, behavior, by: record))
+    }
+
+    var ongoing: [ClientActivity] { queries.ongoing + registrations.ongoing + checks.ongoing + rates.ongoing }
+
+    var findings: [RuleFinding] { rates.findings + rejections.findings + timeouts.findings }
+
+    var unmet: [Obligation] {
+        Array([abandoned, registrations.unmet, checks.unmet, queries.unmet, timeouts.unmet, unmetStart].joined())
+    }
 
     private var unmetStart: [Obligation] {
         if let (rhythm, count, summary) = crashes, !usesNetwork || count > 2 && rhythm.continues(at: now) {
-            return [obligation(.neverStarts, "start", summary, .certain, since: rhythm.first)]
+            return [obligation(.neverStarts, nil, summary, .certain, since: rhythm.first)]
         }
 
         // Without random faults, a process may have another purpose than to use Consul.
         guard !usesNetwork, checker.randomFaultsEnd != nil else { return [] }
         let problem = "has sent no request: fix its start, or disable this rule"
-        return [obligation(.neverStarts, "start", problem, .certain, since: checker.start)]
+        return [obligation(.neverStarts, nil, problem, .certain, since: checker.start)]
     }
 }

@@ -14,8 +14,8 @@ struct PermissionObserver {
         let record = request.record
         guard let permission = record.missingPermission, findings.count < Self.maxFindings else { return }
         // Consul applies ACLs before a filter, so the hidden results may be ones that the client didn't want.
-        guard record.isError || record.isFiltered || !request.query.has("filter") else { return }
-        let endpoint = RequestClass(method: record.method, rawPath: record.path, query: request.query).generalized.path
+        guard record.isError || record.isFiltered || !request.access.hasFilter else { return }
+        let endpoint = request.access.endpoint
         guard known[endpoint, default: []].count < Self.maxFindingsPerEndpoint,
             known[endpoint, default: []].insert(permission.filter { !$0.isNumber }).inserted
         else { return }

@@ -1,36 +1,25 @@
 // SPDX-License-Identifier: MIT
 
-/// Checks the watches, polls and periodic writes of one start of a process. Each must succeed again after a failure.
+/// Checks the watches, polls and periodic writes of one start of a process. Each must go on after a fault.
 final class QueryObserver {
-    /// The requests with one method and path.
-    private final class Query {
-        let summary: String
-        /// Nil until the client has sent a request.
-        var rhythm: Rhythm?
-        var isWatch = false
-        var hasSucceeded = false
-        /// The latest failure, unless a request has succeeded since.
-        var interruptedAt: Instant?
-        /// The index that the client has sent when it got a lower one.
-        var outdatedIndex: UInt64?
-        /// The requests in a row that the client has closed after the same time, before their wait was over.
-        var cancellations: (count: Int, after: Duration, index: UInt64)?
-
-        init(_ summary: String) {
-            self.summary = summary
-        }
-
-        var isRead: Bool { summary.hasPrefix("GET ") || summary.hasPrefix("DNS ") }
-    }
-
     private unowned let client: ObservedClient
-    private var byEndpoint: [String: Query] = [:]
-    private var bySummary: [String: Query] = [:]
-    private var all: [Query] = []
+    private var byTarget: [String: ObservedQuery] = [:]
+    private var byName: [String: ObservedQuery] = [:]
+    private var all: [ObservedQuery] = []
+    /// The first few watches, which the client may run one after the other.
+    private var watches: [ObservedQuery] = []
+    /// The query that has most recently got new data.
+    private var lastChanged: ObservedQuery?
     /// The latest failure whose request is unknown.
     private var lostConnectionAt: Instant?
 
     private static let maxCancellations = 2
+    private static let maxWatchesInTurn = 32
+    /// The time within which a client acts on new data, even if it debounces changes.
+    private static let reactionTime = Duration.seconds(3)
+
+    private var checker: RuleChecker { client.checker }
+    private var now: Instant { client.now }
 
     init(_ client: ObservedClient) {
         self.client = client
@@ -38,178 +27,278 @@ final class QueryObserver {
 
     // MARK: Events
 
-    private func query(of record: JournalRecord) -> Query? {
-        let key = record.endpoint
-        if let known = byEndpoint[key] {
+    private func query(of request: ObservedRequest) -> ObservedQuery? {
+        let access = request.access
+        if let known = byTarget[access.target] {
             return known
         }
-        guard record.method != .tcp, byEndpoint.count < ObservedClient.maxEntries else { return nil }
+        guard request.record.method != .tcp, byTarget.count < ObservedClient.maxEntries else { return nil }
 
-        let summary = record.summary
-        if bySummary[summary] == nil {
-            all.append(Query(summary))
-            bySummary[summary] = all.last
+        // The ID of a session differs between runs.
+        let name = access.has { $0.isRenewal } ? access.requestClass.text : request.record.summary
+        if byName[name] == nil {
+            all.append(ObservedQuery(name, access, at: now))
+            byName[name] = all.last
         }
-        byEndpoint[key] = bySummary[summary]
-        return bySummary[summary]
+        byTarget[access.target] = byName[name]
+        return byName[name]
     }
 
     func started(_ request: ObservedRequest) {
-        let record = request.record
-        guard let query = query(of: record) else { return }
+        guard let query = query(of: request) else { return }
 
-        query.rhythm = query.rhythm ?? Rhythm(at: client.now)
-        query.rhythm?.record(at: client.now, lastFailure: client.lastFailure)
-        query.isWatch = query.isWatch || request.isBlocking
+        query.open.append(request.record.number)
+        query.rhythm.record(at: now, lastFailure: client.lastFailure)
+        guard request.access.isRead else { return }
+
+        if request.access.isBlocking {
+            if !query.isWatch, watches.count < Self.maxWatchesInTurn {
+                watches.append(query)
+            }
+            query.wait = request.access.wait
+        }
+        for watch in watches where watch !== query && !watch.open.isEmpty {
+            query.concurrentWatches.insert(watch.name)
+            watch.concurrentWatches.insert(query.name)
+        }
+
+        let change = lastChanged === query ? nil : lastChanged?.changes.last
+        query.reactionBalance += change.map { now - $0 <= Self.reactionTime } == true ? 1 : -1
+        checkIndex(of: request, in: query)
+    }
+
+    /// Forgets the start of a request that the network has held up. It starts again when it arrives.
+    func withdraw(_ request: ObservedRequest) {
+        byTarget[request.access.target]?.open.removeAll { $0 == request.record.number }
+    }
+
+    private func checkIndex(of request: ObservedRequest, in query: ObservedQuery) {
+        guard let index = query.outdatedIndex.take(), index == request.record.requestIndex, client.isProcess,
+            checker.hasHadFaults
+        else { return }
 
         // A process that was frozen may have timed out before it read the response.
         if let responded = query.interruptedAt, client.runningSince > responded {
-            query.outdatedIndex = nil
+            return
         }
-
         // After a stale response, it is right to keep the higher index. Consul will reach it.
-        let checker = client.checker
-        if let index = query.outdatedIndex.take(), index == record.requestIndex, client.isProcess, checker.hasHadFaults,
-            let store = checker.commits.store(of: checker.cluster.datacenter(of: record)), index > store.appliedIndex
-        {
-            client.report(
-                .ignoresAnIndexThatGoesBack,
-                "blocks on the index \(index) of \(query.summary) after it got a lower one"
-            )
+        if let store = checker.commits.store(of: request.access.datacenter), index > store.appliedIndex {
+            let behavior = "blocks on the index \(index) of \(query.name) after it got a lower one"
+            client.report(.ignoresAnIndexThatGoesBack, behavior, by: request.record)
         }
     }
 
     func ended(_ request: ObservedRequest) {
-        let record = request.record
-        guard let query = query(of: record) else { return }
+        guard let query = query(of: request) else { return }
 
-        // A client can also stop at an unusual success, such as a 404 or a lower index.
-        let isLower = record.responseIndex > 0 && record.responseIndex < record.requestIndex
-        let isUnusual =
-            query.isWatch && !request.isCancelled && record.isAffected && (record.status == 404 || !record.rule.isEmpty)
-        query.interruptedAt = request.hasTransientFailure || isLower || isUnusual ? client.now : nil
-        // A client rightly ignores the headers of a response that breaks off.
-        query.outdatedIndex = isLower && !record.hasFailed ? record.requestIndex : nil
-        query.hasSucceeded = query.hasSucceeded || record.hasSucceeded
-
-        if request.isCancelled {
-            countCancellation(of: request, in: query)
-        } else if request.isBlocking {
-            query.cancellations = nil
+        query.ended(request, at: now)
+        if query.changes.last == now {
+            lastChanged = query
+        }
+        if request.access.isBlocking {
+            checkTimeout(of: request, in: query)
         }
     }
 
-    private func countCancellation(of request: ObservedRequest, in query: Query) {
-        let time = client.now - request.record.at
-        let index = request.record.requestIndex
-        let earlier = query.cancellations.flatMap {
-            $0.index == index && max($0.after - time, time - $0.after) < .seconds(1) ? $0.count : nil
+    func interruptAll() {
+        lostConnectionAt = now
+        for query in all where !query.isCancelled {
+            query.interruptedAt = now
         }
-        query.cancellations = ((earlier ?? 0) + 1, time, index)
+    }
 
-        if earlier == Self.maxCancellations, mayTimeOutEarly(query) {
-            let wait = (request.wait * 16 / 17).roughText
-            client.report(
-                .timesOutTooEarly,
-                "gives up on \(query.summary) after \(time.roughText), but its wait is \(wait)"
-            )
+    // MARK: Timeouts that are too short
+
+    private func checkTimeout(of request: ObservedRequest, in query: ObservedQuery) {
+        let time = now - request.record.at
+        let requested = query.wait * 16 / 17
+        let tolerance = Duration.seconds(1)
+        // No request outlasts a timeout. One that is answered sooner proves nothing.
+        if let earlier = query.cancellations, time > earlier.after + tolerance {
+            query.cancellations = nil
+        }
+        guard request.isCancelled, time > query.longestOpenTime - tolerance, mayTimeOutEarly(query),
+            time > requested - tolerance || !isClosedBecauseOfAChange(request)
+        else { return }
+
+        let count = (query.cancellations?.count ?? 0) + 1
+        query.cancellations = .init(count: count, after: time, last: now)
+        if count > Self.maxCancellations {
+            let behavior =
+                "gives up on \(query.name) after \(time.roughText), but its wait is \(requested.roughText), "
+                + "to which Consul adds up to \(GoDuration.format(requested / 16))"
+            client.report(.timesOutTooEarly, behavior, by: request.record)
+        }
+    }
+
+    /// Returns true if another query has just had its first change since the request's start.
+    private func isClosedBecauseOfAChange(_ request: ObservedRequest) -> Bool {
+        all.contains { other in
+            other.changes.first { $0 > request.record.at }.map { now - $0 <= Self.reactionTime } ?? false
         }
     }
 
     /// A contender may limit the time for which it waits for a lock, and an error may make a client start over.
-    private func mayTimeOutEarly(_ query: Query) -> Bool {
-        !client.checker.hasHadFaults && !(client.hasRoles && query.summary.hasPrefix("GET /v1/kv/"))
+    private func mayTimeOutEarly(_ query: ObservedQuery) -> Bool {
+        !checker.hasHadFaults && !(client.hasRoles && query.access.has { $0.readsKeys })
     }
 
-    func interruptAll() {
-        lostConnectionAt = client.now
-        for query in all where query.isWatch ? query.cancellations == nil : true {
-            query.interruptedAt = client.now
+    /// Keeps the run going until a watch has shown whether it stays for its whole wait.
+    private func obligation(toAwait query: ObservedQuery) -> Obligation? {
+        guard query.isWatch, client.isProcess, mayTimeOutEarly(query) else { return nil }
+
+        if let cancellations = query.cancellations {
+            guard cancellations.count <= Self.maxCancellations else { return nil }
+
+            let end = cancellations.last + cancellations.after * 3 + .seconds(65)
+            return client.observation(for: .timesOutTooEarly, "has cancelled \(query.name)", until: end)
         }
+
+        guard !query.open.isEmpty, query.wait <= checker.maxAwaitedWait, !checker.hasHadInstanceFaults,
+            query.longestOpenTime < query.wait * 16 / 17
+        else { return nil }
+
+        let end = min(query.rhythm.last, checker.recoveryStart ?? now) + query.wait
+        return client.observation(for: .timesOutTooEarly, "waits for \(query.name)", until: end)
+    }
+
+    // MARK: Activities
+
+    /// The queries that the client is still sending.
+    var continuing: [ObservedQuery] { all.filter { $0.continues(at: now) } }
+
+    var longestInterval: Duration? { continuing.map { $0.isWatch ? .zero : $0.rhythm.interval }.max() }
+
+    var ongoing: [ClientActivity] {
+        continuing.flatMap { query -> [ClientActivity] in
+            let isEarly = checker.hasBegunEarly(query.rhythm)
+            // Outside of a process, this is probably the test's final check.
+            guard isEarly || client.isProcess || query.isWatch else { return [] }
+
+            let own = activity(of: query)
+            let isPoll = query.isWatch || query.rhythm.isSteady && query.reactionBalance < 0
+            return own.kind == .read && isEarly && isPoll ? [own, client.activity(.poll, query.name)] : [own]
+        }
+    }
+
+    private func activity(of query: ObservedQuery) -> ClientActivity {
+        client.activity(query.access.isRead && !isPartOfAnother(query) ? .read : .request, query.name)
+    }
+
+    func activity(of request: ObservedRequest) -> ClientActivity? {
+        byTarget[request.access.target].map(activity)
+    }
+
+    func isRepeated(_ request: ObservedRequest) -> Bool {
+        byTarget[request.access.target]?.rhythm.continues(at: request.record.at) ?? false
+    }
+
+    private func isPartOfAnother(_ query: ObservedQuery) -> Bool {
+        let mayContend = client.hasRoles || !client.isProcess
+        return query.isAuxiliary || mayContend && checker.locks.isOnLock(query.access)
+    }
+
+    /// Returns true if another client has taken a query over, or will once it has the lock.
+    private func isHandedOver(_ name: String) -> Bool {
+        guard client.hasRoles || !client.isProcess else { return false }
+
+        return client.hasRoles && !checker.locks.unmet.isEmpty
+            || checker.clients.contains { $0 !== client && $0.queries.byName[name]?.continues(at: now) == true }
+    }
+
+    /// Returns the time that the client may spend on other watches before it is this query's turn again.
+    private func roundTime(for query: ObservedQuery) -> Duration {
+        let others = watches.filter { $0 !== query && !query.concurrentWatches.contains($0.name) }
+        return others.reduce(.zero) { $0 + $1.wait }
     }
 
     // MARK: Obligations
 
-    private var waiting: Set<String> { Set(client.checker.openRequests(of: client).map(\.record.summary)) }
-
-    private var continuing: [Query] {
-        let waiting = waiting
-        return all.filter { query in
-            guard let rhythm = query.rhythm, query.hasSucceeded || query.isWatch else { return false }
-            return query.isWatch && waiting.contains(query.summary)
-                || query.cancellations == nil && rhythm.continues(at: client.now)
-        }
-    }
-
-    var ongoing: [String] { continuing.map(\.summary) }
-
-    var longestInterval: Duration? { continuing.compactMap { $0.isWatch ? .zero : $0.rhythm?.interval }.max() }
-
     var unmet: [Obligation] {
-        guard client.lastFailure != nil || all.contains(where: { $0.interruptedAt != nil || $0.cancellations != nil })
-        else { return [] }
-
-        let waiting = waiting
-        let unsent = client.checker.expectedIDs.compactMap { id -> Query? in
-            guard let (_, summary) = id.cut(at: ": "), id == client.id(of: summary), bySummary[summary] == nil else {
-                return nil
+        let ofQueries = all.compactMap { query -> Obligation? in
+            if let obligation = obligation(toAwait: query) {
+                return obligation
             }
-            let query = Query(summary)
-            query.interruptedAt = lostConnectionAt
-            return query.isRead ? query : nil
+            guard query.open.isEmpty, var obligation = obligation(toResume: query) ?? obligation(toContinue: query),
+                !isPartOfAnother(query), !isHandedOver(query.name)
+            else { return nil }
+
+            obligation.request = query.last?.number
+            return obligation
         }
+        return ofQueries + unsent
+    }
 
-        return (all + unsent).compactMap { query in
-            if let (count, time, _) = query.cancellations, count <= Self.maxCancellations, mayTimeOutEarly(query),
-                client.isProcess, let last = query.rhythm?.last
-            {
-                let problem = "has cancelled \(query.summary)"
-                return client.obligation(
-                    .timesOutTooEarly,
-                    "",
-                    problem,
-                    .incomplete,
-                    since: last,
-                    ownTime: time + .seconds(65)
-                )
-            }
-            return waiting.contains(query.summary) ? nil : obligation(toResume: query)
+    /// The reads whose first attempt may have found the port closed.
+    private var unsent: [Obligation] {
+        guard let lostConnectionAt, !checker.mayLackWork(after: lostConnectionAt, interval: .zero) else { return [] }
+
+        return client.expected(.read).filter { byName[$0.subject] == nil && !isHandedOver($0.subject) }.map {
+            let problem = "has not repeated \($0.subject) since an error"
+            return client.obligation(.recoversSlowly, $0, problem, .silence, since: lostConnectionAt)
         }
     }
 
-    private func obligation(toResume query: Query) -> Obligation? {
-        guard let interruptedAt = query.interruptedAt, !isCoveredElsewhere(query) else { return nil }
+    private func obligation(toResume query: ObservedQuery) -> Obligation? {
+        guard let interruptedAt = query.interruptedAt else { return nil }
 
         // A write is repeated only if there is something to write, so all of the client must have stopped.
-        let isRecurring = query.isWatch || query.rhythm?.interval != .zero
-        guard query.isRead && isRecurring || client.isFailing else { return nil }
+        let isRead = query.access.isRead
+        let isRecurring = query.isWatch || query.rhythm.interval > .zero
+        guard isRead && isRecurring || client.isFailing else { return nil }
 
-        let interval = query.isWatch ? .zero : query.rhythm?.interval ?? .zero
-        guard query.isWatch || !client.checker.mayLackWork(after: interruptedAt, interval: interval) else { return nil }
+        let interval = query.isWatch ? .zero : query.rhythm.interval
+        guard query.isWatch || !checker.mayLackWork(after: interruptedAt, interval: interval) else { return nil }
 
         return client.obligation(
             .recoversSlowly,
-            query.summary,
-            "has not repeated \(query.summary) since an error",
-            query.isRead || client.checker.isExam ? .silence : .suspicion,
+            activity(of: query),
+            "has not repeated \(query.name) since an error",
+            isRead || checker.isExam ? .silence : .suspicion,
             since: interruptedAt,
-            ownTime: interval
+            ownTime: isRead ? max(interval, roundTime(for: query)) : interval
         )
     }
 
-    /// Returns true if the query is part of another obligation, or another client has taken it over.
-    private func isCoveredElsewhere(_ query: Query) -> Bool {
-        let summary = query.summary
-        let prefixes = ["PUT /v1/agent/", "GET /v1/agent/service", "PUT /v1/session/", "GET /v1/session/"]
-        let resolvesSRVTarget =
-            summary.hasPrefix("DNS ") && summary.cut(at: ".addr.") ?? summary.cut(at: ".node.") != nil
-        if prefixes.contains(where: summary.hasPrefix) || resolvesSRVTarget {
-            return true
-        }
-        guard client.hasRoles || !client.isProcess else { return false }
+    /// Covers a poll or a watch that has stopped after a fault, although its last request has not failed.
+    private func obligation(toContinue query: ObservedQuery) -> Obligation? {
+        guard isExpectedPoll(query), let last = query.last, let end = last.endedAt else { return nil }
+        // The baseline of a test case is too short to show that a program would not have finished by now.
+        guard !checker.isExam || last.isAffected else { return nil }
 
-        let locks = client.checker.locks
-        return locks.isLock(summary.cut(at: " /v1/kv/")?.1) || client.hasRoles && !locks.unmet.isEmpty
-            || client.checker.clients.contains { $0 !== client && $0.queries.ongoing.contains(summary) }
+        // A test may stop its load with its faults, so the client must have been late by then.
+        let loadEnd = min(now, checker.randomFaultsEnd ?? now)
+        let interval = query.rhythm.interval > .zero ? query.rhythm.interval : (loadEnd - checker.start) / 2
+        let ownTime = max(interval, roundTime(for: query))
+        guard max(end, client.unhinderedSince) < loadEnd - ownTime * 3 / 2 - Self.reactionTime else { return nil }
+
+        // The data may have told it to read something else.
+        let hasMovedOn = continuing.contains { $0.access.endpoint == query.access.endpoint && $0.rhythm.first >= end }
+        guard !hasMovedOn else { return nil }
+
+        let problem = "has stopped sending \(query.name), which it keeps sending without faults"
+        let poll = client.activity(.poll, query.name)
+        return client.obligation(.recoversSlowly, poll, problem, .silence, since: end, ownTime: ownTime)
+    }
+
+    private func isExpectedPoll(_ query: ObservedQuery) -> Bool {
+        guard checker.hasHadFaults || checker.hasHadInstanceFaults, query.access.isRead, !query.isCancelled else {
+            return false
+        }
+        return checker.isOngoing(client.activity(.poll, query.name)) == true
+    }
+
+    /// The polls that the process would leave behind if it exited now.
+    var expectedPolls: [Obligation] {
+        all.filter(isExpectedPoll).map {
+            client.obligation(
+                .exits,
+                client.activity(.poll, $0.name),
+                "",
+                .silence,
+                since: now,
+                request: $0.last?.number
+            )
+        }
     }
 }

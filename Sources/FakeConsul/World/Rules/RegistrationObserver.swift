@@ -21,6 +21,8 @@ final class RegistrationObserver {
         var agent: Int
         var attempts: Rhythm
         var lastSuccess: Instant?
+        /// The journal's number of the latest heartbeat that has ended.
+        var request: UInt64?
         /// The number of heartbeats in a row that got 404, and the time of the first.
         var unknown: (count: Int, since: Instant)?
         /// The number of heartbeats in a row that came after the TTL; nil until there was a second one.
@@ -33,7 +35,6 @@ final class RegistrationObserver {
     private var hasRegistered = false
     private var lastAgent: Int?
 
-    private static let heartbeatPaths = ["pass", "update", "warn", "fail"].map { "/v1/agent/check/\($0)/" }
     /// A run doesn't wait for the heartbeats of a longer TTL.
     private static let maxAwaitedTTL = Duration.seconds(120)
 
@@ -48,60 +49,59 @@ final class RegistrationObserver {
     // MARK: Events
 
     func started(_ request: ObservedRequest) {
-        lastAgent = request.record.agent
-        guard request.record.method == .put, request.record.path.hasPrefix("/v1/agent/") else { return }
-
         let agent = request.record.agent
-        if let id = Self.checkID(ofHeartbeat: request) {
-            startHeartbeat(of: id, at: agent)
-        } else if let (id, name) = Self.service(registeredBy: request) {
+        lastAgent = agent
+
+        switch request.access.operations.first {
+        case .updateCheck(let id, let isCritical)?:
+            startHeartbeat(of: id, by: request.record)
+            client.checker.record(
+                CheckReport(agent: agent, checkID: id, isCritical: isCritical, isFromService: true, output: "")
+            )
+        case .registerService(let id, let name)?:
             startRegistration(of: id, named: name, at: agent)
-        } else if let id = request.path(after: "/v1/agent/service/deregister/") {
+        case .deregisterService(let id)?:
             // Any client may remove the service, such as a script that stops the process.
             for other in client.checker.clients {
                 other.registrations.giveUp(service: id, at: agent)
             }
-        } else if let id = request.path(after: "/v1/agent/check/deregister/") {
+        case .deregisterCheck(let id)?:
             heartbeats.removeAll { $0.checkID == id }
+            client.checks.forget(check: id)
             if let index = services.firstIndex(where: { $0.id == local(agent).state.check(id)?.serviceID }) {
                 services[index].checkCount -= 1
             }
+        default:
+            break
         }
     }
 
     func ended(_ request: ObservedRequest) {
-        let record = request.record
-        guard record.method == .put, record.path.hasPrefix("/v1/agent/") else { return }
-
-        if let id = Self.checkID(ofHeartbeat: request), let index = heartbeats.firstIndex(where: { $0.checkID == id }) {
-            if record.hasSucceeded {
-                heartbeats[index].lastSuccess = client.now
-                heartbeats[index].unknown = nil
-            } else if record.status == 404, client.lastFailure != nil {
-                let unknown = heartbeats[index].unknown ?? (0, client.now)
-                heartbeats[index].unknown = (unknown.count + 1, unknown.since)
+        switch request.access.operations.first {
+        case .updateCheck(let id, _)?:
+            endHeartbeat(of: id, by: request.record)
+        case .registerService(let id, _)? where request.hasSucceeded:
+            for index in services.indices where services[index].id == id {
+                recordParts(ofServiceAt: index, replacingEarlierOnes: services[index].isUpdate)
             }
-        } else if record.hasSucceeded, record.path.hasSuffix("/register") {
-            let id = Self.service(registeredBy: request)?.id
-            for (index, service) in services.enumerated() where id == nil || service.id == id {
-                let isUpdate = id != nil && service.isUpdate
-                services[index].fields = (fields(of: service) + (isUpdate ? [] : service.fields)).unique
-                services[index].checkCount = max(checks(of: service).count, isUpdate ? 0 : service.checkCount)
+        case .registerCheck? where request.hasSucceeded:
+            for index in services.indices {
+                recordParts(ofServiceAt: index, replacingEarlierOnes: false)
             }
+        default:
+            break
         }
     }
 
-    private static func checkID(ofHeartbeat request: ObservedRequest) -> String? {
-        heartbeatPaths.first(where: request.record.path.hasPrefix).flatMap(request.path)
-    }
+    private func recordParts(ofServiceAt index: Int, replacingEarlierOnes: Bool) {
+        if replacingEarlierOnes {
+            services[index].fields = []
+            services[index].checkCount = 0
+        }
 
-    private static func service(registeredBy request: ObservedRequest) -> (id: String, name: String)? {
-        guard request.record.path == "/v1/agent/service/register", let body = JSONValue.reading(request.body),
-            case .string(let name)? = body.field("Name")
-        else { return nil }
-
-        guard case .string(let id)? = body.field("ID"), !id.isEmpty else { return (name, name) }
-        return (id, name)
+        let service = services[index]
+        services[index].fields = (fields(of: service) + service.fields).unique
+        services[index].checkCount = max(checks(of: service).count, service.checkCount)
     }
 
     private func startRegistration(of id: String, named name: String, at agent: Int) {
@@ -128,7 +128,8 @@ final class RegistrationObserver {
         }
     }
 
-    private func startHeartbeat(of id: String, at agent: Int) {
+    private func startHeartbeat(of id: String, by record: JournalRecord) {
+        let agent = record.agent
         guard let index = heartbeats.firstIndex(where: { $0.checkID == id }) else {
             if heartbeats.count < ObservedClient.maxEntries {
                 heartbeats.append(Heartbeat(checkID: id, agent: agent, attempts: Rhythm(at: client.now)))
@@ -146,13 +147,42 @@ final class RegistrationObserver {
         // A process that is unhealthy for a while is right to leave out its heartbeats.
         heartbeats[index].lateCount = pause >= ttl ? (heartbeats[index].lateCount ?? 0) + 1 : 0
         if heartbeats[index].lateCount == 2 {
-            client.report(.missesHeartbeats, "updates \(id) every \(pause.roughText), but its TTL is \(ttl.roughText)")
+            client.report(
+                .missesHeartbeats,
+                "updates \(id) every \(pause.roughText), but its TTL is \(ttl.roughText)",
+                by: record
+            )
+        }
+    }
+
+    private func endHeartbeat(of id: String, by record: JournalRecord) {
+        guard let index = heartbeats.firstIndex(where: { $0.checkID == id }) else { return }
+
+        heartbeats[index].request = record.number
+        if record.hasSucceeded {
+            heartbeats[index].lastSuccess = client.now
+            heartbeats[index].unknown = nil
+        } else if record.status == 404, client.lastFailure != nil {
+            let unknown = heartbeats[index].unknown ?? (0, client.now)
+            heartbeats[index].unknown = (unknown.count + 1, unknown.since)
         }
     }
 
     func giveUp(service id: String, at agent: Int) {
         services.removeAll { $0.id == id && $0.agent == agent }
-        heartbeats.removeAll { $0.agent == agent && local(agent).state.check($0.checkID)?.serviceID ?? id == id }
+        heartbeats.removeAll { heartbeat in
+            let owner = local(agent).state.check(heartbeat.checkID)?.serviceID
+            return heartbeat.agent == agent && (owner == nil || owner == id)
+        }
+    }
+
+    func hasService(named name: String) -> Bool {
+        services.contains { $0.name == name }
+    }
+
+    /// Returns nil unless the client has registered the service.
+    func name(ofService id: String, at agent: Int) -> String? {
+        services.first { $0.id == id && $0.agent == agent }?.name
     }
 
     // MARK: The agent's state
@@ -190,8 +220,8 @@ final class RegistrationObserver {
         if let field = service.fields.first(where: { !present.contains($0) }) {
             return (.registersOnce, "has registered \(service.name) again without its \(field)")
         }
-        return checks(of: service).count < service.checkCount
-            ? (.doesNotRestoreItsChecks, "has registered \(service.name) again without all of its checks") : nil
+        guard checks(of: service).count < service.checkCount else { return nil }
+        return (.doesNotRestoreItsChecks, "has registered \(service.name) again without all of its checks")
     }
 
     // MARK: Obligations
@@ -199,12 +229,13 @@ final class RegistrationObserver {
     /// Outside of a process, a service without heartbeats is probably test data.
     private var ownServices: [Service] { client.isProcess || !heartbeats.isEmpty ? services : [] }
 
-    var ongoing: [String] {
+    var ongoing: [ClientActivity] {
         let isBeating = heartbeats.contains { $0.attempts.continues(at: client.now) }
         let registered = (client.isProcess || isBeating ? services : []).filter { entry(of: $0) != nil }
         let healthy = registered.filter { checks(of: $0).allSatisfy { $0.check.status != .critical } }
-        return registered.map { "service " + $0.name } + healthy.map { "health of " + $0.name }
-            + (isBeating ? ["heartbeats"] : [])
+        let ofServices =
+            registered.map { client.activity(.service, $0.name) } + healthy.map { client.activity(.health, $0.name) }
+        return isBeating ? ofServices + [client.activity(.heartbeats, "")] : ofServices
     }
 
     var unmet: [Obligation] {
@@ -216,12 +247,11 @@ final class RegistrationObserver {
     private var unregistered: [Obligation] {
         guard let failure = client.lastFailure, !hasRegistered, client.isProcess, !client.hasRoles else { return [] }
 
-        let names = client.checker.expectedIDs.compactMap { $0.cut(at: client.id(of: "service "))?.1 }
-        return names.filter { !hasAdopted($0) }.map { name in
+        return client.expected(.service).filter { !hasAdopted($0.subject) }.map {
             client.obligation(
                 .registersOnce,
-                "service " + name,
-                "does not register \(name) after an error",
+                $0,
+                "does not register \($0.subject) after an error",
                 .silence,
                 since: failure
             )
@@ -243,7 +273,7 @@ final class RegistrationObserver {
     }
 
     private func obligation(toKeep service: Service) -> Obligation? {
-        let subject = "service " + service.name
+        let activity = client.activity(.service, service.name)
         let interval = heartbeats.map(\.attempts.interval).max() ?? .zero
         let since =
             client.isProcess ? client.checker.start : heartbeats.map(\.attempts.last).reduce(service.attemptedAt, max)
@@ -255,7 +285,7 @@ final class RegistrationObserver {
             let rejected = heartbeats.lazy.compactMap(rejectedSince).first
             return client.obligation(
                 rule,
-                subject,
+                activity,
                 problem,
                 rejected == nil ? .notGivenUp : .certain,
                 since: rejected ?? since,
@@ -267,7 +297,7 @@ final class RegistrationObserver {
             former.id != current.id, former.port == current.port, former.address == current.address
         {
             let problem = "has registered \(service.name) as \(current.id), but has left \(former.id) behind"
-            return client.obligation(.leaksRegistrations, subject, problem, .notGivenUp, since: since)
+            return client.obligation(.leaksRegistrations, activity, problem, .notGivenUp, since: since)
         }
 
         return checks(of: service).lazy.compactMap { self.obligation(toPass: $0, $1, of: service, since: since) }.first
@@ -279,7 +309,7 @@ final class RegistrationObserver {
         of service: Service,
         since: Instant
     ) -> Obligation? {
-        let subject = "health of " + service.name
+        let activity = client.activity(.health, service.name)
         let ttl = runner.type.ttl
         let heartbeat = client.checker.clients.lazy.flatMap(\.registrations.heartbeats).first {
             $0.checkID == check.id && $0.agent == service.agent
@@ -296,23 +326,24 @@ final class RegistrationObserver {
             let problem = "has stopped the heartbeats of \(check.id)"
             return client.obligation(
                 .doesNotRestoreItsChecks,
-                subject,
+                activity,
                 problem,
                 client.hasRoles ? .suspicion : .notGivenUp,
                 since: since,
-                ownTime: ttl
+                ownTime: ttl,
+                request: heartbeat.request
             )
         }
 
         // Only the run without faults shows whether the check should pass. It may probe an instance that has moved.
         guard check.status == .critical, !client.hasRoles, runner.kind == .ttl || !client.checker.hasHadInstanceFaults,
-            client.checker.expectedIDs.contains(client.id(of: subject))
+            client.checker.isOngoing(activity) == true
         else { return nil }
         let problem =
             "leaves \(check.id) critical" + (check.output.isEmpty ? "" : ": " + check.output.shortened(to: 100))
         return client.obligation(
             .doesNotRestoreItsChecks,
-            subject,
+            activity,
             problem,
             .silence,
             since: since,
@@ -329,30 +360,25 @@ final class RegistrationObserver {
         since: Instant
     ) -> Obligation? {
         guard runner.kind == .ttl, client.isProcess else { return nil }
-        let subject = "health of " + service.name
+        let activity = client.activity(.health, service.name)
         let ttl = runner.type.ttl
-        if runner.hasExpired(check), heartbeat?.lateCount ?? 0 < 2 {
-            let proof: Obligation.Proof = heartbeat?.lateCount == nil ? .certain : .suspicion
+        let lateCount = heartbeat?.lateCount
+        let isReported = lateCount.map { $0 >= 2 } ?? false
+        if runner.hasExpired(check), !isReported {
+            let proof: Obligation.Proof = lateCount == nil ? .certain : .suspicion
             return client.obligation(
                 .missesHeartbeats,
-                subject,
+                activity,
                 "lets the TTL of \(check.id) expire",
                 proof,
                 since: heartbeat?.attempts.last ?? service.attemptedAt
             )
         }
 
-        guard heartbeat?.lateCount ?? 1 == 1, ttl <= Self.maxAwaitedTTL else { return nil }
+        guard lateCount == nil || lateCount == 1, ttl <= Self.maxAwaitedTTL else { return nil }
         let problem = "has not shown that it updates \(check.id) in time"
         let last = heartbeat?.attempts.last ?? since
-        return client.obligation(
-            .missesHeartbeats,
-            subject,
-            problem,
-            .incomplete,
-            since: last,
-            ownTime: ttl + .seconds(1)
-        )
+        return client.observation(for: .missesHeartbeats, problem, until: last + ttl + .seconds(1))
     }
 
     /// Returns the start of the 404s that the client still gets; nil if it doesn't.
@@ -367,7 +393,7 @@ final class RegistrationObserver {
         if let since = rejectedSince(heartbeat), services.isEmpty || heartbeat.lastSuccess != nil {
             return client.obligation(
                 .registersOnce,
-                "heartbeats",
+                client.activity(.heartbeats, ""),
                 "ignores the 404 for its check \(id)",
                 .certain,
                 since: since
@@ -380,11 +406,12 @@ final class RegistrationObserver {
         let problem = "has stopped the heartbeats of \(id)"
         return client.obligation(
             .doesNotRestoreItsChecks,
-            "heartbeats",
+            client.activity(.heartbeats, ""),
             problem,
             .silence,
             since: heartbeat.attempts.last,
-            ownTime: heartbeat.attempts.interval
+            ownTime: heartbeat.attempts.interval,
+            request: heartbeat.request
         )
     }
 }

@@ -8,21 +8,25 @@ package final class RuleChecker {
     /// The time for a client's back-off, in addition to its own intervals. Kubernetes has the longest, five minutes.
     package var retryTime = Duration.seconds(330)
     package var maxRecoveryTime = Duration.seconds(1_200)
+    /// The longest blocking query whose end a run without faults waits for. A test decides its own duration.
+    package var maxAwaitedWait = Duration.zero
     package var disabledRules: Set<ClientRule> = []
     /// The result of `ongoingIDs` without faults; nil if there was no such run.
-    package var idsWithoutFaults: Set<String>?
+    package var idsWithoutFaults: Set<ClientActivity>?
     /// The same, for only the obligation that a reproduction is about.
-    var reproducedID: String?
+    var reproducedID: ClientActivity?
     /// The end of the test's latest random faults; nil if it has none.
     var randomFaultsEnd: Instant?
 
     let start: Instant
     let commits: CommitTracker
     private(set) lazy var locks = LockObserver(self)
+    private lazy var history = HistoryChecker(self)
     private(set) var clients: [ObservedClient] = []
     /// True once any fault may have affected a client.
     package private(set) var hasHadFaults = false
     private(set) var hasHadInstanceFaults = false
+    private var hasHadProcessFaults = false
     /// True if the agent of an exam's program has refused connections at some time.
     package private(set) var wasPortClosed = false
 
@@ -35,7 +39,7 @@ package final class RuleChecker {
     private var reported: [RuleFinding] = []
     private var permissions = PermissionObserver()
     private var lastOutage: Instant
-    private var recoveryStart: Instant?
+    private(set) var recoveryStart: Instant?
 
     /// A test may stop its own tasks at its end. Only a silence that has begun this much earlier has another reason.
     private static let minSilence = Duration.seconds(70)
@@ -51,7 +55,11 @@ package final class RuleChecker {
         start = driver.world.cluster.now
         lastOutage = start
 
-        journal.onStart = { [weak self] in self?.started($0, $1) }
+        driver.world.recordAccesses()
+        journal.recordProposals()
+        history.begin()
+        journal.onProbe = { [weak self] in self?.record($0) }
+        journal.onStart = { [weak self] in self?.started($0) }
         journal.onHangUp = { [weak self] in self?.ended($0) }
         journal.outcomeObservers.append { [weak self] in self?.ended($0) }
         cluster.addObserver { [weak self] in self?.observe($1) }
@@ -86,22 +94,24 @@ package final class RuleChecker {
         return client
     }
 
-    private func started(_ record: JournalRecord, _ request: Request?) {
+    private func started(_ record: JournalRecord) {
         let process = program ?? record.process.map(client(ofProcess:))
         process?.usesNetwork = true
 
-        // Such a path stands for a connection to another port than the agent's.
-        guard record.agent < Instance.first, !record.path.hasPrefix("/:") else { return }
+        guard let access = record.access else { return }
 
         let client = process ?? client(named: "the client of " + cluster.name(of: record.agent), isProcess: false)
-        let query = request?.query ?? QueryParameters.parse("")
-        let observed = ObservedRequest(record: record, client: client, query: query, body: request?.body ?? [])
+        let request = ObservedRequest(record: record, client: client, access: access)
         client.usesNetwork = true
-        if journal.capacity > 0 {
-            inFlight[record.number] = observed
+        // Without a journal, no request has an end.
+        guard journal.capacity > 0 else { return }
+
+        if let stalled = inFlight.updateValue(request, forKey: record.number) {
+            stalled.client.queries.withdraw(stalled)
         }
-        client.started(observed)
-        locks.started(observed)
+        client.started(request)
+        locks.started(request)
+        history.started(request)
     }
 
     private func ended(_ record: JournalRecord) {
@@ -111,7 +121,19 @@ package final class RuleChecker {
         request.record = record
         request.client.ended(request)
         locks.ended(request)
+        history.ended(request)
         permissions.ended(request)
+    }
+
+    /// Passes the result of a check to the client that has registered its service.
+    func record(_ report: CheckReport) {
+        guard let id = cluster.agents[report.agent].local.state.check(report.checkID)?.serviceID else { return }
+
+        for client in clients {
+            if let service = client.registrations.name(ofService: id, at: report.agent) {
+                client.checks.record(report, of: service)
+            }
+        }
     }
 
     private func observe(_ observation: Observation) {
@@ -120,7 +142,12 @@ package final class RuleChecker {
             hasHadInstanceFaults = true
         case .fault(let fault, _) where !fault.fault.isSchedule && !fault.isArmed:
             hasHadFaults = true
-            lastOutage = fault.fault.isVariation ? lastOutage : now
+            hasHadProcessFaults = hasHadProcessFaults || fault.agents.contains { !isAgent($0) }
+            if !fault.fault.isVariation {
+                lastOutage = now
+            }
+        case .became, .followed:
+            lastOutage = now
         case .process(let number, _) where number < Instance.first:
             lastOutage = now
         case .process(let number, let state):
@@ -144,11 +171,12 @@ package final class RuleChecker {
         inFlight = inFlight.filter { $0.value.client !== client }
         client.stopped(by: exit, restarts: restarts)
         locks.stopped(client)
+        history.stopped(client)
     }
 
-    /// Records a violation, unless its rule already has one.
+    /// Records a finding, unless its rule already has one of that severity.
     func report(_ finding: RuleFinding) {
-        if !reported.contains(where: { $0.rule == finding.rule }) {
+        if !reported.contains(where: { $0.rule == finding.rule && $0.severity == finding.severity }) {
             reported.append(finding)
         }
     }
@@ -166,13 +194,24 @@ package final class RuleChecker {
         randomFaultsEnd.map { attempt > $0 - min(interval * 2, .seconds(20)) } ?? false
     }
 
-    /// The IDs of everything that the clients are doing continuously.
-    package var ongoingIDs: Set<String> {
-        Set(clients.flatMap { ($0.queries.ongoing + $0.registrations.ongoing).map($0.id) } + locks.ongoingIDs)
+    /// Everything that the clients are doing continuously.
+    package var ongoingIDs: Set<ClientActivity> { Set(clients.flatMap(\.ongoing) + locks.ongoing + history.ongoing) }
+
+    /// The activities that are known to outlast the test.
+    var expectedActivities: Set<ClientActivity> { (idsWithoutFaults ?? []).union(reproducedID.map { [$0] } ?? []) }
+
+    /// Returns true if an activity outlasts the test without faults; nil if that is unknown.
+    func isOngoing(_ activity: ClientActivity) -> Bool? {
+        activity == reproducedID ? true : idsWithoutFaults?.contains(activity)
     }
 
-    /// The IDs of the obligations that are known to outlast the test.
-    var expectedIDs: [String] { (idsWithoutFaults ?? []).sorted() + (reproducedID.map { [$0] } ?? []) }
+    /// Returns false for something that has begun in the second half of a test, and so may be only one of its steps.
+    func hasBegunEarly(_ rhythm: Rhythm) -> Bool {
+        isExam || rhythm.first - start <= now - rhythm.first
+    }
+
+    /// True if there were faults, but none of a service instance or a process.
+    var hasOnlyConsulFailed: Bool { hasHadFaults && !hasHadInstanceFaults && !hasHadProcessFaults }
 
     /// The longest time between two requests that a client repeats; nil if none repeats any.
     package var longestInterval: Duration? { clients.compactMap(\.queries.longestInterval).max() }
@@ -181,14 +220,13 @@ package final class RuleChecker {
     package var timeoutLimit: Duration { clients.map(\.timeouts.limit).max() ?? .zero }
 
     /// The time since which Consul has been healthy. During an outage, that is now.
-    package func healthySince() -> Instant {
+    package var healthySince: Instant { isInOutage ? now : lastOutage }
+
+    private var isInOutage: Bool {
         let state = ClusterInspector(driver: driver)
-        if cluster.faults.active.contains(where: \.isOutage) || cluster.faults.restarts.keys.contains(where: isAgent)
-            || cluster.serverAgents.contains(where: { state.leader(of: $0.identity.datacenter) == nil })
-        {
-            lastOutage = now
-        }
-        return lastOutage
+        return cluster.faults.active.contains(where: \.isOutage)
+            || cluster.faults.restarts.keys.contains(where: isAgent)
+            || cluster.serverAgents.contains { state.leader(of: $0.identity.datacenter) == nil }
     }
 
     private func isAgent(_ number: Int) -> Bool {
@@ -202,15 +240,29 @@ package final class RuleChecker {
         // A reset has replaced the cluster.
         guard cluster.journal === journal else { return [] }
 
-        return (locks.unmet + clients.flatMap(\.unmet)).filter {
-            !disabledRules.contains($0.rule)
-                && ($0.proof == .incomplete ? now < deadline(of: $0) : severity(of: $0) != nil)
+        return (locks.unmet + history.unmet + clients.flatMap(\.unmet)).filter { obligation in
+            guard !disabledRules.contains(obligation.rule) else { return false }
+            guard obligation.proof != .incomplete else { return now < obligation.since }
+            return severity(of: obligation) != nil && !timeouts(delaying: obligation).contains(where: \.isStuck)
         }
+    }
+
+    /// True if a rule, even a disabled one, already explains why a client gets no new data.
+    package var hasStalledClient: Bool {
+        clients.contains { client in
+            client.timeouts.isStuck || client.rejections.hasInvalidWatch
+                || client.queries.unmet.contains { $0.rule == .recoversSlowly && severity(of: $0) != nil }
+        }
+    }
+
+    /// A client that waits for a response can't do anything else, unless its further requests show that it can.
+    private func timeouts(delaying obligation: Obligation) -> [TimeoutObserver] {
+        obligation.proof == .certain ? [] : obligation.clients.compactMap { clientsByName[$0]?.timeouts }
     }
 
     /// Returns the severity that an obligation has once it is overdue; nil if the client may have finished with it.
     private func severity(of obligation: Obligation) -> RuleFinding.Severity? {
-        let isOngoing = obligation.id == reproducedID ? true : idsWithoutFaults?.contains(obligation.id)
+        let isOngoing = obligation.activity.flatMap(isOngoing)
         let mayBeStopped = !obligation.isOfLiveProcess && (recoveryStart ?? now) - obligation.since < Self.minSilence
 
         switch obligation.proof {
@@ -224,11 +276,13 @@ package final class RuleChecker {
     }
 
     private func deadline(of obligation: Obligation) -> Instant {
-        if obligation.rule == .exits {
-            return obligation.since
+        if let abandonedAt = obligation.abandonedAt {
+            return abandonedAt
         }
-        return obligation.proof == .incomplete
-            ? obligation.since + obligation.ownTime : max(obligation.since, lastOutage) + obligation.ownTime + retryTime
+        guard obligation.proof != .incomplete else { return obligation.since }
+
+        let start = timeouts(delaying: obligation).compactMap(\.waitedUntil).reduce(obligation.since, max)
+        return max(start, healthySince) + obligation.ownTime + retryTime
     }
 
     /// Returns how long the run must continue before the next call; nil once every obligation is met or overdue.
@@ -242,9 +296,9 @@ package final class RuleChecker {
         let end = began + maxRecoveryTime
         guard !unmet.isEmpty, now < end else { return nil }
 
-        _ = healthySince()
-        let hasPermanentFault = cluster.faults.active.contains {
-            $0.isOutage && $0.until ?? cluster.faults[FaultID($0.id.path[0])]?.until ?? .latest > end
+        let hasPermanentFault = cluster.faults.active.contains { fault in
+            let until = fault.until ?? cluster.faults[FaultID(fault.id.path[0])]?.until ?? .latest
+            return fault.isOutage && until > end
         }
         let deadlines = unmet.map(deadline).filter { $0 > now && $0 <= end }
         guard !hasPermanentFault, let next = deadlines.min() else { return nil }
@@ -254,25 +308,35 @@ package final class RuleChecker {
 
     /// Returns the findings so far, in the order of the rules.
     package func findings() -> [RuleFinding] {
-        let unmet = unmet
-        let isHealthy = unmet.isEmpty || healthySince() < now
-        let open = unmet.compactMap { obligation -> RuleFinding? in
-            guard now >= deadline(of: obligation), let severity = severity(of: obligation) else {
-                let reason = isHealthy ? "its own intervals outlast the run" : "Consul has not recovered"
-                let message = "\(obligation.problem), but \(reason)"
-                return recoveryStart == nil || !obligation.isOfLiveProcess
-                    ? nil : RuleFinding(obligation.rule, .notChecked, message)
-            }
+        let observed = clients.flatMap(\.findings).filter { finding in
+            !reported.contains { $0.rule == finding.rule && $0.message == finding.message }
+        }
+        let all = Array(
+            [reported, history.findings, permissions.findings, observed, unmet.compactMap(finding)].joined()
+        )
+        guard !all.isEmpty else { return [] }
 
-            var finding = RuleFinding(obligation.rule, severity, obligation.problem)
-            finding.ongoingID = obligation.proof == .silence ? obligation.id : nil
-            return finding
+        return ClientRule.all.filter { !disabledRules.contains($0) }.flatMap { rule in all.filter { $0.rule == rule } }
+    }
+
+    private func finding(of obligation: Obligation) -> RuleFinding? {
+        let deadline = deadline(of: obligation)
+        guard now >= deadline, let severity = severity(of: obligation) else {
+            guard recoveryStart != nil, obligation.isOfLiveProcess else { return nil }
+
+            let reason = isInOutage ? "Consul has not recovered" : "its own intervals outlast the run"
+            return RuleFinding(obligation.rule, .notChecked, "\(obligation.problem), but \(reason)")
         }
 
-        let all = reported + permissions.findings + clients.flatMap { $0.rates.findings + $0.timeouts.findings } + open
-        return all.isEmpty
-            ? []
-            : ClientRule.all.filter { !disabledRules.contains($0) }.flatMap { rule in all.filter { $0.rule == rule } }
+        var finding = RuleFinding(obligation.rule, severity, obligation.problem).at(
+            deadline,
+            request: obligation.request
+        )
+        if obligation.proof == .silence {
+            assert(obligation.activity != nil, "only the run without faults can make silence a violation")
+            finding.ongoingID = obligation.activity
+        }
+        return finding
     }
 }
 

@@ -78,6 +78,7 @@ package final class FaultLog {
         armed = [:]
         driver.world.onTrigger = { [weak self] in self?.recordTrigger($0, firedBy: $1, at: $2) }
         if let profiler {
+            driver.world.recordAccesses()
             cluster.journal.outcomeObservers.append { [weak self] record in
                 if let self {
                     profiler.record(record, in: cluster)

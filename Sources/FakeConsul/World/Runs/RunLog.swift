@@ -13,7 +13,7 @@ package final class RunLog {
     private let start: Instant
     private var requestHash = FNV1a()
     /// The clients' ongoing obligations when the body returned; nil until then.
-    private var ongoingIDs: Set<String>?
+    private var ongoingIDs: Set<ClientActivity>?
     private var cluster: Cluster { driver.world.cluster }
     private var elapsed: Duration { cluster.now - start }
 
@@ -133,7 +133,8 @@ package final class RunLog {
     func finish(hasTrace: Bool = true) -> SimulationOutcome {
         var hash = requestHash
         hash.add(cluster.trace.hash.utf8)
-        let findings = rules.findings()
+        // A check can't pass if the run could not simulate its target.
+        let findings = rules.findings().filter { $0.rule != .neverBecomesHealthy || evidence.limitations.isEmpty }
         let idle = findings.filter { $0.rule == .neverStarts && $0.severity == .violation }
         idle.map(\.text).forEach(evidence.recordLimitation)
         for gap in faults.gaps {

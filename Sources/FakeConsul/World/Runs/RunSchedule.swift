@@ -10,7 +10,7 @@ package struct RunSchedule: Hashable, Sendable {
     /// The number of failures in a row that count as a retry storm; nil for the default.
     var maxRetries: Int?
     /// The obligation that the run has left unmet, if it takes the run without faults to know that it is one.
-    var ongoingID: String?
+    var ongoingID: ClientActivity?
 
     private static let maxFaults = 100_000
 
@@ -27,7 +27,7 @@ package struct RunSchedule: Hashable, Sendable {
             members.append(("max_retries", maxRetries.document))
         }
         if let ongoingID {
-            members.append(("ongoing", .string(ongoingID)))
+            members.append(("ongoing", ongoingID.fields.document))
         }
 
         // Without single quotes, the same text fits between those of a shell and of Python.
@@ -66,7 +66,12 @@ extension RunSchedule {
             omittedSteps.append(number)
         }
         maxRetries = try fields.integer("max_retries", in: RetryStormDetector.limits)
-        ongoingID = try fields.text("ongoing")
+        if let texts = try fields.texts("ongoing", upTo: 3) {
+            guard let activity = ClientActivity(fields: texts) else {
+                throw fields.error("ongoing", "must be as in the report")
+            }
+            ongoingID = activity
+        }
         try fields.finish()
     }
 }

@@ -11,7 +11,7 @@ package struct RunSettings: Sendable {
     /// True to collect a `ProgramProfile`.
     var recordsProfile = false
     /// The clients' ongoing obligations at the end of the run without faults; nil if there was none.
-    var ongoingIDs: Set<String>?
+    var ongoingIDs: Set<ClientActivity>?
     /// The rules whose violations the search has already reported.
     package var reportedRules: Set<ClientRule> = []
     /// True for a rerun after a failure.

@@ -15,7 +15,7 @@ package struct SimulationOutcome: Sendable {
     /// The findings that don't change the verdict.
     package internal(set) var warnings: [RuleFinding] = []
     /// The clients' ongoing obligations at the end of a run without faults.
-    var ongoingIDs: Set<String> = []
+    var ongoingIDs: Set<ClientActivity> = []
     var hasInvariants = false
     /// The gaps that may explain a failure, unlike those that a failure causes.
     var limitations: [String] = []

@@ -130,7 +130,7 @@ struct RecoveryFaults {
 
         counts[key] = count + 1
         let failure = Injection(kind.failure(at: client.agent))
-        let firstPriority: SingleFaults.Priority = kind.path.hasPrefix("/v1/kv/") ? .first : .high
+        let firstPriority: SingleFaults.Priority = requests.keys.isEmpty ? .high : .first
         let priority = count == 0 ? firstPriority : .normal
         var additions: [Addition] = [(priority, .error, failure, first)]
 
@@ -142,10 +142,10 @@ struct RecoveryFaults {
             let outage = Fault.overload(kind.match(at: client.agent), .noLeader)
             additions.append((.normal, .overload, Injection(outage, lifetime: SingleFaults.minOutage), first))
         }
-        if count == 0, kind.needsRegistration {
+        if count == 0, requests.has(\.needsRegistration) {
             additions.append((.high, .reload, Injection(kind.trigger(.reload, at: client.agent)), first))
         }
-        if count == 0, !kind.isRead, requests.successes.contains(where: time.contains) {
+        if count == 0, !requests.isRead, requests.successes.contains(where: time.contains) {
             additions.append((.high, .lostResponse, Injection(kind.trigger(.loseResponse, at: client.agent)), first))
         }
         return additions

@@ -82,7 +82,7 @@ package struct SeedSearch {
     private var phase = Phase.searching
     private var planner: FaultPlanner?
     private var baseline: RunSchedule?
-    private var ongoingIDs: Set<String>?
+    private var ongoingIDs: Set<ClientActivity>?
     /// The first run that has violated a rule. It is repeated as the last run, unless an invariant fails before.
     private var postponed: (name: String, settings: RunSettings, outcome: SimulationOutcome)?
     private(set) var tally = RunTally()

@@ -7,9 +7,9 @@ extension SingleFaults {
 
         // Nearly every outage also fails a renewal, and few programs do more than retry a request of their start.
         func rank(_ requests: ProgramProfile.Requests) -> Int {
-            guard requests.kind.moment != .renewal else { return 2 }
+            guard !requests.isRenewal else { return 2 }
             guard !requests.isRecurring else { return 0 }
-            return requests.kind.writesKeys ? 1 : 3
+            return requests.writesKeys ? 1 : 3
         }
 
         var known: Set<RequestClass> = []
@@ -45,7 +45,7 @@ extension SingleFaults {
             $0.client.requests.contains { $0.kind == kind && $0.isRecurring == requests.isRecurring }
         }
         let agent = senders.count > 1 || profile.clients.count == 1 ? client.agent : nil
-        let firstPriority: Priority = kind.moment == .renewal ? .high : .first
+        let firstPriority: Priority = requests.isRenewal ? .high : .first
         let priority = isNew ? firstPriority : .normal
         let success = typicalTime(among: requests.successes)
         let long = outageTime(for: client)
@@ -66,28 +66,28 @@ extension SingleFaults {
             )
         }
 
-        if !kind.isRead {
+        if !requests.isRead {
             add(
-                kind.writesKeys ? priority : .normal,
+                requests.writesKeys ? priority : .normal,
                 .lostResponse,
                 kind.trigger(.loseResponse, at: agent),
                 at: success
             )
         }
-        add(kind.writesKeys ? max(.high, priority) : priority, .error, kind.failure(at: agent), at: start)
+        add(requests.writesKeys ? max(.high, priority) : priority, .error, kind.failure(at: agent), at: start)
         if kind.isBlocking {
             add(priority, .halfOpen, kind.trigger(.halfOpen, at: agent), at: start)
         } else {
             let confirmsLock =
-                isNew && kind.path.hasPrefix("/v1/kv/")
-                && (kind.moment == .lock
-                    || kind.isRead && requests.isRecurring && !profile.holdings(of: client).isEmpty)
+                isNew && !requests.keys.isEmpty
+                && (requests.has(\.isAcquire)
+                    || requests.isRead && requests.isRecurring && !profile.holdings(of: client).isEmpty)
             let delay = kind.trigger(.delayResponse, at: agent, lasting: long)
             add(confirmsLock ? .first : max(.high, priority), .slowResponse, delay, at: success)
         }
 
-        if kind.writesKeys, isNew, let delay = timeUntilNextWrite(after: requests, by: client, from: start) {
-            let isRelease = kind.operation == "release" || kind.method == HTTPMethod.delete.name
+        if requests.writesKeys, isNew, let delay = timeUntilNextWrite(after: requests, by: client, from: start) {
+            let isRelease = requests.has(\.freesKeys)
             let late = Injection(kind.trigger(.lateWrite, at: client.agent, lasting: delay))
             addRequestFault(isRelease ? .first : .high, .lateWrite, late, at: start, needsSameSeed: true)
         }
@@ -104,7 +104,7 @@ extension SingleFaults {
     ) -> Duration? {
         guard let write = requests.times.first(where: { $0 >= period.start + start }) else { return nil }
 
-        let writes = client.requests.filter { $0.kind.writesKeys && $0.kind.path == requests.kind.path }
+        let writes = client.requests.filter { $0.writesKeys && $0.keys.contains(where: requests.keys.contains) }
         return writes.flatMap(\.times).filter { $0 > write }.min().map {
             min($0 - write, Self.minOutage).roundedDown(to: Self.tick) + Self.tick * 3
         }
@@ -125,7 +125,7 @@ extension SingleFaults {
             addRequestFault(priority, kind, Injection(fault), at: start, needsSameSeed: false)
         }
 
-        add(.normal, .error, kind.rule(kind.isRead ? .reset(afterBytes: 1) : generator.pickError()), at: start)
+        add(.normal, .error, kind.rule(requests.isRead ? .reset(afterBytes: 1) : generator.pickError()), at: start)
         if start > .zero, let first = times.min(), first < period.start + start, !kind.isBlocking {
             add(.normal, .error, kind.failure(at: nil), at: .zero)
         }
@@ -137,29 +137,34 @@ extension SingleFaults {
         if kind.isBlocking {
             add(.normal, .earlyResponse, kind.rule(.respondEarly()), at: start)
             add(.normal, .earlyResponse, kind.rule(.indexBack(by: 1_000)), at: start)
-        } else if kind.isRead, client.requests.contains(where: \.kind.writesKeys) {
+        } else if requests.isRead, client.requests.contains(where: \.writesKeys) {
             // The client acts on data that another one has changed since, but doesn't time out.
             add(.high, .slowResponse, kind.trigger(.delayResponse, lasting: .seconds(4)), at: success)
         }
-        if kind.needsRegistration {
+        if requests.has(\.needsRegistration) {
             add(.high, .reload, kind.trigger(.reload), at: start)
         }
-        if kind.writesKeys {
+        if requests.writesKeys {
             add(.normal, .lateWrite, kind.trigger(.lateWrite, lasting: .seconds(20)), at: start)
         }
-        if !kind.isRead, kind.moment != .renewal, roles.contains(where: \.client.allowsStaleReads) {
+        if !requests.isRead, !requests.isRenewal, roles.contains(where: \.client.allowsStaleReads) {
             add(.high, .staleRead, kind.trigger(.lag, lasting: long), at: start)
         }
 
         // Without a declared process, these triggers would stop the agent, which the test's kinds may not permit.
         let senders = profile.clients.filter { $0.requests.contains { $0.kind == kind } }
-        guard senders.allSatisfy({ $0.process != nil }), kind.moment != .renewal else { return }
+        guard senders.allSatisfy({ $0.process != nil }), !requests.isRenewal else { return }
 
         if profile.clients.count > 1 {
-            add(kind.writesKeys ? .high : .normal, .processPause, kind.trigger(.pause, lasting: long), at: success)
+            add(requests.writesKeys ? .high : .normal, .processPause, kind.trigger(.pause, lasting: long), at: success)
         }
-        if !kind.isRead {
-            add(kind.writesKeys ? .high : .low, .processCrash, kind.trigger(.crash, lasting: .seconds(1)), at: success)
+        if !requests.isRead {
+            add(
+                requests.writesKeys ? .high : .low,
+                .processCrash,
+                kind.trigger(.crash, lasting: .seconds(1)),
+                at: success
+            )
         }
     }
 

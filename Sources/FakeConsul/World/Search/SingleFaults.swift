@@ -124,7 +124,7 @@ struct SingleFaults {
     /// Returns true if only this client keeps winning a check-and-set, as the holder of a lease without a session does.
     private func holdsLease(_ client: ProgramProfile.Client) -> Bool {
         let winners = profile.clients.filter {
-            $0.requests.contains { $0.kind.operation == "cas" && $0.successes.count > 2 }
+            $0.requests.contains { $0.has(\.isConditional) && $0.successes.count > 2 }
         }
         return winners.map(\.name) == [client.name]
             && profile.clients.count { ($0.process == nil) == (client.process == nil) } > 1
@@ -146,7 +146,7 @@ struct SingleFaults {
         let long = outageTime(for: client)
         let brief = Duration.seconds(1)
         let holder = role.isHolder ? nil : roles.first { $0.isHolder }?.client
-        let registers = client.requests.contains { $0.kind.registersWithAgent }
+        let registers = client.requests.contains { $0.has(\.registersWithAgent) }
 
         func add(
             _ priority: Priority,
@@ -261,12 +261,16 @@ struct SingleFaults {
     }
 
     private mutating func addInstanceOutages() {
-        let paths = roles.flatMap(\.client.requests).map(\.kind.path)
-        let services = period.directory.instances.map(\.service).unique
-        let named = services.filter { service in paths.contains { $0.hasSuffix("/" + service) } }
+        func group(of instance: AgentDirectory.ServiceInstance) -> Instances.Group {
+            let datacenter = period.directory.members[instance.agent].datacenter
+            return Instances.Group(service: instance.service.lowercased(), datacenter: datacenter)
+        }
 
-        for service in (named.isEmpty ? services : named).prefix(2) {
-            guard let instance = period.directory.instances.first(where: { $0.service == service }) else { continue }
+        let services = period.directory.instances.map(group).unique
+        let lookedUp = services.filter(roles.flatMap(\.client.services).contains)
+
+        for service in (lookedUp.isEmpty ? services : lookedUp).prefix(2) {
+            guard let instance = period.directory.instances.first(where: { group(of: $0) == service }) else { continue }
 
             for (position, fault) in Fault.ofInstance(instance.name, lasting: Self.minOutage).enumerated() {
                 let candidate = outage(

@@ -100,7 +100,7 @@ package class Testbed {
     }
 
     /// Calls the closure before an agent handles a request or DNS query. While it returns false, the request waits.
-    package func holdRequests(until isReady: @escaping (_ method: String, _ path: String, _ query: String) -> Bool) {
+    package func holdRequests(until isReady: @escaping (RequestAccess) -> Bool) {
         driver.world.isReadyForRequest = isReady
     }
 

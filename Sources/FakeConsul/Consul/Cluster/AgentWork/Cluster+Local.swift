@@ -364,6 +364,16 @@ extension Cluster {
     /// Passes a probe's result to its check. Ignores the result of a cancelled probe.
     func probed(_ id: ProbeID, _ result: ProbeResult) {
         guard let purpose = probes.end(id) else { return }
+
+        journal.onProbe?(
+            CheckReport(
+                agent: purpose.agent,
+                checkID: purpose.run.checkID,
+                isCritical: result.status == .critical,
+                isFromService: result.isErrorResponse,
+                output: result.output
+            )
+        )
         withLocal(of: agents[purpose.agent]) {
             $0.receive(.probed(purpose.run, status: result.status, output: result.output), at: now)
         }

@@ -49,9 +49,9 @@ extension Cluster {
         then completion: @escaping ClusterCompletion<CommandResult>
     ) {
         if let request {
-            journal.details?.recordProposal(
+            journal.proposals?.proposers.set(
                 request,
-                at: .init(datacenter: leader.identity.datacenter, index: index, term: term)
+                for: .init(datacenter: leader.identity.datacenter, index: index, term: term)
             )
         }
 

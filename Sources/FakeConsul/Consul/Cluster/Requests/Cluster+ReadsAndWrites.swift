@@ -141,6 +141,12 @@ extension Cluster: ParkedQueriesDelegate {
         }
     }
 
+    /// Returns the state store of the datacenter's server that has applied the most entries.
+    func newestStore(of datacenter: String) -> StateStore? {
+        let servers = serverAgents.filter { $0.identity.datacenter == datacenter }.compactMap(\.server)
+        return servers.max { $0.lastApplied < $1.lastApplied }?.store
+    }
+
     /// Runs a read that does not block.
     func runOnce(_ read: Read, on agent: Agent, _ server: Server) throws(ConsulError) -> Reply {
         var view = view(for: read, at: agent, on: server, earlierRuns: 0)

@@ -83,7 +83,8 @@ final class HTTPProbeRun<Run: TaskContext<ProbeResult>>: ExternalTask {
             case 429: .warning
             default: .critical
             }
-        run.finish(status, "HTTP \(method) \(probe.url): \(head.status) Output: \(body.text)")
+        let output = "HTTP \(method) \(probe.url): \(head.status) Output: \(body.text)"
+        run.finish(ProbeResult(status: status, output: output, isErrorResponse: status == .critical))
     }
 }
 

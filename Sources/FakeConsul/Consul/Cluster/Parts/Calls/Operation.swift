@@ -334,7 +334,7 @@ extension Read {
     /// Runs the read once.
     func reply(in view: inout ReadView) throws(ConsulError) -> Reply {
         var reply = try run(&view)
-        reply.missingPermission = view.permissions.missing
+        reply.missingPermission = reply.missingPermission ?? view.permissions.missing
         return reply
     }
 

@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: MIT
+
+/// The reads and writes of one datacenter's keys. It finds writes whose read another client has overtaken.
+final class UpdateHistory {
+    struct Read {
+        /// The response had all writes up to this index.
+        let index: UInt64
+        let time: Instant
+    }
+
+    /// The knowledge of one start of a process.
+    private final class Reader {
+        var keys: [KVKey: Read] = [:]
+        var prefixes: [KVKey: Read] = [:]
+        /// The start of its latest successful write to each key. The reads before that are used up.
+        var writes: [KVKey: Instant] = [:]
+    }
+
+    private final class Key {
+        /// The latest write of each client.
+        var writes: [(client: ObservedClient, index: UInt64, value: [UInt8])] = []
+        var pattern = UpdatePattern()
+    }
+
+    /// The latest states, oldest first. They share their unchanged data.
+    private var tables: [(index: UInt64, kv: KVTable)]
+    private var readers: [String: Reader] = [:]
+    private var keys: [KVKey: Key] = [:]
+
+    private static let maxTables = 2_000
+
+    init(from kv: KVTable, at index: UInt64) {
+        tables = [(index, kv)]
+    }
+
+    func add(_ kv: KVTable, at index: UInt64) {
+        if tables.count == Self.maxTables {
+            tables.removeFirst(Self.maxTables / 2)
+        }
+        tables.append((index, kv))
+    }
+
+    private func history(of key: KVKey) -> Key? {
+        if keys[key] == nil, keys.count < ObservedClient.maxEntries {
+            keys[key] = Key()
+        }
+        return keys[key]
+    }
+
+    // MARK: Reads
+
+    func succeeded(_ request: ObservedRequest) {
+        let record = request.record
+        let reader = readers[request.client.name] ?? Reader()
+        readers[request.client.name] = reader
+        // A wire rule can replace a response, whose data is then unknown.
+        let read = record.readIndex > 0 ? Read(index: record.readIndex, time: request.client.now) : nil
+
+        for operation in request.access.operations {
+            switch operation {
+            case .readKey(let key):
+                guard let history = history(of: key) else { continue }
+                reader.keys[key] = read
+                history.pattern.readCount += request.access.isBlocking ? 0 : 1
+            case .readKeys(let prefix, withValues: true):
+                guard history(of: prefix) != nil else { continue }
+                reader.prefixes[prefix] = read
+            case .setKey(let key, _) where keys[key] != nil && !request.isDeclined:
+                reader.writes[key] = record.at
+            default:
+                break
+            }
+        }
+    }
+
+    /// Returns the client's latest read of a key, unless it has written the key since.
+    func unusedRead(of key: KVKey, by client: ObservedClient) -> Read? {
+        guard let reader = readers[client.name] else { return nil }
+
+        let listings = reader.prefixes.filter { key.hasPrefix($0.key) }.values
+        let reads = listings + (reader.keys[key].map { [$0] } ?? [])
+        guard let latest = reads.max(by: { ($0.index, $0.time) < ($1.index, $1.time) }) else { return nil }
+        return reader.writes[key].map { $0 >= latest.time } == true ? nil : latest
+    }
+
+    func stopped(_ client: ObservedClient) {
+        readers[client.name] = nil
+    }
+
+    // MARK: Writes
+
+    func committed(_ write: HistoryChecker.Write, at index: UInt64, from old: KVTable, to new: KVTable) {
+        let access = write.request.access
+        for case .setKey(let key, _) in access.operations {
+            // A write of the same value leaves the index as it is, and so does one whose condition is false.
+            let mayBeDeclined = access.has { $0.isConditional || $0.isAcquire }
+            guard let pair = new.pairs[key], pair.modifyIndex == index || !mayBeDeclined, let history = history(of: key)
+            else { continue }
+
+            if !mayBeDeclined {
+                record(write, of: pair, replacing: old.pairs[key], in: history)
+            }
+            history.writes.removeAll { $0.client === write.client }
+            history.writes.append((write.client, index, pair.value))
+        }
+    }
+
+    private func record(_ write: HistoryChecker.Write, of pair: KVPair, replacing current: KVPair?, in history: Key) {
+        let client = write.client
+        guard let read = write.reads[pair.key], let table = tables.last(where: { $0.index <= read.index }) else {
+            history.pattern.blindCount += 1
+            return
+        }
+
+        let base = table.kv.pairs[pair.key]?.value
+        let previous = history.writes.first { $0.client === client }?.value
+        var update = UpdatePattern.Update(read: base, written: pair.value, previous: previous, time: client.now)
+        if let other = history.writes.last, other.client !== client, other.index > read.index,
+            other.value == current?.value, other.value != base
+        {
+            let behavior =
+                "writes \(pair.key.summary) without check-and-set or a lock, "
+                + "although \(other.client.name) has changed it since the read"
+            update.conflict = (other.value, client.finding(.losesUpdates, behavior, by: write.request.record))
+        }
+        history.pattern.add(update)
+    }
+
+    /// The first violation and the first warning.
+    var findings: [RuleFinding] {
+        let contended = keys.filter { $0.value.pattern.hasConflict }.sorted { $0.key < $1.key }
+        let all = contended.compactMap { $0.value.pattern.finding }
+        return [all.first { $0.severity == .violation }, all.first { $0.severity == .warning }].compactMap { $0 }
+    }
+}
