@@ -53,7 +53,7 @@ struct SimulationRuleTests {
     @Test(
         arguments: [
             ("GET", [], #"the rule "recovers slowly" was violated"#),
-            ("GET", [], #""ongoing":"the process app: GET /v1/kv/a""#),
+            ("GET", [], #""ongoing":["the process app","read","GET /v1/kv/a"]"#),
             ("GET", [.recoversSlowly], "6 runs"),
             ("GET", [], "To accept this, set disabledRules: [.recoversSlowly]"),
             ("PUT", [], #"warning: the rule "recovers slowly" found that"#),

@@ -146,6 +146,37 @@ struct ExamCaseRunTests {
         expectEqual(result.verdict?.name, "passed", result.message)
     }
 
+    @Test(arguments: [("2.2.0.192.in-addr.arpa", false), ("db.example.com", false), ("db.service.consul", true)])
+    func failedLookup_mustBeRepeated_onlyForAService(name: String, isObligation: Bool) throws {
+        let testbed = try ScriptedProgram("baseline").testbed
+        let checker = RuleChecker(ofProgramAt: 0, on: testbed)
+        try testbed.perform(.inject(Injection(.dns(.all, .serverFailure), lifetime: .seconds(1))))
+        testbed.lookUp(name, at: 0, within: .seconds(1)) { _, _ in }
+        testbed.advance(by: .seconds(5))
+        expectEqual(checker.unmet.map(\.rule), isObligation ? [.recoversSlowly] : [])
+    }
+
+    @Test(arguments: [true, false])
+    func serviceOfAnotherDatacenter_mustBeDroppedWhenItIsGone(drops: Bool) throws {
+        var testCase = try Scenario(examCase: "gone")
+        testCase.datacenters = "dc1=1+1,dc2=1"
+        let program = try ScriptedProgram(testCase)
+        for agent in program.testbed.agents.indices where program.testbed.agents[agent].isServer {
+            try program.testbed.perform(.addInstances(2, service: "web", tags: [], agent: agent))
+        }
+
+        var known: [String] = []
+        program.state = ""
+        let result = try program.examine {
+            program.poll("GET", "/v1/health/service/web?passing&dc=dc2") { response in
+                known = (drops ? [] : known.unique) + response.json.elements.compactMap { $0["Service"]?.text("ID") }
+                program.state = known.unique.joined(separator: " ")
+            }
+        }
+        expect(result.wasEvaluated, result.message)
+        expectEqual(result.findings.map(\.rule.name), drops ? [] : ["trusts dead instances"])
+    }
+
     @Test func queryThatIsNeverRepeated_isNamed() throws {
         let program = try ScriptedProgram("no-leader")
         let result = try program.examine { program.send("GET", "/v1/kv/color?index=1000&wait=5m") }

@@ -1,11 +1,20 @@
 // SPDX-License-Identifier: MIT
 
 @testable import FakeConsul
+@testable import Scenarios
 
-/// One start of a client whose switches choose its role, its style, and at most one flaw.
+/// One start of a client whose switches choose its role, its style, its endpoint, and at most one flaw.
 final class ReferenceClient {
     enum Role: CaseIterable {
         case keyWatcher, prefixWatcher, balancer, ttlService, httpService, leader, job, oneTimeReader
+        /// Watches three folders, one after the other.
+        case folderWatcher
+        /// Restarts its watch of a service whenever a key changes.
+        case restartingWatcher
+        /// Writes each entry to a new key.
+        case auditLog
+        // The replicas of these share a key.
+        case counter, memberList, heartbeat, cache, semaphore, mutex
     }
 
     enum Style: CaseIterable {
@@ -15,12 +24,23 @@ final class ReferenceClient {
         case finishes
     }
 
+    enum Endpoint: CaseIterable {
+        case plain, transaction, preparedQuery, dns, otherDatacenter
+
+        var canBlock: Bool { self == .plain || self == .otherDatacenter }
+    }
+
     enum Flaw: CaseIterable {
         case retriesAtOnce, retriesEvery25ms, hasNoTimeout, stopsAtAnError, stopsAtABrokenConnection, backsOffForAnHour
         case timesOutTooEarly, omitsTheIndex, exitsForGood
         case registersOnce, registersOnceWithHTTPCheck, forgetsItsPort, forgetsItsTags, forgetsItsCheck, usesNewIDs
         case stopsHeartbeats, beatsTooRarely, neverBeats, misspellsAPath
         case neverRenews, keepsADeadSession, givesUpItsLock, stopsItsJobs, leaksSessions
+        case omitsTheUnitOfItsWait, watchesAnUncleanPath, ignoresJitter, stopsAtAShortList, retriesWithNewNames
+        case neverPasses, failsWithConsul, contendsWithoutATimeout
+        // Only two replicas show these.
+        case countsWithoutCAS, editsWithoutCAS, deletesTheLock, destroysTheHolder, keepsDeadHolders, evictsLiveHolders
+        case waitsForADeadCreator
         // Only an exam sees these.
         case keepsAHigherIndex, fallsBackToADefault, clearsItsInstances, keepsItsFirstValue, ignoresDataAfterAnError
         case keepsDeletedKeys, addsNoInstance, dropsNoInstance, rejectsRepeatedTags, ignoresHealth, neverStepsDown
@@ -29,9 +49,10 @@ final class ReferenceClient {
     struct Switches: CustomStringConvertible {
         let role: Role
         let style: Style
+        var endpoint = Endpoint.plain
         var flaw: Flaw?
 
-        var description: String { "\(role) \(style)" + (flaw.map { " \($0)" } ?? "") }
+        var description: String { "\(role) \(style) \(endpoint)" + (flaw.map { " \($0)" } ?? "") }
     }
 
     private let testbed: Testbed
@@ -39,6 +60,7 @@ final class ReferenceClient {
     private let sender: Request.Sender?
     private let role: Role
     private let style: Style
+    private let endpoint: Endpoint
     private let flaw: Flaw?
     private let exit: () -> Void
 
@@ -51,9 +73,11 @@ final class ReferenceClient {
     private var registrations = 0
     private var session = ""
     private var leaseEnd: Instant
+    private var isConsulDown = false
 
     init(_ switches: Switches, on testbed: Testbed, agent: Int, sender: Request.Sender?, exit: @escaping () -> Void) {
         (role, style, flaw) = (switches.role, switches.style, switches.flaw)
+        endpoint = switches.endpoint
         self.testbed = testbed
         self.agent = agent
         self.sender = sender
@@ -64,7 +88,12 @@ final class ReferenceClient {
             switch role {
             case .keyWatcher, .prefixWatcher, .balancer, .oneTimeReader: read(from: 0)
             case .ttlService, .httpService: register()
-            case .leader, .job: contend()
+            case .leader, .job, .semaphore: contend()
+            case .folderWatcher: watchInTurn(["a", "app", "b"].map { ($0, 0) })
+            case .restartingWatcher: restartWatchAtChanges(from: 0)
+            case .auditLog: appendEntry()
+            case .counter, .memberList, .heartbeat, .cache: update()
+            case .mutex: createLockKey()
             }
         }
     }
@@ -95,7 +124,16 @@ final class ReferenceClient {
         timeout: Double = 5,
         then: @escaping (ConsulResponse) -> Void
     ) {
-        let (method, target) = line.cut(at: " ")!
+        var (method, target) = line.cut(at: " ")!
+        if endpoint == .transaction, let operation = Self.transaction(method, target, body) {
+            return send("PUT /v1/txn", operation, timeout: timeout) { [method] in
+                then(Self.response(to: method, from: $0))
+            }
+        }
+        if endpoint == .otherDatacenter {
+            target += target.contains("?") ? "&dc=dc2" : "?dc=dc2"
+        }
+
         var request = Request(
             method: method,
             target: target,
@@ -105,10 +143,47 @@ final class ReferenceClient {
         request.sender = sender
         pending = RoutedRequest(request, on: testbed.network) { [self] outcome in
             let response = ConsulResponse(try? outcome.get())
-            let isCut = response.header("Content-Length").flatMap { Int($0) } ?? 0 > response.body.count
+            let length = response.header("Content-Length").flatMap { Int($0) } ?? 0
+            let isCut = length > response.body.count
             after(0.002) { then(isCut ? ConsulResponse(nil) : response) }
         }
-        pending?.start(to: .receiver(agent), within: flaw == .hasNoTimeout ? nil : .seconds(timeout))
+        let hasTimeout = flaw != .hasNoTimeout && flaw != .contendsWithoutATimeout
+        pending?.start(to: .receiver(agent), within: hasTimeout ? .seconds(timeout) : nil)
+    }
+
+    /// Returns the transaction that does the same as a request; nil unless that is for the KV store.
+    private static func transaction(_ method: String, _ target: String, _ value: String) -> String? {
+        guard let (_, rest) = target.cut(at: "/v1/kv/") else { return nil }
+
+        let (key, text) = rest.cut(at: "?") ?? (rest, "")
+        let query = QueryParameters.parse(text)
+        let verb =
+            switch method {
+            case "GET": query.has("recurse") ? "get-tree" : "get"
+            case "DELETE": query.has("cas") ? "delete-cas" : "delete"
+            case _ where query.has("acquire"): "lock"
+            case _ where query.has("release"): "unlock"
+            default: query.has("cas") ? "cas" : "set"
+            }
+        return """
+            [{"KV": {"Verb": "\(verb)", "Key": "\(key)", "Value": "\(Base64.standard.encode(Array(value.utf8)))",
+                "Index": \(query["cas"] ?? "0"), "Session": "\(query["acquire"] ?? query["release"] ?? "")"}}]
+            """
+    }
+
+    /// Returns the response that the KV store would have sent in place of a transaction's.
+    private static func response(to method: String, from result: ConsulResponse) -> ConsulResponse {
+        guard result.status == 200 || result.status == 409 else { return result }
+        guard method == "GET" else { return response(.ok, "\(result.status == 200)") }
+
+        let pairs = result.json.list("Results").compactMap { $0["KV"] }
+        return pairs.isEmpty ? response(.notFound, "") : response(.ok, JSONValue.array(pairs).orderedJSON)
+    }
+
+    private static func response(_ status: HTTPStatus, _ body: String) -> ConsulResponse {
+        var response = Response(status: status)
+        response.body = Array(body.utf8)
+        return ConsulResponse(response)
     }
 
     private func retry(after response: ConsulResponse, _ work: @escaping () -> Void) {
@@ -116,7 +191,7 @@ final class ReferenceClient {
         hasFailed = true
         switch flaw {
         case .retriesAtOnce: after(failures < 300 ? 0 : 1, work)
-        case .retriesEvery25ms: after(failures < 800 ? 0.025 : 1, work)
+        case .retriesEvery25ms, .retriesWithNewNames: after(failures < 800 ? 0.025 : 1, work)
         case .backsOffForAnHour: after(3_600, work)
         case .stopsAtAnError, .stopsItsJobs: break
         case .stopsAtABrokenConnection where response.status == 0: break
@@ -141,42 +216,85 @@ final class ReferenceClient {
 
     // MARK: Reading
 
-    private var pause: Double { style == .pollsEachMinute ? 60 : style == .pollsEachSecond ? 1 : 3 }
+    private var polls: Bool { style == .pollsEachSecond || style == .pollsEachMinute || !endpoint.canBlock }
+    private var pause: Double { [.pollsEachMinute: 60, .pollsEachSecond: 1][style] ?? 3 }
+    private var wait: Int { polls ? 0 : [.waits55s: 55, .waitsByDefault: 300][style] ?? 10 }
+
+    private var timeout: Double {
+        switch flaw {
+        case .timesOutTooEarly: 5
+        case .ignoresJitter: Double(wait)
+        default: Double(wait) * 1.1 + 5
+        }
+    }
+
+    private var target: String {
+        switch role {
+        case .balancer where endpoint == .preparedQuery: "query/backends/execute"
+        case .balancer: "health/service/web?" + (flaw == .ignoresHealth ? "stale" : "passing")
+        case .prefixWatcher: "kv/app/?recurse"
+        default: "kv/app/color?pretty"
+        }
+    }
+
+    private func get(_ target: String, from index: UInt64, then: @escaping (ConsulResponse) -> Void) {
+        guard endpoint != .dns else { return resolve(then: then) }
+
+        let isBlocking = !polls && index > 0 && flaw != .omitsTheIndex
+        let unit = flaw == .omitsTheUnitOfItsWait ? "" : "s"
+        let query = isBlocking ? "&index=\(index)&wait=\(wait)\(unit)" : ""
+        let root = isBlocking && flaw == .watchesAnUncleanPath ? "/v1//" : "/v1/"
+        send("GET " + root + target + query, timeout: timeout, then: then)
+    }
+
+    private func resolve(then: @escaping (ConsulResponse) -> Void) {
+        testbed.lookUp("web.service.consul", at: agent, within: .seconds(2)) { [self] addresses, _ in
+            let entries = addresses?.map { #"{"Service": {"ID": "\#($0)"}}"# }.joined(separator: ",")
+            after(0.002) { then(entries.map { Self.response(.ok, "[\($0)]") } ?? ConsulResponse(nil)) }
+        }
+    }
 
     private func read(from index: UInt64) {
-        let polls = style == .pollsEachSecond || style == .pollsEachMinute
-        let wait = polls ? 0 : style == .waits55s ? 55 : style == .waitsByDefault ? 300 : 10
-        let health = "health/service/web?" + (flaw == .ignoresHealth ? "stale" : "passing")
-        let path = role == .balancer ? health : role == .prefixWatcher ? "kv/app/?recurse" : "kv/app/color?raw"
-        let query = polls || flaw == .omitsTheIndex ? "" : "&index=\(index)&wait=\(wait == 300 ? 0 : wait)s"
-
-        send("GET /v1/" + path + query, timeout: flaw == .timesOutTooEarly ? 5 : Double(wait) * 1.1 + 5) {
-            [self] response in
-            guard response.status == 200 || response.status == 404 else {
-                data = flaw == .fallsBackToADefault ? ["default"] : flaw == .clearsItsInstances ? [] : data
+        get(target, from: index) { [self] response in
+            guard response.isResult else {
+                if flaw == .fallsBackToADefault {
+                    data = ["default"]
+                } else if flaw == .clearsItsInstances {
+                    data = []
+                }
                 return retry(after: response) { [self] in read(from: index) }
             }
 
             failures = 0
+            let count = data.count
             apply(response)
-            let new = response.index ?? 0
-            if role != .oneTimeReader {
-                after(polls ? pause : 0.04) { [self] in
-                    read(from: new >= index ? new : flaw == .keepsAHigherIndex ? index : 0)
-                }
-            }
+            guard role != .oneTimeReader, flaw != .stopsAtAShortList || data.count >= count else { return }
+
+            let next = flaw == .keepsAHigherIndex ? max(index, response.indexOrZero) : response.index(after: index)
+            after(polls && flaw != .omitsTheIndex ? pause : 0.04) { [self] in read(from: next) }
+        }
+    }
+
+    private func watchInTurn(_ folders: [(name: String, index: UInt64)]) {
+        let (name, index) = folders[0]
+        get("kv/\(name)/?recurse", from: index) { [self] response in
+            let next = response.isResult ? response.index(after: index) : index
+            after(1) { [self] in watchInTurn(folders.dropFirst() + [(name, next)]) }
+        }
+    }
+
+    private func restartWatchAtChanges(from index: UInt64, _ watch: RoutedRequest? = nil) {
+        get("kv/release?pretty", from: index) { [self] response in
+            watch?.cancel()
+            send("GET /v1/health/service/target?index=999999&wait=5m", timeout: 330) { _ in }
+            after(1) { [self, pending] in restartWatchAtChanges(from: response.indexOrZero, pending) }
         }
     }
 
     private func apply(_ response: ConsulResponse) {
-        let entries = role == .balancer || role == .prefixWatcher ? response.json.elements : nil
-        let found = Set(
-            entries?.map { entry in
-                let value = String(decoding: (try? Base64.standard.decode(entry.text("Value"))) ?? [], as: UTF8.self)
-                return entry["Service"]?.text("ID") ?? "\(entry.text("Key"))=\(value)"
-            } ?? [response.text]
-        )
-        let tags = entries?.compactMap { $0["Service"]?.list("Tags").map(\.text) } ?? []
+        let entries = (response.json["Nodes"] ?? response.json).elements
+        let found = Set(entries.map { $0["Service"]?.text("ID") ?? "\($0.text("Key"))=\($0.decodedValue)" })
+        let tags = entries.compactMap { $0["Service"]?.list("Tags").map(\.text) }
 
         switch flaw {
         case _ where data.isEmpty: data = found
@@ -218,7 +336,12 @@ final class ReferenceClient {
             send("PUT /v1/agent/check/pass/typo") { _ in }
         }
 
-        send(role == .ttlService ? "PUT /v1/agent/check/pass/service:\(serviceID)" : "GET /v1/agent/service/own") {
+        if flaw == .failsWithConsul {
+            send("GET /v1/catalog/services") { [self] in isConsulDown = $0.status != 200 }
+        }
+
+        let status = flaw == .neverPasses || isConsulDown ? "fail" : "pass"
+        send(role == .ttlService ? "PUT /v1/agent/check/\(status)/service:\(serviceID)" : "GET /v1/agent/service/own") {
             [self] response in
             if response.status == 404, flaw != .registersOnce {
                 return register()
@@ -255,15 +378,31 @@ final class ReferenceClient {
     }
 
     private func acquire() {
+        guard role != .semaphore else { return takeSlot() }
+
         send("PUT /v1/kv/lock?acquire=" + session) { [self, sentAt = testbed.now] response in
             guard response.status == 200 else { return retry(after: response, contend) }
 
             failures = 0
-            guard response.text.hasPrefix("true") else { return after(3, contend) }
+            guard response.text.hasPrefix("true") else { return awaitLock() }
 
-            leaseEnd = sentAt + .seconds(flaw == .neverStepsDown ? 9_999 : role == .job ? 2 : 14)
+            let lease = role == .job ? 2 : 14
+            leaseEnd = sentAt + .seconds(flaw == .neverStepsDown ? 9_999 : lease)
             after(role == .job ? 2 : 3) { [self] in role == .job ? release() : contend() }
         }
+    }
+
+    private func awaitLock() {
+        if flaw == .deletesTheLock {
+            send("DELETE /v1/kv/lock") { _ in }
+        } else if flaw == .destroysTheHolder {
+            readPair("lock", orRetry: {}) { [self] pair in
+                if let holder = pair?["Session"]?.text {
+                    send("PUT /v1/session/destroy/" + holder) { _ in }
+                }
+            }
+        }
+        after(3, contend)
     }
 
     private func release() {
@@ -275,4 +414,99 @@ final class ReferenceClient {
             after(pause, contend)
         }
     }
+
+    /// The semaphore of Consul's guide, with two slots.
+    private func takeSlot() {
+        send("PUT /v1/kv/slots/\(session)?acquire=\(session)") { [self] response in
+            guard response.text.hasPrefix("true") else { return retry(after: response, contend) }
+
+            send("GET /v1/kv/slots/?recurse") { [self] response in
+                guard response.status == 200 else { return retry(after: response, contend) }
+
+                failures = 0
+                let lock = response.json.elements.first { $0.text("Key") == "slots/.lock" }
+                let live = response.json.elements.map { $0.text("Session") }
+                let listed = lock?.decodedValue.split(separator: ",").map(String.init) ?? []
+                var holders = listed.filter { flaw == .keepsDeadHolders || live.contains($0) }
+                if flaw == .evictsLiveHolders, holders.count < listed.count {
+                    holders = []
+                }
+                guard holders.count < 2, !holders.contains(session) else { return after(3, contend) }
+
+                let value = (holders + [session]).joined(separator: ",")
+                send("PUT /v1/kv/slots/.lock?cas=" + lock.modifyIndex, value) { [self] _ in after(3, contend) }
+            }
+        }
+    }
+
+    /// A lock without a session. Its value is the time at which others may take it over.
+    private func createLockKey() {
+        readPair("mutex", orRetry: createLockKey) { [self] pair in
+            let isExpired = pair.flatMap { Int64($0.decodedValue) }.map { $0 < testbed.now.seconds } ?? true
+            guard pair == nil || isExpired && flaw != .waitsForADeadCreator else { return after(3, createLockKey) }
+
+            send("PUT /v1/kv/mutex?cas=" + pair.modifyIndex, "\(testbed.now.seconds + 30)") { [self] response in
+                guard response.text.hasPrefix("true") else { return after(3, createLockKey) }
+                after(14) { [self] in send("DELETE /v1/kv/mutex") { [self] _ in after(1, createLockKey) } }
+            }
+        }
+    }
+
+    // MARK: Writing
+
+    private func readPair(_ key: String, orRetry work: @escaping () -> Void, then: @escaping (JSONValue?) -> Void) {
+        send("GET /v1/kv/" + key) { [self] response in
+            response.isResult ? then(response.json.elements.first) : retry(after: response, work)
+        }
+    }
+
+    private func write(_ target: String, _ value: String, thenRepeat work: @escaping () -> Void) {
+        send("PUT /v1/kv/" + target, value) { [self] response in
+            guard response.status == 200 else { return retry(after: response, work) }
+
+            failures = 0
+            after(pause, work)
+        }
+    }
+
+    private func appendEntry() {
+        write("audit/\(testbed.now.nanoseconds)", "entry", thenRepeat: appendEntry)
+    }
+
+    /// Reads a key, works for a moment, and writes it.
+    private func update() {
+        readPair("shared", orRetry: update) { [self] pair in
+            let old = pair?.decodedValue ?? ""
+            let time = testbed.now.seconds
+            let new =
+                switch role {
+                case .counter: "\((Int(old) ?? 0) + 1)"
+                case .memberList: "\(old) \(agent)-\(time % 1_000)"
+                case .heartbeat: #"{"node": "app\#(agent)", "at": \#(time)}"#
+                default: "version \(time / 300 % 100)"
+                }
+            let usesCAS = [.counter, .memberList].contains(role) && flaw == nil
+            after(0.5) { [self] in write(usesCAS ? "shared?cas=" + pair.modifyIndex : "shared", new, thenRepeat: update)
+            }
+        }
+    }
+}
+
+extension ConsulResponse {
+    fileprivate var isResult: Bool { status == 200 || status == 404 }
+
+    /// Returns the index for the next blocking query.
+    fileprivate func index(after sent: UInt64) -> UInt64 {
+        indexOrZero >= sent ? indexOrZero : 0
+    }
+}
+
+extension JSONValue {
+    fileprivate var decodedValue: String {
+        String(decoding: (try? Base64.standard.decode(text("Value"))) ?? [], as: UTF8.self)
+    }
+}
+
+extension JSONValue? {
+    fileprivate var modifyIndex: String { self?["ModifyIndex"]?.text ?? "0" }
 }

@@ -102,7 +102,7 @@ struct VirtualExamTests {
             done
             """
         let schedule = """
-            {"seed":1,"ongoing":"the process replica-1: service web","faults":[\
+            {"seed":1,"ongoing":["the process replica-1","service","web"],"faults":[\
             {"at":"5s","kind":"crash","selector":"replica-1","for":"1s"},{"at":"9s","kind":"crash","selector":"c1","for":"15s"}]}
             """
         let outcome = try await BuiltCommand.run(
