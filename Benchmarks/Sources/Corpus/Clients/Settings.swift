@@ -17,7 +17,7 @@ struct Settings {
     func run(onLoad: ([String: Int?]) -> Void) async throws {
         try await consul.repeating(every: .seconds(5)) {
             let entries = try await consul.list(bug == .omitsFinalSlash ? "limits" : "limits/")
-            let settings = entries.filter { !$0.Key.hasSuffix("/") || bug == .readsFolderKey }
+            let settings = entries.filter { $0.Value != nil || bug == .readsFolderKey }
             onLoad(Dictionary(uniqueKeysWithValues: settings.map { ($0.Key, try? $0.value(as: Int.self)) }))
         }
     }

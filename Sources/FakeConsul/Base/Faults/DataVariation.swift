@@ -39,6 +39,8 @@ public enum DataVariation: String, Hashable, Sendable, CaseIterable {
     case nodeWarning = "node_warning"
     /// An instance is in maintenance mode, while its own check passes.
     case serviceMaintenance = "service_maintenance"
+    /// An instance is on a node of its own whose check is critical, while the instance's check passes.
+    case failedNode = "failed_node"
     /// An instance has the same service ID as one on another node.
     case sharedID = "shared_id"
     /// An instance's service ID has colons, and doesn't start with its service's name.
@@ -51,6 +53,8 @@ public enum DataVariation: String, Hashable, Sendable, CaseIterable {
     case otherServices = "other_services"
     /// The folders that a client lists have keys of their own, with null values.
     case folderKeys = "folder_keys"
+    /// A folder that a client lists has a further key with a null value, unless clients write keys or use sessions.
+    case emptyKeys = "empty_keys"
     /// A folder that a client lists without its final slash has a sibling with the same prefix.
     case siblingKeys = "sibling_keys"
     /// Keys have flags that need all 64 bits. This cannot be undone.
@@ -97,12 +101,14 @@ public enum DataVariation: String, Hashable, Sendable, CaseIterable {
         case .warning: (.services, .fault, "has a check with a warning")
         case .nodeWarning: (.services, .fault, "is on a node with a warning")
         case .serviceMaintenance: (.services, .fault, "is in maintenance mode")
+        case .failedNode: (.instances, .fault, "is on a node that has failed")
         case .sharedID: (.instances, .schedule, "has the service ID of an instance on another node")
         case .oddID: (.instances, .schedule, "has an odd service ID")
         case .externalNode: (.instances, .schedule, "is on an external node, and has no address")
         case .sharedNode: (.instances, .schedule, "is on a shared external node")
         case .otherServices: (.catalog, .schedule, "the catalog has other services")
         case .folderKeys: (.keys, .schedule, "folders have keys without a value")
+        case .emptyKeys: (.keys, .schedule, "a further key has no value")
         case .siblingKeys: (.keys, .schedule, "other folders have the same prefix")
         case .keyFlags: (.keys, .run, "keys have flags")
         }

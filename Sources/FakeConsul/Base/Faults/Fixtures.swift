@@ -13,11 +13,14 @@ struct Fixtures: Sendable {
     private(set) var agentsWithMaintenance: Set<Int> = []
     /// The key prefixes that the code under test has listed.
     private(set) var listedPrefixes: [String] = []
+    /// True once the code under test has written a key or created a session. Its folders may then be its own.
+    private(set) var hasClientWrites = false
 
     /// The limit for keys and for prefixes. Further ones are not varied.
     static let maxKeys = 100
     private static let maxServices = 1_000
     private static let kvPath = "/v1/kv/"
+    private static let writePaths = [kvPath, "/v1/txn", "/v1/session/"]
 
     mutating func record(_ request: Request, at agent: Int) {
         if request.method == .get {
@@ -27,6 +30,10 @@ struct Fixtures: Sendable {
                 listedPrefixes.append(prefix)
             }
             return
+        }
+
+        if !hasClientWrites, !request.isOwn {
+            hasClientWrites = Self.writePaths.contains(where: request.rawPath.hasPrefix)
         }
 
         guard request.method == .put, request.userAgent == Request.helperUserAgent else { return }

@@ -30,7 +30,7 @@ extension Cluster {
         case .noChecks: return isOpen("check", "checks", "status", "delay", "forward")
         case .oddID: return isOpen("connect")
         case .sharedID: return isOpen("connect") && twin(of: instance) != nil
-        case .externalNode, .sharedNode:
+        case .externalNode, .sharedNode, .failedNode:
             return isOpen("address", "check", "checks", "status", "delay", "forward", "token", "connect", "kind")
                 && agent.identity.nodeMeta.allSatisfy { $0.key.hasPrefix("consul-") }
                 && !agent.configuration.acl.isEnabled
@@ -169,6 +169,7 @@ extension DataVariation {
         case .serviceMaintenance: [check(HealthCheck.serviceMaintenancePrefix + service.id, .critical)]
         case .nodeCheck: [check("ntp", .passing, "offset 0.002s", isOfNode: true)]
         case .nodeWarning: [check("disk", .warning, "85% used", isOfNode: true)]
+        case .failedNode: [check("externalNodeHealth", .critical, "Node not live or unreachable", isOfNode: true)]
         default: []
         }
     }

@@ -104,7 +104,7 @@ struct ExternalRecords {
 
 extension ExternalRecords.Entry {
     fileprivate func writes(in catalog: Catalog) -> [ExternalRecords.Write] {
-        let stored = catalog.checks(ofService: service.id, onNode: node).map { $0.value }
+        let stored = [service.id, ""].flatMap { catalog.checks(ofService: $0, onNode: node) }.map { $0.value }
         let removals = stored.filter { old in !checks.contains { $0.id == old.id } }.map {
             ExternalRecords.Write(catalog: "deregister", ["Node": node, "CheckID": $0.id])
         }
@@ -142,14 +142,21 @@ extension Cluster {
         var service = registration.service
         let isShared = instance.variations.contains(.sharedNode)
         let address = isShared ? IPAddress.loopbackV4.description : service.address
-        service.address = isShared ? service.address : ""
+        if instance.variations.contains(.externalNode) {
+            service.address = ""
+        }
 
         var checks = instance.variations.flatMap { $0.checks(for: service, on: node) }.filter { !$0.serviceID.isEmpty }
+        let hasFailedNode = instance.variations.contains(.failedNode)
+        if hasFailedNode {
+            checks += DataVariation.failedNode.checks(for: service, on: node)
+        }
         if !registration.checks.isEmpty {
             var check = HealthCheck(node: node, id: "service:" + service.id)
             check.name = "External check"
             check.serviceID = service.id
-            check.status = isReachableByAgent(instance) ? .passing : .critical
+            // Nothing updates the checks on a dead machine.
+            check.status = hasFailedNode || isReachableByAgent(instance) ? .passing : .critical
             checks.append(check)
         }
 
@@ -179,14 +186,21 @@ extension Cluster {
 }
 
 extension DataVariation {
-    /// Returns the keys that the variation adds to existing ones, for clients that list these prefixes.
-    func keys(besides existing: [String], listedBy prefixes: [String]) -> [(key: String, value: String)] {
+    /// Returns the keys that the variation adds to existing ones, for clients that list their folders.
+    func keys(besides existing: [String], among fixtures: Fixtures) -> [(key: String, value: String)] {
+        let prefixes = fixtures.listedPrefixes
         switch self {
         case .folderKeys:
             let folders = existing.flatMap { key in
                 key.indices.filter { key[$0] == "/" }.prefix(8).map { String(key[...$0]) }
             }
             return folders.unique.filter { folder in prefixes.contains { folder.hasPrefix($0) } }.map { ($0, "") }
+        case .emptyKeys where !fixtures.hasClientWrites:
+            return prefixes.compactMap { prefix in
+                // The key has the same depth as another one, so that the client can parse its name.
+                let model = existing.first { $0.hasPrefix(prefix) && $0 != prefix && !$0.hasSuffix("/") }
+                return model.map { ($0 + "_unset", "") }
+            }
         case .siblingKeys:
             return prefixes.compactMap { prefix in
                 // A client that lists the parent folder would be right to use the key.

@@ -21,7 +21,7 @@ final class VariationReconciler {
             switch self {
             case .changing: .milliseconds(50)
             case .waiting: .seconds(1)
-            default: .seconds(5)
+            case .settled: .seconds(5)
             }
         }
     }
@@ -104,7 +104,7 @@ final class VariationReconciler {
         new.instances = candidates.prefix(Self.maxInstances).filter {
             cluster.canVary($0, with: variation) && !variations(of: $0).contains(where: variation.excludes)
         }
-        if new.id.hasOwner, variation.span == .schedule {
+        if new.id.hasOwner, variation.span == .schedule || variation == .failedNode {
             // These variations replace the checks, which would heal an instance that the test has made unhealthy.
             new.instances.removeAll { instance in
                 cluster.agents[instance.agent].local.state.checks(ofService: instance.serviceID)
@@ -346,7 +346,7 @@ final class VariationReconciler {
         }
         for fault in active where datacenter == self.datacenter {
             entries += fault.variation == .otherServices ? cluster.unrelatedEntries : []
-            keys += fault.variation.keys(besides: fault.keys, listedBy: cluster.faults.fixtures.listedPrefixes)
+            keys += fault.variation.keys(besides: fault.keys, among: cluster.faults.fixtures)
         }
 
         guard !entries.isEmpty || !keys.isEmpty || records[datacenter] != nil else { return }

@@ -66,6 +66,9 @@ final class Instance {
     var externalNode: String? { externalNode(with: variations) }
 
     func externalNode(with variations: [DataVariation]) -> String? {
+        if variations.contains(.failedNode) {
+            return "host-of-" + name
+        }
         if variations.contains(.sharedNode) {
             return "k8s-sync"
         }
