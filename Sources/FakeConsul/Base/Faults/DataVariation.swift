@@ -114,6 +114,11 @@ public enum DataVariation: String, Hashable, Sendable, CaseIterable {
         }
     }
 
+    /// Returns the lifetime for a whole schedule. Reverting takes writes, which should be done when that ends.
+    static func lifetime(in schedule: Duration) -> Duration {
+        schedule - min(schedule / 10, .seconds(10))
+    }
+
     var takesSelector: Bool { subject == .instances || subject == .services }
 
     /// True if an instance gets a further address, at which no real socket listens.

@@ -284,8 +284,7 @@ struct FaultGenerator {
 
             guard !isQuiet else { return nil }
             guard variation.span == .fault else {
-                // Reverting a variation takes writes, which should be done when the schedule ends.
-                return .init(at: .zero, Injection(fault, lifetime: length - min(length / 10, .seconds(10))))
+                return .init(at: .zero, Injection(fault, lifetime: DataVariation.lifetime(in: length)))
             }
 
             let time = duration(in: .zero..<max(length / 2, .nanoseconds(1)))
@@ -293,7 +292,7 @@ struct FaultGenerator {
         }
     }
 
-    private func applies(_ variation: DataVariation, to fixtures: Fixtures) -> Bool {
+    func applies(_ variation: DataVariation, to fixtures: Fixtures) -> Bool {
         switch variation.subject {
         case .indexes: true
         case .keys: !fixtures.keys.isEmpty

@@ -54,6 +54,8 @@ struct ProgramProfile: Sendable {
         var services: [Instances.Group] = []
         var usesDNS = false
         var allowsStaleReads = false
+        /// The times from which its reads have seen changed data.
+        var changes: [Instant] = []
 
         var name: String { "\(process ?? "")@\(agent)" }
         var usesSessions: Bool { requests.contains { $0.has { $0 == .createSession } } }
@@ -78,6 +80,8 @@ struct ProgramProfile: Sendable {
 /// Builds a profile from the requests of a run. It only observes, so the run has the same trace without it.
 final class ProfileRecorder {
     private(set) var profile = ProgramProfile()
+    /// The latest index that each client has got for each target.
+    private var indexes: [String: UInt64] = [:]
     private var batch: (count: Int, end: Instant)?
 
     private static let maxClients = 32
@@ -120,6 +124,7 @@ final class ProfileRecorder {
         else { return }
 
         add(record, access, to: &profile.clients[index].requests)
+        recordIndex(of: record, access, by: index)
         if access.allowsStale {
             profile.clients[index].allowsStaleReads = true
             profile.clients[index].server =
@@ -169,6 +174,15 @@ final class ProfileRecorder {
         Self.append(record.at, to: &all[position].times)
         if record.hasSucceeded, !record.isDeclined {
             Self.append(record.at, to: &all[position].successes)
+        }
+    }
+
+    private func recordIndex(of record: JournalRecord, _ access: RequestAccess, by client: Int) {
+        guard record.responseIndex > 0, let end = record.endedAt, indexes.count < Self.maxCount else { return }
+
+        let previous = indexes.updateValue(record.responseIndex, forKey: "\(client) \(access.target)")
+        if let previous, previous < record.responseIndex {
+            Self.append(record.parkedAt == nil ? record.at : end, to: &profile.clients[client].changes)
         }
     }
 

@@ -58,22 +58,23 @@ struct FaultPlanner {
         requestFaults = shard.share(of: Self.merge(lists.map(\.requestFaults)))[...]
 
         let singles = Array(outages + requestFaults)
-        guard !singles.isEmpty else { return nil }
+        let combinable = singles.filter { $0.companion == nil && !$0.fault.injection.fault.isVariation }
+        guard !combinable.isEmpty else { return nil }
 
         baselineSeed = seed
         fingerprints = periods.map(\.fingerprint)
         // Only a simulation test, which has fixtures, looks for retry storms.
         maxRetries = periods[0].fixtures == nil ? nil : RetryStormDetector.maxRetries(forBatchOf: profile.longestBatch)
         recovery = RecoveryFaults(baseline: profile)
-        randomSchedules = RandomSchedules(in: periods, for: profile, singles: singles, seed: seed)
+        randomSchedules = RandomSchedules(in: periods, for: profile, singles: combinable, seed: seed)
         counts = SearchCoverage(singleCount: singles.count, neededDurations: singles.compactMap(\.neededDuration))
     }
 
     /// Sorts the faults of all periods by priority. One that an earlier list has too comes last, or not at all.
     private static func merge(_ lists: [[SingleFaults.Candidate]]) -> [SingleFaults.Candidate] {
-        var seen: Set<ScheduledFault> = []
+        var seen: Set<[ScheduledFault]> = []
         var periods: [Fault: [Int]] = [:]
-        let ranked = lists.joined().filter { seen.insert($0.fault).inserted }.map { candidate in
+        let ranked = lists.joined().filter { seen.insert($0.faults).inserted }.map { candidate in
             let known = ((periods[candidate.fault.injection.fault] ?? []) + [candidate.fault.period]).unique
             periods[candidate.fault.injection.fault] = known
             return (candidate: candidate, rank: (known.count, candidate.priority))
@@ -133,7 +134,7 @@ struct FaultPlanner {
 
         // Each new seed is also a chance to find a race that needs no fault.
         return single.map {
-            (RunSchedule(seed: $0.needsSameSeed ? baselineSeed : seed, faults: [$0.fault]), .single($0))
+            (RunSchedule(seed: $0.needsSameSeed ? baselineSeed : seed, faults: $0.faults), .single($0))
         }
     }
 

@@ -22,6 +22,50 @@ extension SingleFaults {
                 addRarerFailures(of: requests, by: client, at: start)
             }
         }
+
+        known = []
+        for (client, requests) in all where known.insert(requests.kind).inserted {
+            addFailureAfterChange(of: requests, by: client)
+            addFailureAtStart(of: requests, by: client)
+        }
+    }
+
+    /// Fails the first read after the last change that the client has seen. No later change makes up for that one.
+    private mutating func addFailureAfterChange(of requests: ProgramProfile.Requests, by client: ProgramProfile.Client)
+    {
+        guard requests.isRead, let change = client.changes.last(where: (period.start..<period.end).contains),
+            let read = requests.times.first(where: (change..<period.end).contains)
+        else { return }
+
+        // A client that writes sees changes all the time.
+        let priority: Priority = client.requests.contains(where: \.writesKeys) ? .normal : .first
+        let failure = Injection(requests.kind.trigger(.reject, at: client.agent))
+        addRequestFault(priority, .error, failure, at: period.time(before: read), needsSameSeed: true)
+    }
+
+    /// Fails the first request of a class. A process that has sent it at its start, before the period, starts again.
+    private mutating func addFailureAtStart(of requests: ProgramProfile.Requests, by client: ProgramProfile.Client) {
+        let kind = requests.kind
+        guard let first = requests.times.min(), first < period.start + settledTime, !kind.isBlocking else { return }
+
+        let priority: Priority = requests.isRenewal ? .normal : .first
+        guard first < period.start else {
+            // Without later requests, the usual faults of the class already hit this one.
+            guard typicalTime(among: requests.times) != .zero else { return }
+            return addRequestFault(priority, .error, Injection(kind.failure(at: nil)), at: .zero, needsSameSeed: false)
+        }
+        guard let process = client.process, allows(.processCrash), allows(.error) else { return }
+
+        let failure = Injection(kind.failure(at: client.agent))
+        let restart = Injection(.restart(.named(process), down: .seconds(1)))
+        requestFaults.append(
+            Candidate(
+                fault: ScheduledFault(period: periodIndex, at: settledTime + Self.tick, injection: failure),
+                kind: .error,
+                priority: priority,
+                companion: ScheduledFault(period: periodIndex, at: settledTime, injection: restart)
+            )
+        )
     }
 
     /// Returns the start of a fault for one of the requests, if possible not the first. Nil if none is in the period.
@@ -126,9 +170,6 @@ extension SingleFaults {
         }
 
         add(.normal, .error, kind.rule(requests.isRead ? .reset(afterBytes: 1) : generator.pickError()), at: start)
-        if start > .zero, let first = times.min(), first < period.start + start, !kind.isBlocking {
-            add(.normal, .error, kind.failure(at: nil), at: .zero)
-        }
         // No later request makes up for the last one before the test checks the result.
         if times.count > 1, let last = times.max(), last > period.start + start {
             add(.low, .error, kind.failure(at: nil), at: period.time(before: last - .seconds(1)))

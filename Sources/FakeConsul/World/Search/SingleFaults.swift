@@ -21,6 +21,10 @@ struct SingleFaults {
         var neededDuration: Duration?
         /// The holder, if the fault is an outage of a client that waits for it.
         var holder: ProgramProfile.Client?
+        /// Another part of the same event, such as the restart before a request of the program's start.
+        var companion: ScheduledFault?
+
+        var faults: [ScheduledFault] { [companion, fault].compactMap { $0 } }
     }
 
     /// A client that stands for all others that behave in the same way.
@@ -67,11 +71,17 @@ struct SingleFaults {
         }
         addClusterOutages()
         addInstanceOutages()
+        addMissingParts()
+        for role in roles {
+            addOutagesAtOtherTimes(of: role)
+        }
         addRequestFaults()
     }
 
     func allows(_ kind: RandomFault) -> Bool {
-        kinds.contains(kind)
+        guard case .variation(let variation) = kind.kind else { return kinds.contains(kind) }
+        guard let fixtures = period.fixtures else { return false }
+        return period.kinds.contains(kind) && generator.applies(variation, to: fixtures)
     }
 
     /// Returns the length of an outage that makes the client lose whatever it can lose.
@@ -231,6 +241,33 @@ struct SingleFaults {
         }
     }
 
+    /// Adds the outages that begin right after a renewal, and after the program has run for long.
+    private mutating func addOutagesAtOtherTimes(of role: Role) {
+        let agent = AgentSelector.named(role.client.agent)
+        let (silent, noticeable) = outagePriorities(of: role)
+        let cut: RandomFault = allows(.partition) ? .partition : .isolation
+
+        func add(_ priority: Priority, _ kind: RandomFault, _ fault: Fault, at start: Duration) {
+            guard start > role.start, start < period.duration,
+                var candidate = outage(priority, kind, fault, at: start, for: outageTime(for: role.client))
+            else { return }
+
+            candidate.needsSameSeed = true
+            outages.append(candidate)
+        }
+
+        let renewals = role.client.requests.filter(\.isRenewal).flatMap(\.successes)
+        if let renewal = renewals.filter({ $0 > period.start + role.start }).min() {
+            // The client must still get the response.
+            let start = period.time(before: renewal + Self.tick / 2) + Self.tick
+            add(silent, cut, .partition([[agent]]), at: start)
+            add(noticeable, .crash, .crash(agent), at: start)
+        }
+
+        add(silent, cut, .partition([[agent]]), at: (period.duration / 2).roundedDown(to: Self.tick))
+        add(noticeable, .crash, .crash(agent), at: (period.duration * 3 / 4).roundedDown(to: Self.tick))
+    }
+
     private mutating func addClusterOutages() {
         let long = roles.map { outageTime(for: $0.client) }.max() ?? Self.minOutage
         func add(_ priority: Priority, _ kind: RandomFault, _ fault: Fault) {
@@ -260,29 +297,81 @@ struct SingleFaults {
         }
     }
 
+    // MARK: Instances and data
+
+    private func group(of instance: AgentDirectory.ServiceInstance) -> Instances.Group {
+        let datacenter = period.directory.members[instance.agent].datacenter
+        return Instances.Group(service: instance.service.lowercased(), datacenter: datacenter)
+    }
+
+    /// The services with simulated instances that the program asks for by name.
+    private var namedServices: [Instances.Group] {
+        period.directory.instances.map(group).unique.filter(roles.flatMap(\.client.services).contains)
+    }
+
+    /// The first instance of each service that gets single faults.
+    private var targetInstances: [AgentDirectory.ServiceInstance] {
+        let instances = period.directory.instances
+        let services = namedServices.isEmpty ? instances.map(group).unique : namedServices
+        return services.prefix(2).compactMap { service in instances.first { group(of: $0) == service } }
+    }
+
     private mutating func addInstanceOutages() {
-        func group(of instance: AgentDirectory.ServiceInstance) -> Instances.Group {
-            let datacenter = period.directory.members[instance.agent].datacenter
-            return Instances.Group(service: instance.service.lowercased(), datacenter: datacenter)
-        }
-
-        let services = period.directory.instances.map(group).unique
-        let lookedUp = services.filter(roles.flatMap(\.client.services).contains)
-
-        for service in (lookedUp.isEmpty ? services : lookedUp).prefix(2) {
-            guard let instance = period.directory.instances.first(where: { group(of: $0) == service }) else { continue }
-
+        let isLookedUp = !namedServices.isEmpty
+        for (index, instance) in targetInstances.enumerated() {
+            let early: Priority = isLookedUp && index == 0 ? .first : .high
+            let maintenance = Fault.vary(.serviceMaintenance, of: .named(instance.name))
+            var candidates = [
+                powerLoss(early, like: instance), instanceOutage(early, .variation(.serviceMaintenance), maintenance),
+            ]
             for (position, fault) in Fault.ofInstance(instance.name, lasting: Self.minOutage).enumerated() {
-                let candidate = outage(
-                    position == 0 ? .high : .normal,
-                    .instance,
-                    fault,
-                    at: settledTime,
-                    for: Self.minOutage
-                )
-                outages += candidate.map { [$0] } ?? []
+                candidates.append(instanceOutage(position == 0 ? .high : .normal, .instance, fault))
             }
+            outages += candidates.compactMap { $0 }
         }
+    }
+
+    /// Cuts the power of a machine with an instance of the same service, so that only its node's check fails.
+    ///
+    /// If the program or a server runs on each of those machines, the instance gets a node of its own.
+    private func powerLoss(_ priority: Priority, like instance: AgentDirectory.ServiceInstance) -> Candidate? {
+        let directory = period.directory
+        let used = Set(profile.clients.map(\.agent) + directory.applications.map { directory.name(of: $0.agent) })
+        let hosts = directory.instances.filter { group(of: $0) == group(of: instance) }.map { directory.members[$0.agent] }
+        if allows(.machine), let host = hosts.first(where: { !$0.isServer && $0.isRunning && !used.contains($0.name) })
+        {
+            return instanceOutage(priority, .machine, .crash(.machine(host.name)))
+        }
+
+        let target = AgentSelector.named(instance.name)
+        var candidate = instanceOutage(priority, .variation(.failedNode), .vary(.failedNode, of: target))
+        // The instance only moves in a single write while no other fault is active.
+        let length = min(Self.minOutage, period.duration - settledTime) - Self.tick * 2
+        if length > .zero {
+            let silence = outage(priority, .instance, .partition([[target]]), at: settledTime + Self.tick, for: length)
+            candidate?.companion = silence?.fault
+        }
+        return candidate
+    }
+
+    /// Adds the variations in which an instance or a key lacks an optional part. Among others, each could be hidden.
+    private mutating func addMissingParts() {
+        let instance = targetInstances.first.map { AgentSelector.named($0.name) }
+        for variation in [DataVariation.noAddress, .noChecks, .externalNode, .emptyKeys]
+        where allows(.variation(variation)) {
+            let injection = Injection(
+                .vary(variation, of: variation.takesSelector ? instance : nil),
+                lifetime: variation.span == .run && allows(.instance)
+                    ? nil : DataVariation.lifetime(in: period.duration)
+            )
+            let fault = ScheduledFault(period: periodIndex, at: .zero, injection: injection)
+            let priority: Priority = variation == .noAddress && !namedServices.isEmpty ? .first : .normal
+            outages.append(Candidate(fault: fault, kind: .variation(variation), priority: priority))
+        }
+    }
+
+    private func instanceOutage(_ priority: Priority, _ kind: RandomFault, _ fault: Fault) -> Candidate? {
+        outage(priority, kind, fault, at: settledTime, for: Self.minOutage)
     }
 
     private func outage(
