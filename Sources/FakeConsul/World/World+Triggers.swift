@@ -12,7 +12,6 @@ extension World {
     private static let lockCheckTime = Duration.milliseconds(100)
     /// The duration of a reload with 20 services on a busy machine (Consul 1.22.7).
     private static let reloadTime = Duration.milliseconds(50)
-    private static let rpcError = WireAction.respond(status: 500, body: "rpc error making call: EOF")
 
     /// Lets a trigger act on a new request. Returns true if Consul must not get the request.
     func fireTrigger(onArrivalOf request: Request, id: RequestID, at agent: Int) -> Bool {
@@ -154,9 +153,12 @@ extension World {
         onTrigger?(state, request, agent)
 
         let selector = AgentSelector.named(cluster.name(of: target))
+        let hasNoRPC = id.hasOwner && cluster.agents[agent].servesAlone(request.rawPath)
         let part: Fault
         switch action {
-        case .reject, .lateWrite, .failResponse: return [Self.rpcError]
+        case .reject where hasNoRPC: return [.respond(status: 429, body: ConnectionLimiter.message)]
+        case .failResponse where hasNoRPC: return [.reset()]
+        case .reject, .lateWrite, .failResponse: return [.rpcError]
         case .halfOpen: return [.delay(.fixed(Self.halfOpenTimeout)), .reset()]
         case .loseResponse: return [.reset()]
         case .delayResponse: return [.delay(.fixed(duration))]

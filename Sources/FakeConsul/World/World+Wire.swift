@@ -241,11 +241,21 @@ extension World {
                 cluster.journal.recordSource(id, upTo: index, isCached: true)
             }
         case .respond(let substitute), .limit(_, let substitute):
-            interception.substitute = response(substitute, to: interception)
+            let hasNoRPC = agent < Instance.first && cluster.agents[agent].servesAlone(request.rawPath)
+            let isImpossible = hasNoRPC && isRandomServerError(match)
+            interception.substitute = isImpossible ? .tooManyConnections : response(substitute, to: interception)
         case .hang: interception.phase = .hanging
         }
 
         return interception
+    }
+
+    private func isRandomServerError(_ match: WireRuleTable.Match) -> Bool {
+        guard let fault = cluster.faults.active.first(where: { $0.ruleSerial == match.serial }),
+            case .wire(let rule) = fault.fault
+        else { return false }
+        let owner = fault.id.owner.flatMap { cluster.faults[$0] }
+        return owner?.fault.isSchedule == true && rule.actions.contains(where: \.isServerError)
     }
 
     private func begin(_ interception: WireInterception, _ id: RequestID, isNew: Bool) {
@@ -318,6 +328,24 @@ extension World {
 
         wire.interceptions[id] = nil
         return false
+    }
+}
+
+extension Agent {
+    /// Returns true if a request needs no call to a server, not even for its token.
+    ///
+    /// Random faults give it one of the agent's own errors instead of a server's.
+    func servesAlone(_ path: String) -> Bool {
+        let isOwn = path.hasPrefix("/v1/agent/") && !path.hasPrefix("/v1/agent/connect/") || path == "/v1/event/list"
+        return isOwn && !configuration.acl.isEnabled
+    }
+}
+
+extension Response {
+    static var tooManyConnections: Response {
+        var response = Response(status: .tooManyRequests, body: Array(ConnectionLimiter.message.utf8))
+        response.headers.add(.contentType, "text/plain")
+        return response
     }
 }
 

@@ -376,6 +376,14 @@ package final class World {
         }
 
         guard let gray = agent.faults.gray else { return api.received(request, id: id, at: agent) }
+
+        if case .error = gray, agent.servesAlone(request.rawPath),
+            cluster.faults.active.contains(where: {
+                $0.id.hasOwner && $0.affects(agent.number) && $0.fault.kind == "gray"
+            })
+        {
+            return cluster.respond(with: .tooManyConnections, to: id, from: agent)
+        }
         cluster.received(id, at: agent, gray) { [weak self] in
             self?.api.received(request, id: id, at: agent)
         }

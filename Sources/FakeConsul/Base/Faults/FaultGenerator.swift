@@ -345,7 +345,7 @@ struct FaultGenerator {
 
         return pick(
             .noLeader,
-            .respond(status: 500, body: "rpc error making call: EOF"),
+            .rpcError,
             .rateLimit(perSecond: 0, .server),
             .rateLimit(perSecond: 0, .rpc),
             .rateLimit(perSecond: 0, .leader),
@@ -403,4 +403,11 @@ extension Fault {
 
 extension WireAction {
     static let noLeader = respond(status: 500, body: "No cluster leader")
+    static let rpcError = respond(status: 500, body: "rpc error making call: EOF")
+
+    /// True for the errors of random faults that only a call to a server can have.
+    var isServerError: Bool {
+        self == .noLeader || self == .rpcError
+            || [.server, .rpc, .leader].contains { self == .rateLimit(perSecond: 0, $0) }
+    }
 }

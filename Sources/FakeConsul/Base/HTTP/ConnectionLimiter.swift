@@ -7,14 +7,12 @@ final class ConnectionLimiter {
     var maxPerClient: Int
     private var counts: [String: Int] = [:]
 
+    static let message = "Your IP is issuing too many concurrent connections, please rate limit your calls\n"
     /// The response to a client over the limit. It is sent before the request is read.
-    static let limitExceededResponse: [UInt8] = {
-        let message = "Your IP is issuing too many concurrent connections, please rate limit your calls\n"
-        return Array(
-            ("HTTP/1.1 429 Too Many Requests\r\nContent-Type: text/plain\r\nContent-Length: \(message.utf8.count)\r\n"
-                + "Connection: close\r\n\r\n\(message)").utf8
-        )
-    }()
+    static let limitExceededResponse = Array(
+        ("HTTP/1.1 429 Too Many Requests\r\nContent-Type: text/plain\r\nContent-Length: \(message.utf8.count)\r\n"
+            + "Connection: close\r\n\r\n\(message)").utf8
+    )
 
     init(maxPerClient: Int = 200) {
         self.maxPerClient = maxPerClient

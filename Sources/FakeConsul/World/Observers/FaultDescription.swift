@@ -6,8 +6,11 @@ struct FaultDescription: Sendable {
     private let state: FaultState
     /// The roles of some agents and processes at the start of the fault, by name.
     private var roles: [String: String] = [:]
+    /// True if a random fault is for requests that get the agent's own errors instead of a server's.
+    private let hasNoRPC: Bool
 
     private static let maxNames = 5
+    private static let agentError = "fails with 429 (too many connections)"
 
     /// - Parameters:
     ///   - fault: the state's fault. A trigger names the request that has fired it.
@@ -15,6 +18,7 @@ struct FaultDescription: Sendable {
     init(_ fault: Fault, _ state: FaultState, in cluster: Cluster, profile: ProgramProfile?) {
         self.fault = fault
         self.state = state
+        hasNoRPC = state.id.hasOwner && cluster.agents[0].servesAlone(Self.path(of: fault) ?? "")
 
         for name in state.agents.prefix(Self.maxNames) {
             if cluster.applications.named(name) != nil {
@@ -35,6 +39,19 @@ struct FaultDescription: Sendable {
                 roles[client.agent] = role + "'s agent"
                 roles[client.process ?? ""] = role
             }
+        }
+    }
+
+    /// Returns the path of the only requests that a fault is for.
+    private static func path(of fault: Fault) -> String? {
+        if case .trigger(_, _, _, _, let request?, _) = fault {
+            return try? RequestClass(request).path
+        }
+
+        guard case .wire(let rule) = fault else { return nil }
+        return switch rule.match.path {
+        case .exact(let path)?, .glob(let path)?: path
+        default: nil
         }
     }
 
@@ -98,12 +115,13 @@ struct FaultDescription: Sendable {
         let call = "\(request) at \(name(agent))"
         let target = name(state.agents.first ?? agent)
         return switch action {
+        case .reject where hasNoRPC: "\(call) \(Self.agentError)"
         case .reject: "\(call) fails with 500"
         case .lateWrite: "\(call) fails with 500, but takes effect \(length ?? "") later"
         case .halfOpen: "\(call) never gets a response, because its connection breaks silently"
         case .reload: "\(name(agent)) reloads its configuration during \(request)"
         case .lag: "the followers lag\(time), starting with \(call)"
-        case .loseResponse: "\(call) succeeds, but its response is lost"
+        case .failResponse where hasNoRPC, .loseResponse: "\(call) succeeds, but its response is lost"
         case .failResponse: "\(call) succeeds, but gets a 500"
         case .delayResponse: "\(call) gets no response\(time)"
         case .pause: "\(target) is frozen\(time), right after \(request)"
@@ -115,7 +133,7 @@ struct FaultDescription: Sendable {
     /// Returns nil for a rule that no search would choose.
     private func describe(_ rule: WireRule) -> String? {
         guard rule.actions.count == 1, rule.probability == .always, rule.after == 0,
-            rule.match.query.allSatisfy({ $0.rule == .present }), let effect = Self.effect(of: rule.actions[0])
+            rule.match.query.allSatisfy({ $0.rule == .present }), let effect = effect(of: rule.actions[0])
         else {
             return nil
         }
@@ -134,8 +152,9 @@ struct FaultDescription: Sendable {
         return count == 1 ? "one \(call)" : "every \(call)\(time), at most \(count) times"
     }
 
-    private static func effect(of action: WireAction) -> String? {
+    private func effect(of action: WireAction) -> String? {
         switch action {
+        case _ where hasNoRPC && action.isServerError: Self.agentError
         case .respond(let status, let body, _): "fails with \(status) (\(body.shortened(to: 60)))"
         case .rateLimit(0, let limit): "fails with \(limit.status.code) (rate limit exceeded)"
         case .htmlPage(let status): "fails with \(status) and an HTML page"
