@@ -27,6 +27,8 @@ package final class World {
     var playbacks: [FaultID: SchedulePlayback] = [:]
     /// Called when a trigger has fired, with its request and the agent that has received that.
     var onTrigger: ((FaultState, Request, Int) -> Void)?
+    /// Called for each request on a socket to an agent. The first one has the number of the client's idle connections.
+    var onConnectionUse: ((_ process: String?, _ address: String, _ idleCount: Int?) -> Void)?
     private(set) lazy var variations = VariationReconciler(self)
     /// The history of the cluster, for diagrams.
     let history: History

@@ -16,6 +16,7 @@ final class Connection: ReadinessHandler {
     let listener: ListenerID
     /// True if the server flushes this connection at the end of the loop iteration.
     var isActive = false
+    private(set) var requestCount = 0
 
     /// The serial number of the request that the core is handling, or 0.
     var outstanding: UInt64 { http.isHandlingRequest ? serial : 0 }
@@ -255,6 +256,7 @@ final class Connection: ReadinessHandler {
             server.loop.cancel(timer)
         }
 
+        requestCount += 1
         serial = server.nextSerial()
         if let response = request.asteriskFormResponse {
             return respond(response)

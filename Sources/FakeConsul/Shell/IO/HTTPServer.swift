@@ -119,6 +119,11 @@ package final class HTTPServer {
             .sorted { $0.id.serial < $1.id.serial }
     }
 
+    /// Returns the number of a listener's connections that have no request.
+    func idleCount(at listener: ListenerID) -> Int {
+        connections.count { $0?.listener == listener && $0?.outstanding == 0 }
+    }
+
     func closeAll() {
         for listener in listeners.values {
             listener.close()

@@ -42,6 +42,11 @@ extension Host: HTTPService {
 
         lastTraffic = loop.now
         clock.requestDidBegin(id)
+        world.onConnectionUse?(
+            world.socketClients[listener.agent],
+            request.remoteAddress,
+            listeners.http[id]?.requestCount == 1 ? listeners.http.idleCount(at: listener) : nil
+        )
         audit?.recordRequest(request, id: id, at: ownAgent(listener.agent), time: now)
         world.received(request, id: id, at: ownAgent(listener.agent).number)
     }

@@ -91,6 +91,7 @@ final class VirtualHTTPServer {
         }
 
         while let request = connection.http.nextRequest(bodyLimit: bodyLimit) {
+            reportUse(of: connection, by: request)
             lastSerial += 1
             connection.id = RequestID(slot: connection.id.slot, serial: lastSerial)
             if let response = request.asteriskFormResponse {
@@ -106,6 +107,18 @@ final class VirtualHTTPServer {
             connection.http.clientHungUp { world.clientHungUp(connection.id) }
         }
         flush(connection)
+    }
+
+    private func reportUse(of connection: Connection, by request: Request) {
+        let owner = connection.socket.connection.owner
+        guard let report = world.onConnectionUse, connection.receiver < Instance.first, !owner.isOwn else { return }
+        guard connection.id.serial == 0 else { return report(owner.sender?.process, request.remoteAddress, nil) }
+
+        let idleCount = connections.values.count {
+            $0.receiver == connection.receiver && !$0.http.isHandlingRequest
+                && $0.socket.connection.owner.sender == owner.sender
+        }
+        report(owner.sender?.process, request.remoteAddress, idleCount)
     }
 
     // MARK: Responses

@@ -79,7 +79,7 @@ extension ClientRule {
         .neverStarts, .losesUpdates, .breaksALock, .exits, .noBackOff, .noTimeout, .timesOutTooEarly,
         .ignoresAnIndexThatGoesBack, .missesRenewals, .doesNotReacquireItsLock, .leaksSessions, .registersOnce,
         .leaksRegistrations, .doesNotRestoreItsChecks, .missesHeartbeats, .neverBecomesHealthy, .recoversSlowly,
-        .sendsFailingRequests, .sendsTooManyRequests, .lacksAPermission, .failsWithConsul,
+        .sendsFailingRequests, .sendsTooManyRequests, .lacksAPermission, .failsWithConsul, .leaksConnections,
     ]
 
     /// A process sends no request, because it fails at every start.
@@ -121,6 +121,12 @@ extension ClientRule {
         name: "lacks a permission",
         reason: "Consul rejects the request, or leaves results out of a list and reports success.",
         advice: "Add the permission to the rules of the program's token, unless the program can do without it."
+    )
+    /// A process's idle connections to its agent grow with its requests.
+    public static let leaksConnections = Self(
+        name: "leaks connections",
+        reason: "An agent accepts 200 connections from one address, and then rejects all programs on that machine.",
+        advice: "Create one client and reuse it, and read each response to its end. Or close each connection."
     )
     /// A process exits during an outage, and nothing restarts it.
     public static let exits = Self(

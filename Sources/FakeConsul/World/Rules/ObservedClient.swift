@@ -14,6 +14,7 @@ final class ObservedClient {
     private(set) lazy var queries = QueryObserver(self)
     private(set) lazy var registrations = RegistrationObserver(self)
     private(set) lazy var checks = CheckObserver(self)
+    var connections = ConnectionObserver()
 
     /// True if it competes with others, so that its work can move to them.
     var hasRoles = false
@@ -177,7 +178,9 @@ final class ObservedClient {
 
     var ongoing: [ClientActivity] { queries.ongoing + registrations.ongoing + checks.ongoing + rates.ongoing }
 
-    var findings: [RuleFinding] { rates.findings + rejections.findings + timeouts.findings }
+    var findings: [RuleFinding] {
+        rates.findings + rejections.findings + timeouts.findings + connections.findings(of: name)
+    }
 
     var unmet: [Obligation] {
         Array([abandoned, registrations.unmet, checks.unmet, queries.unmet, timeouts.unmet, unmetStart].joined())

@@ -63,6 +63,11 @@ package final class RuleChecker {
         journal.onHangUp = { [weak self] in self?.ended($0) }
         journal.outcomeObservers.append { [weak self] in self?.ended($0) }
         cluster.addObserver { [weak self] in self?.observe($1) }
+        driver.world.onConnectionUse = { [weak self] process, address, idleCount in
+            if let self, let client = program ?? process.map(client(ofProcess:)) {
+                client.connections.record(from: address, idleCount: idleCount, at: now)
+            }
+        }
     }
 
     /// Creates a checker that takes all requests under test for those of one program, which uses this agent.
