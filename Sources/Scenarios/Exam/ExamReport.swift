@@ -122,7 +122,7 @@ package struct ExamReport: Sendable {
     /// The events that led to a violation.
     struct Cause: Equatable, Sendable {
         /// The faults and the timeline.
-        let lines: [String]
+        var lines: [String]
         /// The shell command that repeats the run.
         let command: String
     }

@@ -202,6 +202,17 @@ final class ReplicaRun {
 
     // MARK: States
 
+    /// True if the faults so far have only hit instances, and have left a healthy one. That excuses no outdated state.
+    private var hasOnlyInstanceFaults: Bool {
+        guard phase == .faults, log.rules.hasHadInstanceFaults, !log.rules.hasHadFaults else { return false }
+
+        return services.lookedUp.allSatisfy {
+            services.instanceNames(of: $0).isEmpty || testbed.state.passingCount($0, in: datacenter) > 0
+        }
+    }
+
+    private var comparesData: Bool { phase != .faults || hasOnlyInstanceFaults }
+
     private var needsSample: Bool {
         guard !exam.stateCommand.isEmpty, pendingQueries == 0, phase != .setup else { return false }
 
@@ -209,7 +220,7 @@ final class ReplicaRun {
         let isUrgent =
             phase == .learning || phase == .lastChange && timeInPhase < Self.attentionTime
             || watchesLeaders && (isBeforeFaults || leaders.hasTwo || testbed.now - changedAt < Self.attentionTime)
-        let isNeeded = isBeforeFaults || watchesLeaders || data != nil && phase != .faults
+        let isNeeded = isBeforeFaults || watchesLeaders || data != nil && comparesData
         return isUrgent || isNeeded && testbed.now - sampledAt >= Self.quietInterval
     }
 
@@ -282,7 +293,7 @@ final class ReplicaRun {
             unknownClaim = RuleFinding(.twoLeaders, .notChecked, message)
         }
 
-        if let state = replicas[0].state, phase != .faults {
+        if let state = replicas[0].state, comparesData {
             data?.compare(state, isPortClosed: false)
         } else {
             data?.forgetReads()
@@ -316,6 +327,9 @@ final class ReplicaRun {
         default: break
         }
 
+        if hasOnlyInstanceFaults {
+            data?.updateItems()
+        }
         if phase != .finished, needsSample {
             sample()
         }
@@ -382,7 +396,10 @@ final class ReplicaRun {
         if testbed.state.hasVariations || phase == .finished {
             data = nil
         }
-        data?.change(includingInstances: data?.followsInstances == true)
+        // Another change of the state would hide that it has kept an unhealthy instance.
+        if !hasOnlyInstanceFaults {
+            data?.change(includingInstances: data?.followsInstances == true)
+        }
     }
 
     private func startRecovery() {

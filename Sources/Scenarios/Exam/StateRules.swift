@@ -305,7 +305,8 @@ final class StateRules {
         }
     }
 
-    private func updateItems() {
+    /// Notices the changes of Consul's data. To judge a watch, it must be called every second.
+    func updateItems() {
         let absence: Bool? = losesData ? nil : false
         var presence: [ObjectIdentifier: Bool?] = [:]
         for edit in edits {

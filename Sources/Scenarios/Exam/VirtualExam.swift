@@ -169,13 +169,47 @@ package final class VirtualExam: Sendable {
         for _ in 0..<Self.maxRepetitions {
             let again = try run(testCase, seed: seed, as: job, recordsTimeline: true)
             if again.verdict?.name == first.verdict?.name, again.violatedRules.isSubset(of: seen) {
-                return again
+                return try addingVariations(to: again, of: testCase, seed: seed, as: job)
             }
             seen.formUnion(again.violatedRules)
         }
 
         first.discardVerdict(because: Self.unrepeatable)
         return first
+    }
+
+    /// Runs each variation of a failed test case alone, and names those that cause a violation.
+    private func addingVariations(
+        to failed: ExamReport.ExamCase,
+        of testCase: Scenario,
+        seed: UInt64,
+        as job: Int
+    ) throws(FakeConsulError) -> ExamReport.ExamCase {
+        // A violation of the first test case needs no variation.
+        let known = state { $0.results[0]?.violatedRules } ?? []
+        guard testCase.steps.count > 1, testCase.steps.allSatisfy(\.action.isVariation),
+            !failed.violatedRules.isSubset(of: known)
+        else { return failed }
+
+        var names: [ClientRule: [String]] = [:]
+        var single = testCase
+        for step in testCase.steps {
+            guard case .fault(.vary(let variation, _)) = step.action else { continue }
+
+            single.steps = [step]
+            for rule in try run(single, seed: seed, as: job, recordsTimeline: false).violatedRules {
+                names[rule, default: []].append(variation.rawValue)
+            }
+        }
+
+        var result = failed
+        for (rule, names) in names where names.count < testCase.steps.count {
+            result.causes[rule]?.lines.insert(
+                "Each of these variations is enough: " + names.joined(separator: ", "),
+                at: 1
+            )
+        }
+        return result
     }
 
     private func run(

@@ -25,7 +25,7 @@ package final class RuleChecker {
     private(set) var clients: [ObservedClient] = []
     /// True once any fault may have affected a client.
     package private(set) var hasHadFaults = false
-    private(set) var hasHadInstanceFaults = false
+    package private(set) var hasHadInstanceFaults = false
     private var hasHadProcessFaults = false
     /// True if the agent of an exam's program has refused connections at some time.
     package private(set) var wasPortClosed = false
@@ -347,10 +347,10 @@ package final class RuleChecker {
 
 extension ActiveFault {
     fileprivate var isOnInstances: Bool {
-        if case .scale = fault {
-            return true
+        switch fault {
+        case .scale, .vary(.failedNode, _), .vary(.serviceMaintenance, _?): true
+        default: !agents.isEmpty && agents.allSatisfy { $0 >= Instance.first && $0 < ApplicationProcess.first }
         }
-        return !agents.isEmpty && agents.allSatisfy { $0 >= Instance.first && $0 < ApplicationProcess.first }
     }
 
     /// True if the fault itself can keep a correct client from recovering. Its parts are separate faults.

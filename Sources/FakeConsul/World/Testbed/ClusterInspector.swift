@@ -181,8 +181,12 @@ package struct ClusterInspector {
     /// The number of faults that anyone has injected since the last reset.
     package var injectionCount: Int { cluster.faults.lastNumber }
 
-    /// True if a fault makes the data unusual.
-    package var hasVariations: Bool { cluster.faults.active.contains(where: \.fault.isVariation) }
+    /// True if a variation changes the form of the data, and not only an instance's health.
+    package var hasVariations: Bool {
+        cluster.faults.active.contains {
+            if case .vary(let variation, _) = $0.fault { variation.span != .fault } else { false }
+        }
+    }
 
     package func isActive(_ fault: FaultID) -> Bool {
         cluster.faults[fault] != nil
