@@ -112,6 +112,54 @@ struct VirtualExamTests {
         expectEqual(Int(outcome.status), status, outcome.output)
     }
 
+    /// Returns a program whose state has the instances of web, without those whose entries match a pattern.
+    private static func balancer(dropping pattern: String) -> String {
+        """
+        while :; do
+            list=$(curl -fsm5 localhost:8500/v1/health/service/web) &&
+                echo "$list" | tr -d ' \\n' | sed 's/{"Node":{/\\n/g' | grep -v '\(pattern)' |
+                grep -o '"ID":"web-[0-9]*"' > $TMPDIR/s
+            sleep 10
+        done
+        """
+    }
+
+    @Test(arguments: [1, 2], [true, false])
+    func search_findsAnIgnoredCheckOfANode(clients: Int, isBuggy: Bool) async throws {
+        let (status, report) = try await exam(
+            "-only search -seeds 4 -instances web=3 -clients \(clients)",
+            state: "cat $TMPDIR/s",
+            Self.balancer(dropping: isBuggy ? #""CheckID":"service:[^}]*critical"# : "critical")
+        )
+        expectEqual(status, isBuggy ? 2 : 0, reasons(in: report))
+        expectEqual(report.list("findings").map { $0.text("rule") }, isBuggy ? ["ignores health checks"] : [])
+    }
+
+    @Test(arguments: [true, false])
+    func untidyData_namesEachVariationThatMatters(isBuggy: Bool) async throws {
+        let (status, report) = try await exam(
+            "-only untidy-data",
+            state: "cat $TMPDIR/s",
+            Self.balancer(dropping: isBuggy ? #""legacy","legacy"\|"Address":"""# : "critical")
+        )
+        expectEqual(status, isBuggy ? 2 : 0, reasons(in: report))
+        expectEqual(report.compact.contains("variations is enough: external_node, odd_tags"), isBuggy)
+    }
+
+    @Test(arguments: [("{socket}", "$socket", ["leaks connections"]), ("3", "3", [])])
+    func connectionsThatPileUp_getAWarning(new: String, current: String, rules: [String]) async throws {
+        let script = """
+            bash -c 'while :; do
+                exec \(new)<>/dev/tcp/127.0.0.1/8500
+                printf "GET /v1/kv/a HTTP/1.1\\r\\nHost: consul\\r\\n\\r\\n" >&\(current)
+                sleep 2
+            done'
+            """
+        let (status, report) = try await exam("-only baseline", script)
+        expectEqual(status, 0, reasons(in: report))
+        expectEqual(report.list("findings").map { $0.text("rule") }, rules)
+    }
+
     @Test func repeatedOnly_selectsAllOfItsTestCases() async throws {
         let (_, report) = try await exam("-only baseline -only frozen,baseline", Self.poller)
         expectEqual(report.list("test_cases").map { $0.text("name") }, ["baseline", "frozen"])
