@@ -38,6 +38,8 @@ package final class RuleChecker {
     private var inFlight: [UInt64: ObservedRequest] = [:]
     private var reported: [RuleFinding] = []
     private var permissions = PermissionObserver()
+    /// The agents that have got a request of a client.
+    private var usedAgents: Set<Int> = []
     private var lastOutage: Instant
     private(set) var recoveryStart: Instant?
 
@@ -108,6 +110,7 @@ package final class RuleChecker {
         let client = process ?? client(named: "the client of " + cluster.name(of: record.agent), isProcess: false)
         let request = ObservedRequest(record: record, client: client, access: access)
         client.usesNetwork = true
+        usedAgents.insert(record.agent)
         // Without a journal, no request has an end.
         guard journal.capacity > 0 else { return }
 
@@ -143,7 +146,7 @@ package final class RuleChecker {
 
     private func observe(_ observation: Observation) {
         switch observation {
-        case .fault(let fault, _) where fault.isOnInstances:
+        case .fault(let fault, _) where isOnInstances(fault):
             hasHadInstanceFaults = true
         case .fault(let fault, _) where !fault.fault.isSchedule && !fault.isArmed:
             hasHadFaults = true
@@ -154,7 +157,9 @@ package final class RuleChecker {
         case .became, .followed:
             lastOutage = now
         case .process(let number, _) where number < Instance.first:
-            lastOutage = now
+            if concernsClients(number) {
+                lastOutage = now
+            }
         case .process(let number, let state):
             guard let process = cluster.applications[number] else { return }
 
@@ -229,7 +234,7 @@ package final class RuleChecker {
 
     private var isInOutage: Bool {
         let state = ClusterInspector(driver: driver)
-        return cluster.faults.active.contains(where: \.isOutage)
+        return cluster.faults.active.contains(where: isOutage)
             || cluster.faults.restarts.keys.contains(where: isAgent)
             || cluster.serverAgents.contains { state.leader(of: $0.identity.datacenter) == nil }
     }
@@ -303,7 +308,7 @@ package final class RuleChecker {
 
         let hasPermanentFault = cluster.faults.active.contains { fault in
             let until = fault.until ?? cluster.faults[FaultID(fault.id.path[0])]?.until ?? .latest
-            return fault.isOutage && until > end
+            return isOutage(fault) && until > end
         }
         let deadlines = unmet.map(deadline).filter { $0 > now && $0 <= end }
         guard !hasPermanentFault, let next = deadlines.min() else { return nil }
@@ -345,21 +350,29 @@ package final class RuleChecker {
     }
 }
 
-extension ActiveFault {
-    fileprivate var isOnInstances: Bool {
-        switch fault {
+/// The faults that excuse a client.
+extension RuleChecker {
+    /// Returns false for a service instance, and for a client agent that the code under test doesn't use.
+    private func concernsClients(_ number: Int) -> Bool {
+        guard isAgent(number) else { return number >= ApplicationProcess.first }
+        return usedAgents.isEmpty || usedAgents.contains(number) || cluster.agents[number].identity.isServer
+    }
+
+    /// Returns true if a fault hits only service instances, alone or with their machines.
+    private func isOnInstances(_ fault: ActiveFault) -> Bool {
+        switch fault.fault {
         case .scale, .vary(.failedNode, _), .vary(.serviceMaintenance, _?): true
-        default: !agents.isEmpty && agents.allSatisfy { $0 >= Instance.first && $0 < ApplicationProcess.first }
+        default: !fault.agents.allSatisfy(isAgent) && !fault.agents.contains(where: concernsClients)
         }
     }
 
-    /// True if the fault itself can keep a correct client from recovering. Its parts are separate faults.
-    fileprivate var isOutage: Bool {
-        switch fault {
+    /// Returns true if the fault itself can keep a correct client from recovering. Its parts are separate faults.
+    private func isOutage(_ fault: ActiveFault) -> Bool {
+        switch fault.fault {
         case .randomFaults, .vary: false
         case .wire(let rule): rule.count == nil
-        case .fail(let failure, _): failure == .gossipFlap || !undoRequests.isEmpty
-        default: !isArmed && !isOnInstances
+        case .fail(let failure, _): failure == .gossipFlap || !fault.undoRequests.isEmpty
+        default: !fault.isArmed && !isOnInstances(fault)
         }
     }
 }
