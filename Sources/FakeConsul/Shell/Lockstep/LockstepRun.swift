@@ -123,8 +123,10 @@ final class LockstepRun {
             let isConnected = changed[number] == nil && sockets[number]??.hasConnected == true
 
             var problem: String?
-            if action.opensSocket {
-                problem = number <= 0 ? "must be positive" : isOpen ? "is already open" : nil
+            if action.opensSocket, number <= 0 {
+                problem = "must be positive"
+            } else if action.opensSocket {
+                problem = isOpen ? "is already open" : nil
             } else if !isOpen {
                 problem = "is not open"
             } else if action.kind == .send || action.kind == .shutdown, !isConnected {

@@ -60,7 +60,8 @@ package final class SharedSearch: Sendable {
         }
 
         notes = variables.reproductionNote.map { [$0] } ?? changes
-        runCount = options.reproduction != nil ? 1 : options.isOpenEnded ? nil : options.seeds.count
+        let seedCount = options.reproduction == nil ? options.seeds.count : 1
+        runCount = options.isOpenEnded ? nil : seedCount
         deadline = budget.map { .now + $0 }
         state = Locked(SeedSearch(options))
     }

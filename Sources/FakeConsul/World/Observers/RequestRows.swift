@@ -59,8 +59,8 @@ struct RequestRows {
 
     private mutating func add(_ record: JournalRecord, at time: Duration, order: Int, in cluster: Cluster) {
         let receiver = cluster.name(of: record.agent)
-        let source =
-            record.isOwn ? "test" : record.process ?? (record.agent < Instance.first ? "via \(receiver)" : "client")
+        let unnamedSender = record.agent < Instance.first ? "via \(receiver)" : "client"
+        let source = record.isOwn ? "test" : record.process ?? unnamedSender
         let path = (record.agent >= Instance.first ? receiver : "") + Self.limited(Redaction.path(record.path))
         // A resolver alternates between A and AAAA.
         let key = "\(source) \(record.method.name) \(path)\(record.method == .dns ? record.query : "")"

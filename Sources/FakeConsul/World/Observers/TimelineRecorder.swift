@@ -238,7 +238,8 @@ package final class TimelineRecorder {
         guard !isInstantaneous || !isOver else { return }
 
         lastFaultChange = cluster.now
-        let phase = isInstantaneous ? "" : isOver ? "ends: " : "starts: "
+        let change = isOver ? "ends: " : "starts: "
+        let phase = isInstantaneous ? "" : change
         let state = cluster.state(of: fault)
         // Users know their own rules by their fields, but not those of a schedule.
         let isRandomRule = fault.id.hasOwner && fault.ruleSerial != nil
@@ -279,7 +280,8 @@ package final class TimelineRecorder {
         let proposals = cluster.journal.proposals
         let id = proposals?.proposers[.init(datacenter: datacenter, index: index, term: term)]
         let request = id.flatMap { proposals?.requests[$0]?.details }
-        let origin: DataChanges.Origin = request != nil ? .client : id != nil ? .otherRequest : .leader
+        let proposer: DataChanges.Origin = request == nil ? .otherRequest : .client
+        let origin = id == nil ? .leader : proposer
         let changes = DataChanges(old: old, new: server.store.tables, command: command, origin: origin)
         if changes.hasEffect {
             request?.commits.append((index, cluster.now))

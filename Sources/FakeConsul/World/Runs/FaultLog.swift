@@ -171,7 +171,10 @@ package final class FaultLog {
     }
 
     private func record(_ source: RunFaults.Injected.Source, _ state: FaultState, prefix: String) {
-        guard cluster.faults[state.id]?.isArmed != true else { return armed[state.id] = (source, prefix) }
+        guard cluster.faults[state.id]?.isArmed != true else {
+            armed[state.id] = (source, prefix)
+            return
+        }
 
         var fixed = source
         if case .schedule(var fault) = source, let agent = state.agents.first {

@@ -18,7 +18,10 @@ package enum HTMLReport {
         let parts = lines.joined(separator: "\n").split(separator: "{{", omittingEmptySubsequences: false)
         return parts.dropFirst().reduce(into: parts.first.map(String.init) ?? "") { page, part in
             let ends = part.split(separator: "}}", maxSplits: 1, omittingEmptySubsequences: false)
-            guard ends.count == 2 else { return page += "{{" + part }
+            guard ends.count == 2 else {
+                page += "{{" + part
+                return
+            }
             page += (ends[0] == "DATA" ? data : expand(String(ends[0]), "")) + ends[1]
         }
     }

@@ -23,10 +23,11 @@ package struct RunTally {
     ///   - lacksData: true if a check was not made. Other runs can't make up for that.
     ///   - hasFewFaults: true if even a busy program may not notice the run's faults.
     package mutating func record(_ verdict: Verdict, lacksData: Bool, hasFewFaults: Bool = false) {
-        balance += verdict.isPass ? 3 : hasFewFaults ? -1 : -3
         if verdict.isPass {
+            balance += 3
             passCount += 1
         } else {
+            balance -= hasFewFaults ? 1 : 3
             idleCount += 1
             firstReason = firstReason ?? verdict.reason
             gap = gap ?? (lacksData ? "a \(noun) lacks data, and may hide a violation: " + verdict.reason : nil)

@@ -52,7 +52,8 @@ struct ScheduleShrinker {
             shrinker.accept(outcome.faults.injected.compactMap { all.firstIndex(of: $0.source) }.sorted())
             pass = .removing(shrinker, all)
         case .changingSeeds(let tried, let confirmed) where outcome.faults.injected.count >= sources.count:
-            return pass = .changingSeeds(tried: tried, confirmed: confirmed + 1)
+            pass = .changingSeeds(tried: tried, confirmed: confirmed + 1)
+            return
         case .changingSeeds:
             pass = .fixingTargets
         case .fixingTargets, .shortening:
@@ -142,7 +143,7 @@ struct ScheduleShrinker {
         guard index < sources.count, case .schedule(let fault) = sources[index] else { return [] }
 
         var forms: [ScheduledFault] = []
-        if case .wire(var rule) = fault.injection.fault, rule.count ?? 1 > 1 {
+        if case .wire(var rule) = fault.injection.fault, let count = rule.count, count > 1 {
             rule.count = 1
             forms.append(fault)
             forms[0].injection.fault = .wire(rule)
