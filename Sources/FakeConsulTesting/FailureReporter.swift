@@ -95,7 +95,7 @@ struct FailureReporter: Sendable {
             notice(issue)
         }
 
-        guard !consul.isInRerun, !consul.isInKilledProcess else { return nil }
+        guard !consul.isInRerun, !consul.isInterrupted else { return nil }
         guard consul.isInRun || !consul.hasTurn else { return addingSeed(to: issue) }
 
         state { state in
@@ -107,7 +107,7 @@ struct FailureReporter: Sendable {
     }
 
     private func notice(_ issue: Issue) {
-        guard Self.isFailure(issue), !consul.isInKilledProcess else { return }
+        guard Self.isFailure(issue), !consul.isInterrupted else { return }
 
         _ = consul.markTestFailed()
         guard consul.isInRun else { return }

@@ -273,7 +273,7 @@ struct FakeConsulTraitFailureTests {
         }
 
         expectEqual(result.failures.count, 1)
-        expect("\(result.failures)", contains: isInSimulate ? "Seed 3 failed" : "FAKE_CONSUL_SEED=3")
+        expect("\(result.failures)", contains: isInSimulate ? "Run 3 failed" : "FAKE_CONSUL_SEED=3")
     }
 
     private struct Outcome {

@@ -41,7 +41,7 @@ struct SeedRunnerTests {
             }
         }
 
-        expect(result, hasPrefix: "simulationFailed: Seed 2 failed")
+        expect(result, hasPrefix: "simulationFailed: Run 2 failed")
         expectEqual(runs { $0 }, [3, 2, 2])
     }
 
@@ -174,7 +174,7 @@ struct SeedRunnerTests {
                 try await sim.kv.put("k", "v")
             }
         }
-        expect(result, hasPrefix: "inconclusive: Seed 2 is inconclusive")
+        expect(result, hasPrefix: "inconclusive: Run 2 is inconclusive")
     }
 
     @Test func summary_addsUpWhatClientsWentThrough() async throws {

@@ -115,7 +115,7 @@ final class XCTestFailureTests: XCTestCase {
     func testExpectationWithoutATest_endsTheRunOfItsSeed() throws {
         let result = try runPlanted("plantedExpectationInInvariant")
         XCTAssertEqual(result.status, 1)
-        XCTAssertTrue(result.output.contains("Seed 2 failed"), result.output)
+        XCTAssertTrue(result.output.contains("Run 2 failed"), result.output)
     }
 
     private func runPlanted(

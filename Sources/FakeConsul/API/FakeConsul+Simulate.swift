@@ -35,7 +35,8 @@ extension FakeConsul {
     ///   - fileID: the caller's file, for error messages.
     ///   - line: the caller's line, for error messages.
     ///   - body: the test.
-    /// - Returns: the summary of the run.
+    /// - Returns: the summary of the run. In a test with several seeds, it may have violated a rule: the search then
+    ///   continues, and its last call throws.
     /// - Throws: ``FakeConsulError`` with the code `simulationFailed` if the run fails, `outsideSimulation` if a task
     ///   has left the simulation, `inconclusive` if the run lacks evidence, or `invalidArgument` if the cluster has
     ///   been used before; or `CancellationError`.
@@ -68,21 +69,25 @@ extension FakeConsul {
         }
 
         test.seedRun?.beginSimulation()
-        let outcome = try await runOnce(body, at: callSite, run.settings, timeLimit: timeLimit)
+        var outcome = try await runOnce(body, at: callSite, run.settings, timeLimit: timeLimit)
         test.seedRun?.endFirstRun(.init(run: outcome, allowsInconclusive: allowsInconclusive))
         try await test.seedRun?.turn.wait()
 
         search.record(outcome, of: run)
-        while let rerun = search.nextRerun() {
-            search.record(try await runOnce(body, at: callSite, rerun.settings, timeLimit: timeLimit), of: rerun)
+        test.seedRun?.printNotices()
+        // The reruns of an earlier run get a new call of the test, whose body may depend on its seed.
+        while let rerun = search.state({ $0.currentID == run.id ? $0.nextRerun() : nil }) {
+            outcome = try await runOnce(body, at: callSite, rerun.settings, timeLimit: timeLimit)
+            search.record(outcome, of: rerun)
+            test.seedRun?.printNotices()
         }
 
         guard let diagnosis = search.state({ $0.diagnosis }) else {
             if test.seedRun == nil {
                 runSummary { $0 = search.snapshot.summary }
             }
-            if !allowsInconclusive {
-                try checkEvidence(of: outcome, named: search.state { $0.name(of: run, outcome) })
+            if !allowsInconclusive, search.state({ $0.headline == nil }) {
+                try checkEvidence(of: outcome, named: run.name)
             }
             return outcome.report
         }

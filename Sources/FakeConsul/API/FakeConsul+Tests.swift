@@ -143,9 +143,9 @@ extension FakeConsul {
     /// True if the caller is part of a run of `simulate` that only repeats a failed one.
     package nonisolated var isInRerun: Bool { callersRun?.settings.isRerun == true }
 
-    /// True if the caller belongs to a killed process. It runs only in order to end, which a real one would not.
-    package nonisolated var isInKilledProcess: Bool {
-        loop.isCurrent && SimulatedTask.current.get()?.process?.state == .dead
+    /// True if the caller's process was killed, or a flood has ended its run. Its failures then don't count.
+    package nonisolated var isInterrupted: Bool {
+        loop.isCurrent && (SimulatedTask.current.get()?.process?.state == .dead || loop.simulation?.log.flood != nil)
     }
 
     /// Ends the caller's run of `simulate`, if any, because the test framework has recorded a failure in it.

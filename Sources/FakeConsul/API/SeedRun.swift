@@ -26,18 +26,21 @@ final class SeedRun: Sendable {
     private let decision = Latch()
     private let state = Locked(State())
     private let capacity: SeedCapacity
+    private let name: TestName
     private let onChange: @Sendable () -> Void
 
     /// - Parameter capacity: the capacity that has been reserved for the seed.
     init(
         _ run: SeedSearch.Run,
         of search: SharedSearch,
+        named name: TestName,
         hasPorts: Bool,
         capacity: SeedCapacity,
         onChange: @escaping @Sendable () -> Void
     ) {
         self.run = run
         self.search = search
+        self.name = name
         self.hasPorts = hasPorts
         self.capacity = capacity
         self.onChange = onChange
@@ -74,6 +77,11 @@ final class SeedRun: Sendable {
         state { $0.outcome = outcome }
         capacity.releaseCore()
         onChange()
+    }
+
+    /// Shows new failures, because their report has to wait for further runs.
+    func printNotices() {
+        search.takeNotices().forEach(name.printProgress)
     }
 
     func end(_ result: Result<Bool, any Error>) {

@@ -6,7 +6,8 @@ import FakeConsulLibC
 ///
 /// Seeds overlap only in `simulate`. A seed's test starts when that of the previous seed has called `simulate` or has
 /// ended. After its first run, `simulate` waits for the seed's *turn*, which comes when all lower seeds have passed.
-/// So only the lowest seed that fails is shrunk and reported, and a test that doesn't simulate runs serially.
+/// So only the lowest seed that fails is shrunk and reported, and a test that doesn't simulate runs serially. If only
+/// rules were violated, the test is called once more at the end, for the reruns and the report.
 package struct SeedRunner: Sendable {
     package typealias Test = @Sendable (FakeConsul) async throws -> Void
 
@@ -94,21 +95,22 @@ package struct SeedRunner: Sendable {
 
             if .now >= nextProgress {
                 nextProgress = .now + Self.progressInterval
-                let line = "\(name.function): \(search.state { $0.progress })\n"
-                try? Files.write(STDERR_FILENO, Array(line.utf8), "standard error")
+                name.printProgress(search.state { $0.progress })
             }
 
             let simulates = first?.hasSimulated == true
             // After a failed run, higher seeds would most likely be discarded.
-            let mayOverlap = isParallel && simulates && !active.contains { $0.outcome?.run.failure != nil }
+            let mayOverlap = isParallel && simulates && !active.contains { $0.outcome?.run.hasOwnFailure == true }
             while active.isEmpty || mayOverlap, capacity.reserve(bytes: bytes, evenIfFull: active.isEmpty) {
-                guard let next = search.nextRun() else {
+                guard let next = search.nextRun(includingReruns: active.isEmpty) else {
                     capacity.releaseCore()
                     capacity.releaseCluster()
                     break
                 }
 
-                let run = SeedRun(next, of: search, hasPorts: !simulates, capacity: capacity) { onChange.yield() }
+                let run = SeedRun(next, of: search, named: name, hasPorts: !simulates, capacity: capacity) {
+                    onChange.yield()
+                }
                 group.addTask { [previous = active.last] in await perform(test, run, after: previous) }
                 first = first ?? run
                 active.append(run)
@@ -151,6 +153,10 @@ package struct SeedRunner: Sendable {
 
     private func conclude(allowsInconclusive: Bool) throws(FakeConsulError) -> String? {
         let state = search.snapshot
+        // The test has not called `simulate` again, which would have thrown the whole report.
+        if let headline = state.headline {
+            throw FakeConsulError(.simulationFailed, headline)
+        }
         guard state.tally.summary.runs > 0 else {
             return search.notes.isEmpty ? nil : search.addingNotes(to: name.function + ":")
         }
@@ -163,6 +169,12 @@ package struct SeedRunner: Sendable {
         default:
             return search.addingNotes(to: "\(name.function): \(state.summary)")
         }
+    }
+}
+
+extension TestName {
+    func printProgress(_ text: String) {
+        try? Files.write(STDERR_FILENO, Array("\(function): \(text)\n".utf8), "standard error")
     }
 }
 

@@ -130,7 +130,9 @@ extension World {
 
     private func addToken(for rules: String) throws(FakeConsulError) -> String {
         guard cluster.serverAgents.contains(where: \.requests.acl.isEnabled) else {
-            throw FakeConsulError("a token needs ACLs: set the cluster's option acl to deny by default")
+            throw FakeConsulError(
+                #"a token needs ACLs: set acl="deny" in Python, ACL: "deny" in Go, or acl: .denyByDefault in Swift"#
+            )
         }
         guard cluster.providedTokens.count < ProvidedToken.maxCount else {
             throw FakeConsulError("a simulation can have at most \(ProvidedToken.maxCount) such tokens")
@@ -311,7 +313,9 @@ extension ControlOperation: BinaryCodable {
 
     package static func validate(tokenRules rules: String, field: String) throws(FakeConsulError) {
         do {
-            _ = try ACLRules(parsing: rules)
+            _ = try ACLRules(parsing: rules) { subject, level in
+                "\(subject) has the policy \(GoQuote.quote(level)): use read, write or deny, or list for keys"
+            }
         } catch {
             throw FakeConsulError(error.message, field: field)
         }

@@ -103,6 +103,7 @@ final class ExamCaseRun {
         checker.retryTime = Self.retryTime
         checker.maxRecoveryTime = Self.maxRecoveryTime
         checker.disabledRules = subject.disabledRules
+        (testbed as? EmbeddedTestbed)?.socketNetwork.throttleFloods(provenBy: checker)
         testbed.holdRequests { [weak self] in self?.prepare(for: $0) ?? true }
         testbed.journal.observeRequests { [weak data] in data?.record($0) }
         for service in subject.services {

@@ -35,7 +35,7 @@ package final class ExamSearch: Sendable {
         self.replicas = replicas
 
         var options = try SeedSearch.Options(seeds: seeds)
-        options.findsEachRule = true
+        options.diagnosesEachFailure = true
         options.stopsAtGap = true
         options.shrinkBudget = Self.shrinkBudget
         runs = try SharedSearch(
@@ -54,7 +54,7 @@ package final class ExamSearch: Sendable {
         }
     }
 
-    func record(_ outcome: SimulationOutcome, of run: SeedSearch.Run) {
+    func recordWarnings(of outcome: SimulationOutcome, in run: SeedSearch.Run) {
         warnings { warnings in
             for finding in outcome.warnings where !run.settings.isRerun {
                 let same = warnings.filter { $0.rule == finding.rule && $0.severity == finding.severity }
@@ -64,15 +64,14 @@ package final class ExamSearch: Sendable {
                 }
             }
         }
-        runs.record(outcome, of: run)
     }
 
     /// - Parameter command: returns the exam's command line with further flags.
     func result(repeatedBy command: ([String]) -> String) -> ExamReport.ExamCase {
         let search = runs.snapshot
         let repeated = search.findings.filter(\.isRepeatable)
-        let violations = repeated.flatMap(\.violations)
-        let unconfirmed = search.findings.flatMap(\.violations).filter { !violations.map(\.rule).contains($0.rule) }
+        let violations = repeated.map(\.violation)
+        let unconfirmed = search.findings.map(\.violation).filter { !violations.map(\.rule).contains($0.rule) }
         let findings = violations + unconfirmed.map(\.asWarning) + warnings { $0 }
 
         let exposure = search.exposure
@@ -87,17 +86,13 @@ package final class ExamSearch: Sendable {
         let verdict = Verdict(violation: nil, gaps: gaps, evidence: evidence, otherwise: Exposure.noRequest)
 
         var result = ExamReport.ExamCase(testCase, .evaluated(findings, run: verdict))
-        var reported: [ClientRule] = []
         for finding in search.findings {
             var schedule = finding.schedule
             schedule.faults = schedule.faults ?? []
             // The earlier findings could end the run too soon.
-            let line = schedule.assignment + " " + command(reported.flatMap { ["-disable-rule", $0.name] })
-            let rules = finding.violations.map(\.rule).unique
-            for rule in rules {
-                result.causes[rule] = .init(lines: finding.lines, command: line)
-            }
-            reported += finding.isRepeatable ? rules : []
+            let flags = finding.knownRules.map(\.name).sorted().flatMap { ["-disable-rule", $0] }
+            let line = schedule.assignment + " " + command(flags)
+            result.causes[finding.violation.rule] = .init(lines: finding.lines, command: line)
         }
         return result
     }
@@ -124,7 +119,8 @@ package final class ExamSearch: Sendable {
             replicas.begin()
         }
 
-        record(outcome, of: run)
+        recordWarnings(of: outcome, in: run)
+        runs.record(outcome, of: run)
         var report = ExamReport(program: exam.name, testCases: [result(repeatedBy: command)], duration: .now - start)
         report.notes = runs.notes
         if report.verdict.isPass {

@@ -118,7 +118,8 @@ final class ReplicaRun {
         lastRequest = testbed.journal.newestRequest
         locks = testbed.state.locks(in: datacenter)
         log.rules.maxAwaitedWait = Self.maxAwaitedWait
-        log.rules.disabledRules = exam.disabledRuleSet.union(settings.reportedRules)
+        log.rules.disabledRules = exam.disabledRuleSet.union(settings.knownRules)
+        (testbed as? EmbeddedTestbed)?.socketNetwork.throttleFloods(provenBy: log.rules)
 
         testbed.holdRequests { [weak self, weak services] access in
             guard self?.isBeforeFaults == true, let lookup = Lookup(access) else {
@@ -314,7 +315,7 @@ final class ReplicaRun {
         }
 
         // The timeline then ends with the violation.
-        if ownFindings.contains(where: { $0.severity == .violation }) {
+        if log.flood != nil || ownFindings.contains(where: { $0.severity == .violation }) {
             return end()
         }
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-import FakeConsulLibC
 
 /// The limits of one run in virtual time.
 package struct RunRemarks: Sendable {
@@ -26,7 +25,6 @@ package final class VirtualExam: Sendable {
         var results: [Int: ExamReport.ExamCase] = [:]
         var nextTestCase = 0
         var completedRuns = 0
-        var shrunkRuns: Set<Int> = []
         var notes: [String] = []
         var error: FakeConsulError?
     }
@@ -72,7 +70,9 @@ package final class VirtualExam: Sendable {
             state { $0.results[0] }.map { $0.wasEvaluated || $0.verdict == nil || $0.wasIdleAfterFaults } ?? true
         try work(jobs: canRun ? exam.jobs : 0) { [self] job throws(FakeConsulError) in
             while try runNextTestCase(as: job) {}
-            while try continueSearch(as: job) {}
+            if let search {
+                try search.runs.work { run throws(FakeConsulError) in try perform(run, of: search, as: job) }
+            }
         }
 
         let (results, notes) = state { ($0.results, $0.notes) }
@@ -234,11 +234,11 @@ package final class VirtualExam: Sendable {
             subject.maxFreezeTime = ExamSubject.maxVirtualFreezeTime
             let run = ExamCaseRun(testCase, on: host.testbed, subject) {
                 result = $0
-                let cause = recorder.map {
-                    ExamReport.Cause(lines: ["In \(name): \(testCase.summary)"] + $0.timeline.lines, command: command)
-                }
-                for rule in result.violatedRules {
-                    result.causes[rule] = cause
+                for finding in result.findings.reversed() where finding.severity == .violation {
+                    result.causes[finding.rule] = recorder.map {
+                        let lines = ["In \(name): \(testCase.summary)"] + $0.timeline(of: finding).lines
+                        return ExamReport.Cause(lines: lines, command: command)
+                    }
                 }
                 done()
             }
@@ -253,17 +253,15 @@ package final class VirtualExam: Sendable {
 
     // MARK: The search
 
-    /// Performs a run, or waits a moment for that of another job. Returns false once the search has ended.
-    private func continueSearch(as job: Int) throws(FakeConsulError) -> Bool {
-        guard let search, !search.runs.hasEnded, state({ $0.error == nil }) else { return false }
-        guard let run = search.runs.nextRerun() ?? search.runs.nextRun() else {
-            usleep(10_000)
-            return true
+    private func perform(
+        _ run: SeedSearch.Run,
+        of search: ExamSearch,
+        as job: Int
+    ) throws(FakeConsulError) -> SimulationOutcome {
+        if let error = state({ $0.error }) {
+            throw error
         }
-
-        if run.settings.isRerun, state({ $0.shrunkRuns.insert(run.id).inserted }) {
-            announce("Run \(run.id + 1) of the search has failed. Repeating and shrinking it.")
-        }
+        search.runs.takeNotices().forEach(announce)
 
         let machines = try search.makeMachines(for: exam)
         defer { ExamMachine.remove(machines) }
@@ -282,10 +280,10 @@ package final class VirtualExam: Sendable {
         guard var outcome else { throw FakeConsulError(gaps.joined(separator: "; ")) }
 
         outcome.add(gaps: gaps)
-        search.record(outcome, of: run)
-        if !run.settings.isRerun {
+        search.recordWarnings(of: outcome, in: run)
+        if !run.settings.isRerun, !outcome.isCutShort {
             countRun()
         }
-        return true
+        return outcome
     }
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-import FakeConsulLibC
 
 /// Searching for a failing run.
 extension Scenario {
@@ -71,15 +70,10 @@ package final class ScenarioSearch: Sendable {
 
     /// Performs runs until the search has ended. Several threads can call this at once.
     package func perform<Failure>(_ body: (RunSettings) throws(Failure) -> ScenarioRun) throws(Failure) {
-        while !engine.hasEnded, runs({ $0.error == nil }) {
-            guard let next = engine.nextRerun() ?? engine.nextRun() else {
-                usleep(1_000)
-                continue
-            }
-
+        try engine.work { next throws(Failure) in
             let run = try body(next.settings)
             keep(run, as: next)
-            engine.record(run.outcome, of: next)
+            return run.outcome
         }
     }
 

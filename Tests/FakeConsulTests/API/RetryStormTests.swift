@@ -26,10 +26,40 @@ struct RetryStormTests {
         expect(error.reason, contains: "worker retried 100 times without a delay: GET /v1/kv/a at node1")
     }
 
+    /// The runs are the first, the same one to its end, and the one for the report.
+    @Test(arguments: [(false, [false, true, false], "the rule"), (true, [false, true, true], #""planted""#)])
+    func flood_endsItsRun_butHidesNoOtherFailure(fails: Bool, completions: [Bool], text: String) async throws {
+        let runs = Locked<[Bool]>([])
+        let error = try await simulationError { sim in
+            try await sim.consul.inject(.crash("node1"))
+            try await Self.send(sim, times: 120)
+            runs { $0.append(!Task.isCancelled) }
+            sim.always("planted") { !fails && !Task.isCancelled }
+        }
+        expectEqual(runs { $0 }, completions)
+        expect(error.reason, contains: "s: " + text)
+        expect(error.reason, contains: #"the rule "no back-off" was violated"#)
+    }
+
     @Test func loopWithoutADelay_canBeAllowed() async throws {
         try await FakeConsul.simulate(.init(seed: 1), allowsInconclusive: true, disabledRules: [.noBackOff]) {
             try await $0.consul.inject(.crash("node1"))
             try await Self.send($0, times: 1_100)
+        }
+    }
+
+    @Test(arguments: [("GET", true), ("PUT", false)])
+    func acceptedBusyLoop_isSlowedDown_unlessItMakesProgress(method: String, isSlowed: Bool) async throws {
+        try await FakeConsul.simulate(.init(seed: 1), disabledRules: [.sendsTooManyRequests]) { sim in
+            var count = 0
+            sim.process("app", on: sim.servers[0]) { process in
+                while count < 650 {
+                    _ = try await process.send(method, "/v1/kv/a", body: Array("\(count)".utf8))
+                    count += 1
+                }
+            }
+            try await sim.clock.sleep(for: .seconds(8))
+            expectEqual(count < 650, isSlowed)
         }
     }
 

@@ -10,6 +10,8 @@ final class RequestDetails {
     var deliveredAt: Instant?
     /// True if the network will report the delivery, but has not done so yet.
     var awaitsDelivery = false
+    /// The place in the user's code that has sent the request, if the driver knows it.
+    var place: String?
     /// The newest committed write that the response lacks, and whether it came from the agent's cache.
     var missedWrite: (index: UInt64, isCached: Bool)?
     /// The value that the request writes to a key, or the TTL of its new session. Other bodies may hold tokens.

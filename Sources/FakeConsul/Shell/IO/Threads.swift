@@ -115,6 +115,34 @@ package final class Locked<Value>: @unchecked Sendable {
         defer { pthread_mutex_unlock(mutex) }
         return body(&value)
     }
+
+    /// Blocks until `body` returns true. It is called at once, and after each broadcast of the condition.
+    func wait(on condition: ConditionVariable, until body: (inout Value) -> Bool) {
+        pthread_mutex_lock(mutex)
+        defer { pthread_mutex_unlock(mutex) }
+        while !body(&value) {
+            pthread_cond_wait(condition.handle, mutex)
+        }
+    }
+}
+
+/// Wakes the threads that wait for a change of a `Locked` value.
+final class ConditionVariable: @unchecked Sendable {
+    fileprivate let handle = UnsafeMutablePointer<pthread_cond_t>.allocate(capacity: 1)
+
+    init() {
+        handle.initialize(to: pthread_cond_t())
+        pthread_cond_init(handle, nil)
+    }
+
+    deinit {
+        pthread_cond_destroy(handle)
+        handle.deallocate()
+    }
+
+    func broadcast() {
+        pthread_cond_broadcast(handle)
+    }
 }
 
 /// An object for each thread. A thread must remove its object before it exits.

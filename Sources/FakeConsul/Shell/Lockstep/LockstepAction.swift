@@ -12,6 +12,8 @@ struct LockstepAction {
     let socket: Int
     /// The position in the step, for error messages.
     let path: String
+    /// The place in the user's code, for a report.
+    let place: String?
     private(set) var address = VirtualAddress(host: "", port: 0)
     private(set) var process: String?
     private(set) var bytes: [UInt8] = []
@@ -26,6 +28,7 @@ struct LockstepAction {
         let socket = try fields.integer("socket", in: .min ... .max)
         self.kind = try fields.required("action", kind)
         self.socket = try fields.required("socket", socket)
+        place = try fields.text("place")
 
         if opensSocket || kind == .sendTo {
             let host = try fields.text("host", upTo: 255)

@@ -37,7 +37,7 @@ final class LockstepRun {
         log = RunLog(on: driver, assignment.settings)
         log.rules.disabledRules = test.disabledRules
         network = ClientNetwork(on: driver, hasLatency: true)
-        network.retries = log.retries
+        network.throttleFloods(provenBy: log.rules)
         network.startDNS()
         let advice = "start that server in the test, at localhost, at its agent's address or at a declared host name"
         probes = VirtualProbes(on: network, evidence: log.evidence, advice: advice)
@@ -72,6 +72,7 @@ final class LockstepRun {
             "id": assignment.id,
             "seed": String(cluster.random.seed),
             "start": Instant.simulationStart,
+            "first": assignment.id == 0 && assignment.settings.schedule.faults?.isEmpty != false,
             "final": assignment.settings.recordsTimeline,
             "token": acl.isEnabled ? acl.tokens.initialManagement : "",
             "helper_token": acl.isEnabled ? cluster.simulationToken : "",
@@ -104,7 +105,11 @@ final class LockstepRun {
         driver.advance(to: isEarly ? driver.now : deadline)
 
         let next = driver.nextEvent.map(Self.elapsed)
-        return ["now": Self.elapsed(at: driver.now), "events": events.takeAll(), "next_event": next]
+        let now = Self.elapsed(at: driver.now)
+        guard log.flood == nil else {
+            return ["now": now, "events": events.takeAll(), "next_event": next, "stop": true]
+        }
+        return ["now": now, "events": events.takeAll(), "next_event": next]
     }
 
     private static func elapsed(at time: Instant) -> Int {
@@ -191,6 +196,10 @@ final class LockstepRun {
             sockets.removeValue(forKey: number)??.close()
             datagramSockets.removeValue(forKey: number)?.close()
             network.removeListener(number)
+        }
+
+        if let place = action.place {
+            sockets[number]??.connection.place = place
         }
     }
 

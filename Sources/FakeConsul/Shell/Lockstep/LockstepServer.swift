@@ -132,15 +132,17 @@ package final class LockstepServer {
 
     /// Starts the next run, if there is one, and returns the response.
     private func proceed(with test: LockstepTest, after outcome: SimulationOutcome? = nil) -> JSONMembers {
-        let assignment = test.search.nextRerun() ?? test.search.nextRun()
+        let assignment = test.search.nextRun()
         let progress = test.search.state { $0.progress }
         let trace = outcome?.report.traceHash
-        let rule: String? = if case .rule(let rule)? = outcome?.failure?.kind { rule.name } else { nil }
+        let rule = outcome?.failure?.rule?.name
         current = nil
         if let result = test.result() {
             return ["trace": trace, "rule": rule, "result": result]
         }
-        guard let assignment else { return ["trace": trace, "rule": rule, "progress": progress] }
+
+        let found = test.search.takeNotices()
+        guard let assignment else { return ["trace": trace, "rule": rule, "progress": progress, "found": found] }
 
         var configuration = self.configuration
         configuration.isObserved = test.simulatesTelemetry
@@ -152,6 +154,6 @@ package final class LockstepServer {
 
         let run = LockstepRun(configuration, assignment, of: test)
         current = ((test, assignment), run)
-        return ["trace": trace, "rule": rule, "progress": progress, "run": run.description]
+        return ["trace": trace, "rule": rule, "progress": progress, "found": found, "run": run.description]
     }
 }

@@ -17,7 +17,7 @@ extension Diagnosis {
 
     /// Writes the HTML report, and returns the error that describes the failure.
     func report(for test: Test) -> FakeConsulError {
-        let text = explain(test) + commandLine(of: test)
+        let text = text(for: test)
         guard first.failure?.kind != .escape else { return FakeConsulError(.outsideSimulation, text) }
         return FakeConsulError(.simulationFailed, text, report: failureReport.run)
     }
@@ -26,12 +26,22 @@ extension Diagnosis {
     func result(for test: Test, run id: Int) -> (message: String, failure: JSONValue) {
         let fields: JSONMembers = [
             "run": id,
+            "rule": first.failure?.rule?.name,
             "schedule": schedule.text,
             "reruns": reruns.total,
             "failed_reruns": reruns.failed,
             "remembered": remembered?.document,
         ]
-        return (explain(test) + commandLine(of: test), fields.document)
+        return (text(for: test), fields.document)
+    }
+
+    private func text(for test: Test) -> String {
+        let main = explain(test) + commandLine(of: test)
+        guard !otherFailures.isEmpty else { return main }
+
+        let heading = "The search has also found \(counted(otherFailures.count, "other failure")):\n"
+        let others = otherFailures.map { "  \($0.headline)\n    \($0.faults.schedule.assignment)\n" }
+        return [main, "\n", heading, others.joined()].joined()
     }
 
     private func explain(_ test: Test) -> String {

@@ -8,6 +8,7 @@ package final class SharedSearch: Sendable {
     /// The number of the seeds' runs; nil if only the time budget limits it.
     package let runCount: Int?
 
+    private let changed = ConditionVariable()
     private let deadline: ContinuousClock.Instant?
     private let file: String?
     private let hasRememberedFailure: Bool
@@ -73,22 +74,51 @@ package final class SharedSearch: Sendable {
         return "\(directory)/\(hexadecimal(FNV1a.hash(String(cString: current) + "\n" + key))).json"
     }
 
-    /// Returns nil if no run can start before another one has ended, or if only reruns are left.
-    package func nextRun() -> SeedSearch.Run? {
-        state { search in
-            if let deadline, .now >= deadline {
-                search.stop()
-            }
-            return search.nextRun()
-        }
+    /// Returns the next run or rerun; nil if none can start before another one has ended, or if none is left.
+    package func nextRun(includingReruns: Bool = true) -> SeedSearch.Run? {
+        state { nextRun(of: &$0, includingReruns: includingReruns) }
     }
 
-    package func nextRerun() -> SeedSearch.Run? {
-        state { $0.nextRerun() }
+    private func nextRun(of search: inout SeedSearch, includingReruns: Bool) -> SeedSearch.Run? {
+        if let deadline, .now >= deadline {
+            search.stop()
+        }
+        if includingReruns, let rerun = search.nextRerun() {
+            return rerun
+        }
+        return search.nextRun()
     }
 
     package func record(_ outcome: SimulationOutcome, of run: SeedSearch.Run) {
         state { $0.record(outcome, of: run) }
+        changed.broadcast()
+    }
+
+    /// Performs runs until the search has ended. Several threads can call this at once. An error ends it for all.
+    package func work<Failure>(_ perform: (SeedSearch.Run) throws(Failure) -> SimulationOutcome) throws(Failure) {
+        defer { changed.broadcast() }
+        while let run = awaitRun() {
+            do throws(Failure) {
+                record(try perform(run), of: run)
+            } catch {
+                state { $0.abort() }
+                throw error
+            }
+        }
+    }
+
+    private func awaitRun() -> SeedSearch.Run? {
+        var run: SeedSearch.Run?
+        state.wait(on: changed) { search in
+            run = nextRun(of: &search, includingReruns: true)
+            return run != nil || search.hasEnded
+        }
+        return run
+    }
+
+    /// Returns a line for each failure that has been found since the last call, unless the report is ready.
+    package func takeNotices() -> [String] {
+        state { $0.takeNotices() }
     }
 
     /// Returns a result's first line, followed by the notes.
@@ -96,7 +126,7 @@ package final class SharedSearch: Sendable {
         ([summary] + notes).joined(separator: "\n  ")
     }
 
-    package var hasEnded: Bool { state { $0.diagnosis != nil || $0.conclusion != nil } }
+    package var hasEnded: Bool { state { $0.hasEnded } }
     package var snapshot: SeedSearch { state { $0 } }
 
     /// Stores the failure for the next search, or removes it once it is fixed. Ignores file errors.

@@ -85,7 +85,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         var random = SeededRandom(seed: host.plan.seed, name: "periodic checks")
         checkPhase = random.duration(in: .zero ..< .seconds(1))
         network = ClientNetwork(on: host, hasLatency: true)
-        network.retries = log.retries
+        network.throttleFloods(provenBy: log.rules)
         let advice = "call process.serveHealthChecks with that port, and check localhost or the node's address"
         probes = VirtualProbes(on: network, evidence: log.evidence, advice: advice)
     }
@@ -369,7 +369,9 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
                 return finishIfTasksEnded()
             }
 
-            if scheduler.hasForeignJob({ $0 }) || isComplete {
+            if let flood = log.flood {
+                cancelTasks(after: SimulationFailure(kind: .rule(flood.rule), message: flood.message))
+            } else if scheduler.hasForeignJob({ $0 }) || isComplete {
                 cancelTasks()
             } else {
                 advanceClock()

@@ -23,6 +23,9 @@ final class ClientConnection {
     /// The latest request in a timeline, until the client has its outcome.
     private var undelivered: RequestDetails?
 
+    /// The place in the user's code that has last used the connection, for a timeline.
+    var place: String? { didSet { recordPlace(of: stalled) } }
+
     var isStalled: Bool { stalled != nil }
     private var journal: Journal { world.cluster.journal }
     private var now: Instant { world.cluster.now }
@@ -71,6 +74,13 @@ final class ClientConnection {
             return
         }
         stalled = journal.recordStalledRequest(request, at: receiver, now: now)
+        recordPlace(of: stalled)
+    }
+
+    private func recordPlace(of number: UInt64?) {
+        if let place, let number {
+            journal.record(number)?.details?.place = place
+        }
     }
 
     /// Passes a request to the world.
@@ -126,6 +136,7 @@ final class ClientConnection {
         undelivered?.awaitsDelivery = false
         undelivered = number.flatMap(journal.record)?.details
         undelivered?.awaitsDelivery = true
+        recordPlace(of: number)
     }
 
     /// Records for a timeline that the client now has its response or error.

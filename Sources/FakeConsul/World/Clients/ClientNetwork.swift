@@ -71,8 +71,7 @@ package final class ClientNetwork {
     /// The agent that the test itself reaches at `localhost`.
     private(set) lazy var defaultAgent = cluster.agents.first { !$0.identity.isServer }?.number ?? 0
 
-    /// Slows down the clients that retry without a delay; nil outside of simulation tests.
-    var retries: RetryStormDetector?
+    let throttle = FloodThrottle()
     /// Returns the time by which a driver delays the packets to a socket.
     package var extraLatency: ((VirtualSocket.Owner) -> Duration)?
 
@@ -118,7 +117,7 @@ package final class ClientNetwork {
     /// Returns the time that a response or an error takes to reach a client on a healthy link.
     func nextLatency(to owner: VirtualSocket.Owner) -> Duration {
         nextLatency() + (extraLatency?(owner) ?? .zero)
-            + (retries?.delay(ofErrorFor: owner.sender?.process, at: cluster.now) ?? .zero)
+            + throttle.delay(for: owner.sender?.process, at: cluster.now)
     }
 
     /// Restarts the random stream at every instant, so that leaving out a fault doesn't shift all later latencies.

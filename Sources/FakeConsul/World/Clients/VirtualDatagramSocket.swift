@@ -89,7 +89,7 @@ package final class VirtualDatagramSocket {
             network.dns?.recordRefusal(of: query)
         }
         if let delay {
-            network.after(delay + network.nextLatency()) { [self] in onEvent?(.unreachable(target)) }
+            network.after(delay + network.nextLatency(to: owner)) { [self] in onEvent?(.unreachable(target)) }
         }
     }
 
@@ -104,7 +104,7 @@ package final class VirtualDatagramSocket {
             return
         }
 
-        network.after(delay + network.nextLatency()) { [self] in
+        network.after(delay + network.nextLatency(to: owner)) { [self] in
             if onEvent == nil {
                 network.dns?.recordNetworkError("the client gave up before the response", of: query)
             } else if delay > .zero {

@@ -12,12 +12,15 @@ struct RequestRows {
 
     /// A period in which a process was frozen, and the position of its end among the events.
     typealias Freeze = (process: String, period: Range<Instant>, order: Int)
+    /// The number of a request, and the name of the rule whose violation it shows.
+    typealias Mark = (request: UInt64, rule: String)
 
     private(set) var rows: [RunTimeline.Row] = []
     /// The number of early requests that the journal has, but that got no row.
     let droppedCount: Int
     private let start: Instant
     private let end: Instant
+    private let mark: Mark?
     /// The times of the faults after the newest request.
     private var faultTimes: ArraySlice<Duration>
     private var series: [String: Series] = [:]
@@ -31,24 +34,32 @@ struct RequestRows {
     private static let readOptions = ["index", "wait", "stale", "max_stale", "consistent", "cached", "dc", "token"]
 
     /// - Parameter faultTimes: the times at which faults started or ended, in order.
-    init(of cluster: Cluster, since start: Instant, faultTimes: [Duration], freezes: [Freeze]) {
+    init(
+        of cluster: Cluster,
+        from start: Instant,
+        to end: Instant,
+        faultTimes: [Duration],
+        freezes: [Freeze],
+        mark: Mark?
+    ) {
         self.start = start
         self.faultTimes = faultTimes[...]
-        end = cluster.now
+        self.end = end
+        self.mark = mark
 
         // The reads of helpers and invariants have no effect on the code under test.
         let records = cluster.journal.inOrder.filter {
-            $0.details?.isListed == true && !($0.isOwn && $0.method == .get)
+            $0.details?.isListed == true && !($0.isOwn && $0.method == .get) && $0.at <= end
         }
         droppedCount = max(0, records.count - Journal.defaultCapacity)
 
-        let placed = records.dropFirst(droppedCount).map { record in
-            let time = record.details?.deliveredAt ?? record.endedAt ?? record.at
+        let placed = records.dropFirst(droppedCount).map { $0.asOf(end) }.map { record in
+            let time = record.endedAt.map { record.details?.deliveredAt ?? $0 } ?? record.at
             let freeze = freezes.first {
                 $0.process == record.process && $0.period.lowerBound < time && time < $0.period.upperBound
             }
             return (
-                record: record, time: freeze?.period.upperBound ?? time,
+                record: record, time: min(end, freeze?.period.upperBound ?? time),
                 order: freeze?.order ?? record.details?.order ?? 0
             )
         }
@@ -72,7 +83,8 @@ struct RequestRows {
         faultTimes = faultTimes.drop { $0 <= time }
         let outcome = outcome(of: record)
         let remarks = remarks(on: record, after: lastIndex ?? 0)
-        let relevance = remarks.map(\.relevance).reduce(outcome.relevance, max)
+        let violatedRule = mark?.request == record.number ? mark?.rule : nil
+        let relevance = remarks.map(\.relevance).reduce(violatedRule == nil ? outcome.relevance : .anomaly, max)
         let kind = "\(record.method.name) \(record.status) \(outcome.relevance) \(remarks.map(\.kind))"
 
         let query = record.query.isEmpty ? "" : "?" + Self.limited(Redaction.query(record.query))
@@ -83,7 +95,7 @@ struct RequestRows {
         let identity = "\(text) \(kind) \(record.responseIndex) \(faultTimes.count)"
 
         // A success after a change shows how the sender reacted to it, so it gets a row of its own.
-        if let previous, previous.identity == identity, !hasWritten,
+        if let previous, previous.identity == identity, !hasWritten, violatedRule == nil,
             relevance >= .error || previous.row > lastChanges[source] ?? -1
         {
             rows[previous.row].repetitions = ((rows[previous.row].repetitions?.count ?? 1) + 1, time)
@@ -104,7 +116,8 @@ struct RequestRows {
                 kind: kind + path.split(separator: "/").prefix(3).joined(separator: "/"),
                 relevance: relevance,
                 isRequest: true,
-                order: order
+                order: order,
+                violatedRule: violatedRule
             )
         )
     }
@@ -173,7 +186,7 @@ struct RequestRows {
         }
 
         let isUnacknowledged = record.hasFailed || record.details?.content == "false"
-        for (number, commit) in (record.details?.commits ?? []).enumerated() {
+        for (number, commit) in (record.details?.commits ?? []).enumerated() where commit.at <= end {
             let when = "at \(RunTimeline.format(commit.at - start)) with index \(commit.index)"
             if number > 0 {
                 remarks.append(("again", "applied again \(when)", .anomaly))
@@ -209,6 +222,22 @@ struct RequestRows {
     private static func format(_ duration: Duration) -> String {
         let milliseconds = duration.milliseconds
         return milliseconds < 1_000 ? "\(milliseconds)ms" : "\(milliseconds / 1_000).\(milliseconds % 1_000 / 100)s"
+    }
+}
+
+extension JournalRecord {
+    /// Returns the request without its outcome, if the client was still waiting at that time.
+    fileprivate func asOf(_ time: Instant) -> Self {
+        guard let endedAt, endedAt > time else { return self }
+
+        var open = self
+        open.endedAt = nil
+        open.status = 0
+        open.dnsCode = nil
+        open.responseIndex = 0
+        open.networkError = nil
+        open.isRefused = false
+        return open
     }
 }
 

@@ -24,13 +24,9 @@ final class RetryStormDetector {
     private var streaks: [Call: Streak] = [:]
     private var lastDelivery: Instant?
     private var delayedSends = 0
-    /// The latest failure of a storm.
-    private var slowed: (process: String?, at: Instant)?
 
     /// The range of `maxRetries`, which starts with the default.
     static let limits = 100...1_000
-    /// The time by which each further failure of a storm is delayed.
-    private static let slowdown = Duration.milliseconds(250)
     private static let minRoundTrip = Duration.microseconds(100)
     static let maxInterval = Duration.milliseconds(20)
     private static let maxStreaks = 10_000
@@ -54,11 +50,6 @@ final class RetryStormDetector {
         delayedSends += now == lastDelivery ? 0 : 1
     }
 
-    /// Returns the delay for an error on its way to a process. It keeps the rest of the run affordable.
-    func delay(ofErrorFor process: String?, at now: Instant) -> Duration {
-        slowed?.at == now && slowed?.process == process ? Self.slowdown : .zero
-    }
-
     /// Counts a request that has ended. Returns true if it completes a storm.
     func count(_ record: JournalRecord) -> Bool {
         guard let end = record.endedAt, record.isError || !streaks.isEmpty else { return false }
@@ -69,20 +60,11 @@ final class RetryStormDetector {
             return false
         }
 
-        guard let streak = streaks[call],
-            end - streak.end <= Self.maxInterval + (streak.retries < maxRetries ? .zero : Self.slowdown)
-        else {
+        guard let streak = streaks[call], end - streak.end <= Self.maxInterval else {
             if streaks.count == Self.maxStreaks {
                 streaks = [:]
             }
             streaks[call] = Streak(end: end, delayedSends: delayedSends)
-            return false
-        }
-
-        // The other traffic of a longer interval would cancel the retries out.
-        guard streak.retries < maxRetries else {
-            streaks[call]?.end = end
-            slowed = (record.process, end)
             return false
         }
 

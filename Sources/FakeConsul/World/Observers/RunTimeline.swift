@@ -37,6 +37,8 @@ package struct RunTimeline: Sendable {
         var suspects: [Int]?
         /// The number of equal requests that the row stands for, and the time of the last one.
         var repetitions: (count: Int, until: Duration)?
+        /// The name of the rule whose violation the request shows.
+        var violatedRule: String?
     }
 
     private(set) var rows: [Row]
@@ -44,6 +46,8 @@ package struct RunTimeline: Sendable {
     /// The number of early requests and events that were not kept.
     var droppedCount = 0
     var secrets = SecretFilter()
+    /// The place in the user's code that has sent the request of a violation, if the driver knows it.
+    var placeOfViolation: String?
 
     /// The number of rows in a test's output.
     static let maxRows = 32
@@ -61,8 +65,9 @@ package struct RunTimeline: Sendable {
     }
 
     func summary(of row: Row) -> String {
-        secrets.hide(in: row.text.withShortIDs).shortenedInTheMiddle(to: 320)
-            + (row.repetitions.map { " (\($0.count) times until \(Self.format($0.until)))" } ?? "")
+        let repetitions = row.repetitions.map { " (\($0.count) times until \(Self.format($0.until)))" } ?? ""
+        let mark = row.violatedRule.map { "  <- " + $0 } ?? ""
+        return secrets.hide(in: row.text.withShortIDs).shortenedInTheMiddle(to: 320) + repetitions + mark
     }
 
     /// The most relevant rows as a table, with `...` where others are left out, and `!` before affected requests.
@@ -134,6 +139,7 @@ package struct RunTimeline: Sendable {
             }
         }
         raise(rows.indices.suffix(Self.reactionLength), to: .fault)
+        raise(rows.indices.filter { rows[$0].violatedRule != nil }, to: .fault)
 
         for loss in rows.indices.filter({ rows[$0].suspects != nil }).suffix(Self.maxLostLocks) {
             let suspects = rows[..<loss].indices.filter { rows[loss].suspects?.contains(rows[$0].order) == true }

@@ -4,7 +4,7 @@
 package final class TimelineRecorder {
     /// A timeline with what its diagram needs.
     struct Details: Sendable {
-        let timeline: RunTimeline
+        var timeline: RunTimeline
         /// The data of the diagram, from `HistoryReader`.
         let history: JSONValue
         let raftMultiplier: Int
@@ -121,19 +121,24 @@ package final class TimelineRecorder {
     // MARK: Reading
 
     /// The run up to now.
-    package var timeline: RunTimeline {
-        var noteRows = notes.rows
+    package var timeline: RunTimeline { timeline(until: nil, marking: nil) }
+
+    /// Returns the run as it was at a time, or else now.
+    func timeline(until time: Instant?, marking mark: RequestRows.Mark?) -> RunTimeline {
+        let end = min(time ?? cluster.now, cluster.now)
+        var noteRows = notes.rows.filter { $0.time <= end - start }
         for position in noteRows.indices.suffix(Self.prominentNotes) {
             noteRows[position].relevance = .anomaly
         }
 
-        let requests = allRequests
+        let requests = allRequests(until: end, marking: mark)
         return RunTimeline(
             rows: (events.rows + noteRows + requests.rows).sorted { ($0.time, $0.order) < ($1.time, $1.order) },
-            duration: cluster.now - start,
+            duration: end - start,
             droppedCount: events.droppedCount + notes.droppedCount + requests.droppedCount,
-            secrets: log.secrets
-        )
+            secrets: log.secrets,
+            placeOfViolation: mark.flatMap { cluster.journal.record($0.request)?.details?.place }
+        ).ending(at: end - start)
     }
 
     /// Returns the timeline with the data for its diagram.
@@ -149,9 +154,16 @@ package final class TimelineRecorder {
         )
     }
 
-    private var allRequests: Buffer {
+    private func allRequests(until end: Instant, marking mark: RequestRows.Mark?) -> Buffer {
         let faultTimes = faults.flatMap { [$0.start - start, ($0.end ?? $0.start) - start] }.sorted()
-        let current = RequestRows(of: cluster, since: start, faultTimes: faultTimes, freezes: freezes)
+        let current = RequestRows(
+            of: cluster,
+            from: start,
+            to: end,
+            faultTimes: faultTimes,
+            freezes: freezes,
+            mark: mark
+        )
 
         var all = earlierRequests
         all.droppedCount += current.droppedCount + Int(max(cluster.journal.dropped, earlierTotal) - earlierTotal)
@@ -162,7 +174,7 @@ package final class TimelineRecorder {
     }
 
     private func keepRequests() {
-        earlierRequests = allRequests
+        earlierRequests = allRequests(until: cluster.now, marking: nil)
         earlierTotal = cluster.journal.total
     }
 

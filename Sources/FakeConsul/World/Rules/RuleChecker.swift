@@ -17,6 +17,8 @@ package final class RuleChecker {
     var reproducedID: ClientActivity?
     /// The end of the test's latest random faults; nil if it has none.
     var randomFaultsEnd: Instant?
+    /// Called with each finding that is reported at once, even if its rule is disabled or already has one.
+    var reportObservers: [(RuleFinding) -> Void] = []
 
     let start: Instant
     let commits: CommitTracker
@@ -186,6 +188,9 @@ package final class RuleChecker {
 
     /// Records a finding, unless its rule already has one of that severity.
     func report(_ finding: RuleFinding) {
+        for observer in reportObservers {
+            observer(finding)
+        }
         if !reported.contains(where: { $0.rule == finding.rule && $0.severity == finding.severity }) {
             reported.append(finding)
         }

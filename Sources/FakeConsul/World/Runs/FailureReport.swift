@@ -2,10 +2,11 @@
 
 /// The report of a failed run of the user's code, as text and as HTML.
 struct FailureReport {
-
     /// The run as the subject of a sentence.
     let name: String
     let run: SimulationReport
+    /// The time from the start of the run to the failure.
+    let time: Duration
     /// The number of faults before shrinking; nil if they were not shrunk.
     var faultCount: Int?
     var details: TimelineRecorder.Details?
@@ -15,8 +16,12 @@ struct FailureReport {
     private static let maxHTMLRows = 1_000
 
     var text: String {
-        let heading = "\(name) failed after \(RunTimeline.format(run.duration)): \(run.verdict.reason)"
-        return ([heading] + remarks + cause).joined(separator: "\n")
+        let heading = "\(name) failed after \(RunTimeline.format(time)): \(run.verdict.reason)"
+        var lines = [heading]
+        if let place = details?.timeline.placeOfViolation {
+            lines.append("The request was sent at " + place)
+        }
+        return (lines + remarks + cause).joined(separator: "\n")
     }
 
     /// The lines with the faults and the timeline.

@@ -4,10 +4,13 @@
 package final class RunLog {
     package let evidence: SimulationEvidence
     package let faults: FaultLog
-    let retries: RetryStormDetector
     let commits: CommitTracker
     package let rules: RuleChecker
+    /// The proof of a flood of requests, after which the driver must end the run.
+    package private(set) var flood: RuleFinding?
 
+    private let retries: RetryStormDetector
+    private var hasThrottledFlood = false
     private let driver: any WorldDriver
     private let settings: RunSettings
     private let start: Instant
@@ -35,13 +38,9 @@ package final class RunLog {
 
         _ = try? driver.world.perform(.beginRun)
         cluster.journal.hasAllRefusals = true
-        cluster.journal.outcomeObservers.append { [weak self] record in
-            if let self, retries.count(record) {
-                rules.report(
-                    .retryStorm(of: retries.maxRetries, endingWith: record, at: cluster.name(of: record.agent))
-                )
-            }
-        }
+        rules.reportObservers.append { [weak self] in self?.recordFlood($0) }
+        // A retry storm comes before the rules, which would describe it less precisely.
+        cluster.journal.outcomeObservers.insert({ [weak self] in self?.countRetry($0) }, at: 0)
     }
 
     /// Creates the log of a run of programs, which `Testbed.addProgram` starts.
@@ -54,6 +53,22 @@ package final class RunLog {
             if !hasAllRefusals, let name = self?.driver.world.socketClients[agent] {
                 self?.rules.client(ofProcess: name).lostConnection()
             }
+        }
+    }
+
+    private func countRetry(_ record: JournalRecord) {
+        if retries.count(record) {
+            rules.report(.retryStorm(of: retries.maxRetries, endingWith: record, at: cluster.name(of: record.agent)))
+        }
+    }
+
+    private func recordFlood(_ finding: RuleFinding) {
+        guard finding.isFlood else { return }
+
+        if settings.knownRules.contains(finding.rule) || rules.disabledRules.contains(finding.rule) {
+            hasThrottledFlood = true
+        } else if flood == nil {
+            flood = finding
         }
     }
 
@@ -70,8 +85,11 @@ package final class RunLog {
         findings.forEach(rules.report)
 
         var outcome = finish(hasTrace: false)
-        outcome.keepViolations { _ in true }
-        return outcome
+        // The caller ends a run at a violation of its own. In the recovery, little is left to hide.
+        if ongoingIDs == nil, outcome.violations.contains(where: findings.contains) {
+            outcome.isCutShort = true
+        }
+        return outcome.focused(on: outcome.violations.first.map { .rule($0.rule) })
     }
 
     /// Adds an event of the user's code to the timeline, if this run has one.
@@ -133,8 +151,10 @@ package final class RunLog {
     func finish(hasTrace: Bool = true) -> SimulationOutcome {
         var hash = requestHash
         hash.add(cluster.trace.hash.utf8)
+        // After a flood, the clients have had no time to meet their obligations.
+        var findings = flood.map { [$0] } ?? rules.findings()
         // A check can't pass if the run could not simulate its target.
-        let findings = rules.findings().filter { $0.rule != .neverBecomesHealthy || evidence.limitations.isEmpty }
+        findings.removeAll { $0.rule == .neverBecomesHealthy && !evidence.limitations.isEmpty }
         let idle = findings.filter { $0.rule == .neverStarts && $0.severity == .violation }
         idle.map(\.text).forEach(evidence.recordLimitation)
         for gap in faults.gaps {
@@ -156,7 +176,7 @@ package final class RunLog {
             faults: injected.reports,
             traceHash: hasTrace ? hexadecimal(hash.value) : ""
         )
-        return SimulationOutcome(
+        var outcome = SimulationOutcome(
             report: report,
             summary: summary,
             evidence: observed,
@@ -166,9 +186,25 @@ package final class RunLog {
             violations: findings.filter { $0.severity == .violation && $0.rule != .neverStarts },
             warnings: findings.filter { $0.severity != .violation },
             ongoingIDs: ongoingIDs ?? [],
-            hasInvariants: evidence.hasInvariants,
+            start: start,
+            isCutShort: flood != nil,
             limitations: evidence.limitations
         )
+        for violation in outcome.violations where outcome.timelines[violation.rule] == nil {
+            outcome.timelines[violation.rule] = driver.world.timeline?.timeline(of: violation)
+        }
+        if hasThrottledFlood {
+            let delay = GoDuration.format(FloodThrottle.delay)
+            outcome.limitations.append("the responses to a flood of requests were delayed by \(delay) each")
+        }
+        return outcome
+    }
+}
+
+extension TimelineRecorder {
+    /// Returns the run up to a violation, with a mark on its request.
+    package func timeline(of violation: RuleFinding) -> RunTimeline {
+        timeline(until: violation.time, marking: violation.request.map { ($0, violation.rule.name) })
     }
 }
 
@@ -185,7 +221,10 @@ extension RuleFinding {
     fileprivate static func retryStorm(of count: Int, endingWith record: JournalRecord, at receiver: String) -> Self {
         let sender = record.process.map { "the process " + $0 } ?? "the code under test"
         let call = record.summary + (record.method == .tcp ? " to " : " at ") + receiver
-        return Self(.noBackOff, .violation, "\(sender) retried \(count) times without a delay: \(call)")
+        var finding = Self(.noBackOff, .violation, "\(sender) retried \(count) times without a delay: \(call)")
+        finding.time = record.endedAt
+        finding.request = record.number
+        return finding
     }
 
     fileprivate var text: String {

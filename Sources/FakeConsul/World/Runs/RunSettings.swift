@@ -12,8 +12,8 @@ package struct RunSettings: Sendable {
     var recordsProfile = false
     /// The clients' ongoing obligations at the end of the run without faults; nil if there was none.
     var ongoingIDs: Set<ClientActivity>?
-    /// The rules whose violations the search has already reported.
-    package var reportedRules: Set<ClientRule> = []
+    /// The rules whose violations must not end the run, because the search looks for other failures.
+    package var knownRules: Set<ClientRule> = []
     /// True for a rerun after a failure.
     package var isRerun = false
     /// True for a run that the report describes if it fails.

@@ -66,7 +66,6 @@ package final class SimulationEvidence {
         cluster.addObserver { [weak self] in self?.summary.count($1, in: $0) }
     }
 
-    var hasInvariants: Bool { !invariants.isEmpty }
     var awaitsFinalEvaluation: Bool { asyncConditionCount > 0 || asyncInvariants.contains { !$0.hasFinalEvaluation } }
 
     func addInvariant(_ name: String, at now: Instant) {

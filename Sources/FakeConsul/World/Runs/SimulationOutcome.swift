@@ -9,14 +9,20 @@ package struct SimulationOutcome: Sendable {
     /// The reasons why the run could have missed a violation.
     var gaps: [String]
     /// Nil unless the run has recorded its timeline.
-    let details: TimelineRecorder.Details?
+    var details: TimelineRecorder.Details?
     var faults: RunFaults
     var violations: [RuleFinding] = []
     /// The findings that don't change the verdict.
     package internal(set) var warnings: [RuleFinding] = []
     /// The clients' ongoing obligations at the end of a run without faults.
     var ongoingIDs: Set<ClientActivity> = []
-    var hasInvariants = false
+    var start = Instant.simulationStart
+    /// For each violated rule, the timeline up to the violation, if the run has recorded one.
+    var timelines: [ClientRule: RunTimeline] = [:]
+    /// For each violated rule, the code that disables it.
+    var ruleOptions: [ClientRule: String] = [:]
+    /// True if a violation has ended the run before its time.
+    package internal(set) var isCutShort = false
     /// The gaps that may explain a failure, unlike those that a failure causes.
     var limitations: [String] = []
     /// True for a run of a command, which is slow and has no trace that could repeat.
@@ -37,23 +43,45 @@ extension SimulationOutcome {
     ///
     /// - Parameter option: returns the code that disables a rule.
     mutating func conclude(with own: SimulationFailure?, disablingRulesBy option: (ClientRule) -> String) {
-        guard own == nil, let first = violations.first else { return failure = own }
+        for violation in violations {
+            ruleOptions[violation.rule] = option(violation.rule)
+        }
 
-        let name = GoQuote.quote(first.rule.name)
-        let lines = [
-            "the rule \(name) was violated: \(first.message)", first.rule.reason, first.rule.advice,
-            "To accept this, set \(option(first.rule))",
+        // A test that is interrupted may fail for that reason alone.
+        if let own, !isCutShort || own.kind == .cancellation {
+            failure = own
+        } else if let first = violations.first {
+            self = focused(on: .rule(first.rule))
+        }
+    }
+
+    /// Returns the outcome with a rule's violation as its failure, if it has one of this kind.
+    func focused(on kind: SimulationFailure.Kind?) -> Self {
+        guard let violation = violations.first(where: { .rule($0.rule) == kind }) else { return self }
+
+        let rule = violation.rule
+        var lines = [
+            "the rule \(GoQuote.quote(rule.name)) was violated: \(violation.message)", rule.reason, rule.advice,
         ]
-        failure = SimulationFailure(kind: .rule(first.rule), message: lines.joined(separator: "\n  "))
-        faults.schedule.ongoingID = first.ongoingID
+        if let option = ruleOptions[rule] {
+            lines.append("To accept this, set " + option)
+        }
+
+        var outcome = self
+        let time = violation.time.map { $0 - start }
+        outcome.failure = SimulationFailure(kind: .rule(rule), message: lines.joined(separator: "\n  "), time: time)
+        outcome.faults.schedule.ongoingID = violation.ongoingID
+        if let timeline = timelines[rule] {
+            outcome.details?.timeline = timeline
+        }
+        return outcome
     }
 
-    /// Discards some violations of an exam's run, and makes the first of the others its failure.
-    mutating func keepViolations(where isKept: (RuleFinding) -> Bool) {
-        violations = violations.filter(isKept)
-        failure = violations.first.map { SimulationFailure(kind: .rule($0.rule), message: $0.message) }
-        faults.schedule.ongoingID = violations.first?.ongoingID
-    }
+    /// True if the run has failed for another reason than a rule.
+    var hasOwnFailure: Bool { failure != nil && failure?.rule == nil }
+    var failureTime: Duration { failure?.time ?? report.duration }
+    /// The first line of the failure's message.
+    var headline: String { String(failure?.message.prefix { $0 != "\n" } ?? "") }
 
     /// Makes the run inconclusive. Its violations become warnings, because the gaps may have caused them.
     package mutating func add(gaps added: [String]) {
@@ -61,12 +89,14 @@ extension SimulationOutcome {
 
         gaps = added + gaps
         warnings += violations.map(\.asWarning)
-        keepViolations { _ in false }
+        violations = []
+        failure = nil
+        isCutShort = false
     }
 
-    /// The lines for a report about the run's other violations, its missing permissions, and what it has not simulated.
-    var remarks: [String] {
-        let others = violations.map(\.rule).unique.filter { failure?.kind != .rule($0) }
+    /// Returns the lines about the run's other violations, its missing permissions, and what it has not simulated.
+    func remarks(omitting listed: [ClientRule]) -> [String] {
+        let others = violations.map(\.rule).unique.filter { $0 != failure?.rule && !listed.contains($0) }
         return others.compactMap { rule in
             violations.first { $0.rule == rule }.map {
                 "It also violates the rule \(GoQuote.quote(rule.name)): \($0.message)"
@@ -128,4 +158,10 @@ struct SimulationFailure: Sendable {
     var message: String
     /// The file and the line of a failed check.
     var place: String?
+    /// The time since the start of the run; nil for its end.
+    var time: Duration?
+
+    var rule: ClientRule? {
+        if case .rule(let rule) = kind { rule } else { nil }
+    }
 }

@@ -21,6 +21,9 @@ struct Diagnosis {
     private(set) var isDeterministic = true
     /// The number of reruns with the current faults, and of those that failed in the same way as the first run.
     private(set) var reruns = (total: 0, failed: 0)
+    /// The search's other failures, and its further lines for the report.
+    var otherFailures: [SimulationOutcome] = []
+    var remarks: [String] = []
 
     /// The number of faults before any shrinking.
     private var faultCount: Int
@@ -51,11 +54,7 @@ struct Diagnosis {
         if first.failure?.kind == .escape || first.isInRealTime && (budget == 0 || faultCount == 0) {
             return
         } else if budget == 0 {
-            begin(.describing, with: schedule)
-            // With a timeline, the first run already describes the failure.
-            if first.details != nil {
-                record(first)
-            }
+            skipShrinking()
         } else if faultCount > Self.maxUnconfirmedFaults {
             begin(.confirming, with: schedule)
         } else {
@@ -63,11 +62,18 @@ struct Diagnosis {
         }
     }
 
-    /// Ends the diagnosis if the failed run has taken the same course as a remembered one.
+    /// Skips the shrinking if the failed run has taken the same course as a remembered one.
     mutating func compare(with earlier: RememberedFailure) {
         faultCount = max(faultCount, earlier.faultCount)
         if nextRun != nil, first.report.traceHash == earlier.traceHash {
-            begin(.describing, with: schedule)
+            skipShrinking()
+        }
+    }
+
+    private mutating func skipShrinking() {
+        begin(.describing, with: schedule)
+        // With a timeline, the first run already describes the failure.
+        if first.details != nil || first.isInRealTime {
             record(first)
         }
     }
@@ -88,18 +94,21 @@ struct Diagnosis {
 
     var isRepeatable: Bool { described != nil }
 
-    /// The violations of the run that the report describes.
-    var violations: [RuleFinding] { (described ?? first).violations }
+    /// The violation that the report describes; nil for the test's own failure.
+    var violation: RuleFinding? { (described ?? first).violations.first { $0.rule == first.failure?.rule } }
 
     var failureReport: FailureReport {
-        var report = FailureReport(name: name, run: (described ?? first).report, details: described?.details)
+        let shown = described ?? first
+        var report = FailureReport(name: name, run: shown.report, time: shown.failureTime, details: described?.details)
         report.faultCount = described == nil || schedule.isOnlySeed && faultCount == 0 ? nil : faultCount
         report.isShrinkingIncomplete = isShrinkingIncomplete
-        report.remarks = (described ?? first).remarks
+        report.remarks = remarks + shown.remarks(omitting: otherFailures.compactMap(\.failure?.rule))
         return report
     }
 
     mutating func record(_ outcome: SimulationOutcome) {
+        assert(nextRun != nil)
+        let outcome = outcome.focused(on: first.failure?.kind)
         let hasFailed = outcome.failure?.kind == first.failure?.kind
         reruns.total += 1
         reruns.failed += hasFailed ? 1 : 0

@@ -26,6 +26,8 @@ struct ScheduleShrinker {
 
     static let maxOtherSeeds = 16
     private static let maxFaultsForOtherSeeds = 4
+    /// A fault that is only a little shorter explains a failure no better, so it isn't worth a run.
+    private static let minGain = Duration.seconds(20)
 
     /// - Parameter passed: schedules that are known to pass.
     init(_ failed: SimulationOutcome, passed: Set<RunSchedule>, otherSeeds: [UInt64]) {
@@ -102,7 +104,7 @@ struct ScheduleShrinker {
         switch pass {
         case .removing:
             pass = .fixingTargets
-        case .fixingTargets where !otherSeeds.isEmpty && (1...Self.maxFaultsForOtherSeeds).contains(sources.count):
+        case .fixingTargets where needsOtherSeeds:
             pass = .changingSeeds(tried: 1, confirmed: 0)
         case .changingSeeds(let tried, let confirmed)
         where tried < otherSeeds.count && !Self.isReliable(tried: tried, confirmed: confirmed):
@@ -114,6 +116,12 @@ struct ScheduleShrinker {
             return index + 1 < sources.count
         }
         return true
+    }
+
+    private var needsOtherSeeds: Bool {
+        // A single fault that has cost a client its session has done more than to shift the timing.
+        let hasEvidentCause = sources.count == 1 && best.summary.exposure.lostSessions > 0
+        return !otherSeeds.isEmpty && !hasEvidentCause && (1...Self.maxFaultsForOtherSeeds).contains(sources.count)
     }
 
     /// A real cause fails with many seeds, though not with those in which another replica holds the lock.
@@ -150,11 +158,19 @@ struct ScheduleShrinker {
         }
         guard let length = fault.length else { return forms }
 
-        let untilFailure = best.report.duration - best.faults.injected[index].report.time
-        let lengths = [untilFailure < length ? untilFailure : .zero, length / 2 - .milliseconds(1)].map { time in
-            let unit = Duration.seconds(time < .seconds(5) ? 1 : 5)
-            return max(.zero, time).roundedDown(to: unit) + unit
+        let untilFailure = Self.roundUp(best.failureTime - best.faults.injected[index].report.time)
+        if untilFailure < length {
+            forms.append(fault.lasting(untilFailure))
         }
-        return forms + lengths.filter { $0 < length }.map(fault.lasting)
+        let quarter = Self.roundUp(length / 4)
+        if length - quarter >= Self.minGain {
+            forms.append(fault.lasting(quarter))
+        }
+        return forms
+    }
+
+    private static func roundUp(_ time: Duration) -> Duration {
+        let unit = Duration.seconds(time < .seconds(5) ? 1 : 5)
+        return max(.zero, time).roundedDown(to: unit) + unit
     }
 }

@@ -3,7 +3,8 @@
 /// Decides which runs a test needs, and what their result is. Swift, lockstep and scenarios only perform the runs.
 ///
 /// The regression cases and a remembered failure come first. Then each seed pays for one run: the first has no faults,
-/// and a `FaultPlanner` chooses those of the others. The first run that fails gets a `Diagnosis`.
+/// and a `FaultPlanner` chooses those of the others. A `FailureTable` collects the violations of rules, until the test
+/// itself fails or no run is left. Then the main failure gets a `Diagnosis`.
 ///
 /// Runs may overlap. Their outcomes count in order, so the result doesn't depend on which ends first.
 package struct SeedSearch {
@@ -20,12 +21,12 @@ package struct SeedSearch {
         var isPartial = false
         /// True to end the search at a run that could have missed a violation.
         package var stopsAtGap = false
-        /// True to continue after a diagnosis, in search of the violations of other rules.
-        package var findsEachRule = false
+        /// True to diagnose each failure as soon as it is found, instead of only the main one at the end.
+        package var diagnosesEachFailure = false
         /// The part of a larger search that this one is. The seeds must already be its own.
         package var shard = Shard(index: 0, count: 1)
         /// The number of runs for shrinking.
-        package var shrinkBudget = 200
+        package var shrinkBudget = 100
 
         package init(seeds: some Sequence<UInt64>, regressions: [String] = []) throws(FakeConsulError) {
             self.seeds = Array(seeds.prefix(SeedSearch.maxRuns))
@@ -53,40 +54,60 @@ package struct SeedSearch {
     }
 
     package struct Run: Sendable {
-        /// Counts from 0. A rerun has the ID of the run that has failed.
+        enum Kind: Equatable {
+            /// The only run of the search, which the user has selected.
+            case reproduction
+            case regression
+            case remembered
+            /// The first run of several seeds, which has no faults.
+            case baseline
+            case seed
+        }
+
+        /// Counts from 0. A rerun has the ID, the kind and the name of the run that has failed.
         package let id: Int
-        package let settings: RunSettings
+        let kind: Kind
+        /// The subject of a sentence about the run.
+        let name: String
+        package fileprivate(set) var settings: RunSettings
     }
 
-    /// A failure after which the search has continued.
+    /// A violation that has been diagnosed.
     package struct Finding: Sendable {
-        package let violations: [RuleFinding]
+        package let violation: RuleFinding
         /// False if no rerun has failed in the same way.
         package let isRepeatable: Bool
         package let schedule: RunSchedule
+        /// The rules that were not allowed to end its run.
+        package let knownRules: Set<ClientRule>
         /// The faults and the timeline.
         package let lines: [String]
     }
 
-    private enum Phase {
-        case searching
-        case diagnosing(Diagnosis, isRerunning: Bool)
+    /// The reason why only reruns can follow.
+    private enum EndReason: Equatable {
+        case noRunLeft
+        case ownFailure
         /// A run has a gap, so the remaining ones could not make the test pass.
-        case inconclusive(reason: String, run: String)
+        case gap(String, run: String)
+        /// The caller could not perform a run.
+        case aborted
     }
 
     private let options: Options
     private let highestSeed: UInt64
     /// The runs before those of the seeds.
-    private let examples: [(name: String, settings: RunSettings)]
-    private var phase = Phase.searching
+    private let examples: [Run]
+    private var endReason: EndReason?
     private var planner: FaultPlanner?
-    private var baseline: RunSchedule?
-    private var ongoingIDs: Set<ClientActivity>?
-    /// The first run that has violated a rule. It is repeated as the last run, unless an invariant fails before.
-    private var postponed: (name: String, settings: RunSettings, outcome: SimulationOutcome)?
+    /// Nil until the run without faults has ended, and for a test without random faults.
+    private var baseline: (schedule: RunSchedule, ongoingIDs: Set<ClientActivity>)?
     private(set) var tally = RunTally()
-    package private(set) var findings: [Finding] = []
+    private var failures = FailureTable()
+    private var notices: [String] = []
+    /// A run that a violation has cut short, and that has to start again to show what else it finds.
+    private var restart: Run?
+    private var isRerunning = false
     /// The number of all runs, without reruns.
     private var limit: Int
     private var startedCount = 0
@@ -95,70 +116,82 @@ package struct SeedSearch {
     private var uncounted: [Int: (run: Run, outcome: SimulationOutcome)] = [:]
 
     static let maxRuns = 1_000_000
-    private static let maxFindings = 10
     /// Limits the memory for the outcomes that wait for a slow run.
     private static let maxUncounted = 128
-    /// The number of runs for which a search tries the invariants after the violation of a rule.
-    private static let maxRunsAfterViolation = 200
 
     init(_ options: Options) {
-        // A test with one seed may rely on the effect of its faults, and then fails without them even after a fix.
-        var options = options
-        if options.seeds.count == 1, options.remembered?.schedule.faults == [] {
-            options.remembered = nil
-        }
-
         self.options = options
         highestSeed = options.seeds.max() ?? 0
+        examples = Self.examples(for: options)
         if let schedule = options.reproduction {
-            examples = [
-                (schedule.isOnlySeed ? "Seed \(schedule.seed)" : "The schedule", RunSettings(supplied: schedule))
-            ]
             limit = 1
             tally.hasAllRuns = schedule.isOnlySeed && options.seeds == [schedule.seed]
         } else {
-            examples =
-                options.regressions.enumerated().map { ("Regression case \($0 + 1)", RunSettings(supplied: $1)) }
-                + (options.remembered.map { [("The remembered run", $0.settings)] } ?? [])
             limit = examples.count + (options.isOpenEnded ? Self.maxRuns : options.seeds.count)
             tally.hasAllRuns = !options.isPartial
         }
     }
 
+    private static func examples(for options: Options) -> [Run] {
+        if let schedule = options.reproduction {
+            let name = schedule.isOnlySeed ? "Seed \(schedule.seed)" : "The schedule"
+            return [Run(id: 0, kind: .reproduction, name: name, settings: RunSettings(supplied: schedule))]
+        }
+
+        var runs = options.regressions.enumerated().map { id, schedule in
+            Run(id: id, kind: .regression, name: "Regression case \(id + 1)", settings: RunSettings(supplied: schedule))
+        }
+        // A test with one seed may rely on the effect of its faults, and then fails without them even after a fix.
+        if let failure = options.remembered, options.seeds.count > 1 || failure.schedule.faults != [] {
+            runs.append(Run(id: runs.count, kind: .remembered, name: "The remembered run", settings: failure.settings))
+        }
+        return runs
+    }
+
     /// A test with a single seed gets that seed's random faults.
     private var hasBaseline: Bool { options.reproduction == nil && (options.seeds.count > 1 || options.isOpenEnded) }
+    private var isSearching: Bool { endReason == nil && failures.activeIndex == nil }
 
-    // MARK: Runs
+    // MARK: Starting runs
 
     /// Returns nil if no run can start before another one has ended, or if only reruns are left.
     mutating func nextRun() -> Run? {
         let id = startedCount
-        if case .searching = phase, id == limit, countedCount == limit, let postponed {
-            startedCount += 1
-            return Run(id: id, settings: postponed.settings)
-        }
-
-        let position = id - examples.count
-        let needed =
-            planner == nil ? max(1, position - Self.maxUncounted) : FaultPlanner.prerequisiteCount(of: position)
-        guard case .searching = phase, id < limit, countedCount >= min(id, examples.count + needed),
-            !uncounted.values.contains(where: { $0.outcome.failure != nil })
+        guard isSearching, id < limit, countedCount >= prerequisiteCount(of: id),
+            !uncounted.values.contains(where: \.outcome.hasOwnFailure)
         else {
             return nil
         }
 
         startedCount += 1
-        guard position >= 0 else { return Run(id: id, settings: examples[id].settings) }
+        var run = id < examples.count ? examples[id] : plan(id)
+        run.settings.knownRules = failures.knownRules
+        return run
+    }
 
+    /// Returns the number of runs that must have been counted before this one starts.
+    private func prerequisiteCount(of id: Int) -> Int {
+        let position = id - examples.count
+        guard position > 0 else { return id }
+        guard planner != nil else { return examples.count + max(1, position - Self.maxUncounted) }
+
+        // The first fault is the most likely to fail the test, which would waste all runs beside it.
+        return examples.count + max(min(position, 2), FaultPlanner.prerequisiteCount(of: position))
+    }
+
+    private mutating func plan(_ id: Int) -> Run {
+        let position = id - examples.count
         let seed = seed(at: position)
-        var settings = planner?.plan(at: position, seed: seed) ?? RunSettings(seed: seed)
-        settings.ongoingIDs = ongoingIDs
-        settings.reportedRules = reportedRules
+        let name = hasBaseline ? "Run \(position + 1)" : "Seed \(seed)"
         if position == 0, hasBaseline {
-            settings.schedule.faults = []
+            var settings = RunSettings(RunSchedule(seed: seed, faults: []))
             settings.recordsProfile = true
+            return Run(id: id, kind: .baseline, name: name, settings: settings)
         }
-        return Run(id: id, settings: settings)
+
+        var settings = planner?.plan(at: position, seed: seed) ?? RunSettings(seed: seed)
+        settings.ongoingIDs = baseline?.ongoingIDs
+        return Run(id: id, kind: .seed, name: name, settings: settings)
     }
 
     private func seed(at position: Int) -> UInt64 {
@@ -166,162 +199,205 @@ package struct SeedSearch {
         return beyond > 0 ? highestSeed &+ UInt64(beyond) &* UInt64(options.shard.count) : options.seeds[position]
     }
 
-    /// Returns the next run of the diagnosis, unless one is in progress.
+    /// Returns the next run of a diagnosis, or a run that starts again. There is only one of these at a time.
     mutating func nextRerun() -> Run? {
-        guard case .diagnosing(let diagnosis, isRerunning: false) = phase, var settings = diagnosis.nextRun else {
-            return nil
-        }
+        guard let index = failures.activeIndex else { return restart.take() }
 
-        phase = .diagnosing(diagnosis, isRerunning: true)
-        settings.ongoingIDs = ongoingIDs
-        settings.reportedRules = reportedRules
-        return Run(id: countedCount, settings: settings)
+        let entry = failures.entries[index]
+        guard !isRerunning, var settings = entry.diagnosis?.nextRun else { return nil }
+
+        isRerunning = true
+        settings.ongoingIDs = entry.run.settings.ongoingIDs
+        settings.knownRules = entry.run.settings.knownRules.union(ClientRule.floods).filter { $0 != entry.rule }
+        var rerun = entry.run
+        rerun.settings = settings
+        return rerun
     }
 
     /// Starts no further runs, except up to the first one with faults. A failure is still shrunk.
     mutating func stop() {
-        limit = min(
-            limit,
-            max(startedCount, examples.count + (countedCount > examples.count && baseline == nil ? 1 : 2))
-        )
+        let lacksRandomFaults = countedCount > examples.count && baseline == nil
+        let minimum = examples.count + (lacksRandomFaults ? 1 : 2)
+        limit = min(limit, max(startedCount, minimum))
         if options.reproduction == nil, limit < examples.count + options.seeds.count {
             tally.hasAllRuns = false
         }
+        countOutcomes()
     }
+
+    /// Ends the search without a result.
+    mutating func abort() {
+        endReason = .aborted
+        failures = FailureTable()
+        restart = nil
+    }
+
+    // MARK: Counting outcomes
 
     mutating func record(_ outcome: SimulationOutcome, of run: Run) {
-        if run.settings.isRerun, case .diagnosing(var diagnosis, _) = phase {
-            diagnosis.record(outcome)
-            phase = .diagnosing(diagnosis, isRerunning: false)
-            collectFinding()
-        } else {
+        if !run.settings.isRerun {
+            assert((countedCount..<startedCount).contains(run.id) && uncounted[run.id] == nil)
             uncounted[run.id] = (run, outcome)
+        } else if let index = failures.activeIndex {
+            assert(isRerunning && run.id == failures.entries[index].run.id)
+            isRerunning = false
+            failures.entries[index].diagnosis?.record(outcome)
         }
-
-        while case .searching = phase, case (let run, var outcome)? = uncounted.removeValue(forKey: countedCount) {
-            if options.findsEachRule {
-                outcome.keepViolations { !reportedRules.contains($0.rule) }
-                // A failed run is counted again after its diagnosis.
-                uncounted[run.id] = outcome.failure == nil ? nil : (run, outcome)
-            }
-            count(outcome, of: run)
-            collectFinding()
-        }
-    }
-
-    private var reportedRules: Set<ClientRule> {
-        Set(findings.filter(\.isRepeatable).flatMap(\.violations).map(\.rule))
-    }
-
-    /// Keeps the result of a complete diagnosis, and resumes the search.
-    private mutating func collectFinding() {
-        guard options.findsEachRule, let diagnosis else { return }
-
-        findings.append(
-            Finding(
-                violations: diagnosis.violations,
-                isRepeatable: diagnosis.isRepeatable,
-                schedule: diagnosis.schedule,
-                lines: diagnosis.failureReport.cause
-            )
-        )
-        uncounted[countedCount]?.outcome.keepViolations { .rule($0.rule) != diagnosis.first.failure?.kind }
-        phase = .searching
-
-        // A bug that needs no fault would distort every run.
-        if diagnosis.first.report.faults.isEmpty || findings.count == Self.maxFindings {
-            limit = startedCount
-        }
+        countOutcomes()
     }
 
     /// Continues after the oldest run if it has no outcome, or if the test has expected its failure.
     mutating func skip(_ run: Run) {
+        // A test that expects its own failure has not accepted the violations of other runs.
+        if diagnosis != nil || endReason == .ownFailure {
+            failures.entries.removeAll { $0.run.id == run.id || run.settings.isRerun }
+        }
         if run.id == countedCount {
-            phase = .searching
+            endReason = nil
+            restart = nil
+            isRerunning = false
             countedCount += 1
+            countOutcomes()
+        }
+    }
+
+    private mutating func countOutcomes() {
+        while isSearching, let (run, outcome) = uncounted.removeValue(forKey: countedCount) {
+            addFailures(of: outcome, in: run)
+
+            // The exam reproduces one finding at a time.
+            let seeksOthers = run.kind != .reproduction || !options.diagnosesEachFailure
+            if outcome.hasOwnFailure {
+                end(because: .ownFailure)
+            } else if outcome.isCutShort, seeksOthers {
+                let rules = failures.knownRules.union(outcome.violations.map(\.rule))
+                assert(!rules.isSubset(of: run.settings.knownRules), "a known rule doesn't end a run")
+                restart = run
+                restart?.settings.knownRules.formUnion(rules)
+            } else if options.stopsAtGap, !outcome.gaps.isEmpty, outcome.failure == nil {
+                end(because: .gap(outcome.gaps.joined(separator: "; "), run: run.name))
+            } else {
+                count(outcome, of: run)
+            }
+        }
+
+        assert(countedCount <= startedCount && startedCount <= limit)
+        if endReason == nil, countedCount == limit {
+            end(because: .noRunLeft)
+        }
+    }
+
+    private mutating func addFailures(of outcome: SimulationOutcome, in run: Run) {
+        let knownCount = failures.entries.count
+        failures.record(outcome, of: run)
+        for index in failures.entries.indices.dropFirst(knownCount) {
+            notices.append("Found in \(run.name.lowercased()): \(failures.entries[index].outcome.headline)")
+            if options.diagnosesEachFailure {
+                diagnose(at: index)
+            }
         }
     }
 
     private mutating func count(_ outcome: SimulationOutcome, of run: Run) {
-        if case .rule? = outcome.failure?.kind, outcome.hasInvariants, baseline != nil, run.id < limit {
-            postponed = postponed ?? (name(of: run, outcome), run.settings, outcome)
-            limit = min(limit, run.id + Self.maxRunsAfterViolation)
-        } else if let failed = outcome.failure != nil ? outcome : run.id == limit ? postponed?.outcome : nil {
-            return phase = .diagnosing(diagnose(failed, of: run), isRerunning: false)
-        }
-        guard outcome.gaps.isEmpty || !options.stopsAtGap || postponed != nil else {
-            return phase = .inconclusive(reason: outcome.gaps.joined(separator: "; "), run: name(of: run, outcome))
-        }
-
         countedCount += 1
-        let position = run.id - examples.count
         let hasPeriods = !outcome.faults.periods.isEmpty
-        if position == 0, hasBaseline, hasPeriods {
-            baseline = outcome.faults.schedule
-            ongoingIDs = outcome.ongoingIDs
+        if run.kind == .baseline, hasPeriods {
+            baseline = (outcome.faults.schedule, outcome.ongoingIDs)
             planner = FaultPlanner(baseline: outcome.faults, shard: options.shard)
             tally.isAimed = true
-        } else {
-            planner?.record(outcome, at: position)
+        } else if run.kind == .seed {
+            planner?.record(outcome, at: run.id - examples.count)
         }
 
         // The summary must not depend on what an earlier search has left behind.
-        guard !isRemembered(run) else { return }
+        guard run.kind != .remembered else { return }
 
-        let listed = hasPeriods && options.reproduction == nil ? run.settings.schedule.faults : nil
+        let listed = hasPeriods && run.kind != .reproduction ? run.settings.schedule.faults : nil
         let hasFaults = listed?.contains { !$0.injection.fault.isVariation } ?? true
-        let isRegression = position < 0 && options.reproduction == nil
-        tally.record(outcome, isEvidence: hasFaults && !isRegression, hasFewFaults: listed != nil)
+        tally.record(outcome, isEvidence: hasFaults && run.kind != .regression, hasFewFaults: listed != nil)
     }
 
-    private func isRemembered(_ run: Run) -> Bool {
-        options.reproduction == nil && options.remembered != nil && run.id == examples.count - 1
+    private mutating func end(because reason: EndReason) {
+        assert(endReason == nil)
+        endReason = reason
+        if !options.diagnosesEachFailure, let index = failures.mainIndex {
+            diagnose(at: index)
+        }
     }
 
-    private func diagnose(_ outcome: SimulationOutcome, of run: Run) -> Diagnosis {
-        let seedCount = hasBaseline ? (options.isOpenEnded ? .max : options.seeds.count) : 0
-        let otherSeeds = (0..<seedCount).dropFirst().prefix(ScheduleShrinker.maxOtherSeeds).map(seed(at:))
+    private mutating func diagnose(at index: Int) {
+        let run = failures.entries[index].run
+        var outcome = failures.entries[index].outcome
+        // The run that the report describes must be the last, because it leaves its output and its cluster behind.
+        if run.id + 1 < startedCount {
+            outcome.details = nil
+        }
+
+        let seedCount = options.isOpenEnded ? Self.maxRuns : options.seeds.count
+        let otherSeeds = (1..<seedCount).prefix(hasBaseline ? ScheduleShrinker.maxOtherSeeds : 0).map(seed(at:))
+        var passed: Set<RunSchedule> = []
+        if run.kind == .seed, let baseline {
+            passed = [baseline.schedule]
+        }
+
         var diagnosis = Diagnosis(
-            of: ScheduleShrinker(outcome, passed: baseline.map { [$0] } ?? [], otherSeeds: otherSeeds),
-            named: name(of: run, outcome),
+            of: ScheduleShrinker(outcome, passed: passed, otherSeeds: otherSeeds),
+            named: run.name,
             budget: run.settings.isSupplied ? 0 : options.shrinkBudget
         )
-        if isRemembered(run), let remembered = options.remembered {
+        if run.kind == .remembered, let remembered = options.remembered {
             diagnosis.compare(with: remembered)
         }
-        return diagnosis
+        failures.entries[index].diagnosis = diagnosis
     }
 
     // MARK: Results
 
-    /// Returns the subject of a sentence about a run.
-    func name(of run: Run, _ outcome: SimulationOutcome) -> String {
-        if run.id == limit, let postponed {
-            return postponed.name
-        }
+    /// True if neither runs nor reruns are left.
+    var hasEnded: Bool { endReason != nil && failures.activeIndex == nil }
+    /// The first line about the main failure so far; nil if no run has failed.
+    var headline: String? { failures.mainIndex.map { failures.entries[$0].outcome.headline } }
 
-        let position = run.id - examples.count
-        if outcome.faults.schedule.isOnlySeed, !run.settings.isSupplied {
-            return "Seed \(outcome.report.seed)"
-        }
-        if position < 0 {
-            return examples[run.id].name
-        }
-        return hasBaseline ? "Run \(position + 1)" : "Seed \(outcome.report.seed)"
+    /// Returns a line for each failure that has been found since the last call, unless the report is ready.
+    mutating func takeNotices() -> [String] {
+        let lines = notices.takeAll()
+        return hasEnded ? [] : lines
     }
 
-    /// Nil unless a run has failed, and its reruns have ended.
+    /// That of the main failure; nil unless a run has failed, and the search has ended.
     var diagnosis: Diagnosis? {
-        guard case .diagnosing(let diagnosis, _) = phase, diagnosis.nextRun == nil else { return nil }
+        guard hasEnded, let index = failures.mainIndex else { return nil }
+
+        var diagnosis = failures.entries[index].diagnosis
+        diagnosis?.otherFailures = failures.others
+        if endReason == .noRunLeft, case .failed(let reason) = tally.verdict {
+            diagnosis?.remarks = ["Also, " + reason]
+        } else if case .gap(let reason, let run)? = endReason {
+            diagnosis?.remarks = ["The search has ended early, because \(run.lowercased()) is inconclusive: \(reason)"]
+        }
         return diagnosis
+    }
+
+    package var findings: [Finding] {
+        failures.entries.compactMap { entry in
+            guard let diagnosis = entry.diagnosis, let violation = diagnosis.violation else { return nil }
+            return Finding(
+                violation: violation,
+                isRepeatable: diagnosis.isRepeatable,
+                schedule: diagnosis.schedule,
+                knownRules: entry.run.settings.knownRules,
+                lines: diagnosis.failureReport.cause
+            )
+        }
     }
 
     /// The verdict and its message if the search has ended without a failed run; otherwise nil.
     package var conclusion: (verdict: Verdict, message: String)? {
-        if case .inconclusive(let reason, let run) = phase {
+        guard failures.entries.isEmpty else { return nil }
+        if case .gap(let reason, let run)? = endReason {
             return (.inconclusive(reason), "\(run) is inconclusive: \(reason).")
         }
-        guard case .searching = phase, countedCount == limit, postponed == nil else { return nil }
+        guard endReason == .noRunLeft else { return nil }
 
         let verdict = tally.verdict
         return switch verdict {
@@ -333,16 +409,20 @@ package struct SeedSearch {
 
     /// The reason why a gap has ended the search; otherwise nil.
     package var gap: String? {
-        if case .inconclusive(let reason, _) = phase { reason } else { nil }
+        if case .gap(let reason, _)? = endReason { reason } else { nil }
     }
 
     /// The requests of all runs so far.
     package var exposure: Exposure { tally.summary.exposure }
 
-    /// The number of the seeds' runs that have passed. With a diagnosis, the next one has failed.
+    /// The number of the seeds' runs that have passed the test's own checks.
     package var passedCount: Int { max(0, countedCount - (options.reproduction == nil ? examples.count : 0)) }
-    /// The ID of the run that a diagnosis is about.
-    package var currentID: Int { countedCount }
+
+    /// The ID of the oldest run that has not been counted. At the end, that of the main failure's run, if any.
+    package var currentID: Int {
+        guard endReason != nil, let index = failures.mainIndex else { return countedCount }
+        return failures.entries[index].run.id
+    }
 
     /// A description of the coverage and its limits; nil if the search has not aimed its faults.
     package var coverage: String? {
@@ -360,8 +440,8 @@ package struct SeedSearch {
     }
 
     var progress: String {
-        if case .diagnosing(let diagnosis, _) = phase {
-            return "shrinking " + diagnosis.name.lowercased()
+        if let index = failures.activeIndex {
+            return "shrinking " + failures.entries[index].run.name.lowercased()
         }
         let total = options.reproduction == nil ? options.seeds.count : 1
         return options.isOpenEnded ? counted(passedCount, "run") : "\(passedCount) of \(counted(total, "run"))"

@@ -61,6 +61,21 @@ struct VirtualExamTests {
         expect(again.output, contains: "1 test case")
     }
 
+    @Test func violationWithoutFaults_hidesNoOtherBug() async throws {
+        let script = "while :; do curl -sm5 localhost:8500/v1/kv/a || sleep 9999; sleep 10; done"
+        let (_, report) = try await exam("-only search -seeds 3 -replicas 2", state: "echo leader=true", script)
+        expectEqual(report.list("findings").map { $0.text("rule") }, ["recovers slowly", "two leaders"])
+    }
+
+    @Test func flood_endsItsRun() async throws {
+        let script = "curl -sm5 'localhost:8500/v1/kv/a#[1-100000]'"
+        let outcome = try await BuiltCommand.run(
+            ["exam", "-virtual-time", "--", "sh", "-c", script],
+            environment: ["FAKE_CONSUL_SCHEDULE": #"{"seed":1,"faults":[]}"#, "no_proxy": "*"]
+        )
+        expect(outcome.output, contains: "<- sends too many requests")
+    }
+
     @Test(arguments: ["a", "b"])
     func tokenRules_limitTheProgram(key: String) async throws {
         let flags = #"-only baseline,search -seeds 3 -token-rules key"a"{policy="read"}"#

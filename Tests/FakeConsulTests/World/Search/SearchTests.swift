@@ -213,7 +213,99 @@ struct SearchTests {
         expectEqual(results[1], results[0])
     }
 
+    // MARK: Several failures
+
+    /// Starts a process whose TTL check gets no heartbeats, which violates a rule in every run.
+    private static func startSilentService(in sim: FakeConsul.Simulation) {
+        sim.process("service", on: sim.clients[1]) { process in
+            let service = #"{"Name":"api","Check":{"TTL":"5s"}}"#
+            _ = try await process.send("PUT", "/v1/agent/service/register", body: Array(service.utf8))
+            try await process.clock.sleep(for: .seconds(9_999))
+        }
+    }
+
+    @Test(arguments: ["always", "eventually", "throw"])
+    func ownFailure_comesFirst_whenARuleIsViolatedWithoutFaults(style: String) async throws {
+        let body: Body = { sim in
+            Self.startSilentService(in: sim)
+            try await sim.clock.sleep(for: .seconds(1))
+            try await Self.poller([.error])(sim)
+            guard sim.run.host.world.cluster.journal.exposure.total.errors > 0 else { return }
+
+            switch style {
+            case "always": sim.always("planted") { false }
+            case "eventually": try await sim.eventually("planted", within: .seconds(1)) { false }
+            default: throw FakeConsulError("planted")
+            }
+        }
+
+        let report = try await search(body)
+        let (main, others) = try require(report.cut(at: "The search has also found"), report)
+        expect(String(main.prefix { $0 != "\n" }), contains: "planted")
+        expect(String(others), contains: #"the rule "misses heartbeats" was violated"#)
+
+        let again = try await search(environment: ["FAKE_CONSUL_SCHEDULE": schedule(in: String(others))], body)
+        expect(again, contains: #"s: the rule "misses heartbeats" was violated"#)
+    }
+
+    @Test(arguments: [("FAKE_CONSUL_SEEDS", "1..4", 4), ("FAKE_CONSUL_TIME", "0s", 2)])
+    func violation_isReportedAfterTheLastRun(name: String, value: String, runs: Int) async throws {
+        let count = Locked(0)
+        let report = try await search(environment: [name: value], onRun: { _ in count { $0 += 1 } }) { sim in
+            Self.startSilentService(in: sim)
+            try await Self.poller([.slowResponse])(sim)
+        }
+        expect(report, hasPrefix: "Run 1 failed")
+        expect(report, contains: "Timeline:")
+        expectEqual(count { $0 }, runs)
+    }
+
+    @Test func rememberedViolation_hidesNoOtherFailure() async throws {
+        let folder = FileManager.default.temporaryDirectory.appendingPathComponent("\(UUID())").path
+        defer { try? FileManager.default.removeItem(atPath: folder) }
+
+        for (isFragile, text) in [(false, "Run 1 failed"), (false, "The remembered run"), (true, #""no 500""#)] {
+            let report = try await search(runs: 4, environment: ["FAKE_CONSUL_CACHE": folder]) { sim in
+                Self.startSilentService(in: sim)
+                try await sim.clock.sleep(for: .seconds(1))
+                try await Self.poller([.error], isFragile: isFragile)(sim)
+            }
+            expect(report, contains: text)
+        }
+    }
+
+    @Test func reportOfAFlood_isTheSame_onAnyNumberOfCores() async throws {
+        let body: Body = { sim in
+            sim.process("app", on: sim.clients[0]) { process in
+                while !Task.isCancelled {
+                    if (try? await process.send("GET", "/v1/kv/a")) != nil {
+                        try await process.clock.sleep(for: .seconds(5))
+                    }
+                }
+            }
+            try await sim.randomFaults([.crash], for: .seconds(20))
+        }
+
+        let report = try await search(runs: 6, body)
+        expect(report, contains: "  <- no back-off\nReproduce it with")
+        expectEqual(try await search(runs: 6, cores: 8, body), report)
+    }
+
+    @Test func failureBeforeTheRandomFaults_hasTheNameOfItsRun() async throws {
+        expect(try await search(from: 7) { $0.always("planted") { false } }, hasPrefix: "Run 1 failed")
+    }
+
     // MARK: Shrinking
+
+    @Test func singleFault_takesOneRunToShorten() async throws {
+        let count = Locked(0)
+        let report = try await search(cores: 8) { sim in
+            count { $0 += 1 }
+            try await Self.election()(sim)
+        }
+        expect(report, contains: "is cut off for 25s")
+        expectEqual(count { $0 }, 4)
+    }
 
     @Test func faultThatOnlyShiftsTheTiming_isNotBlamed() async throws {
         let report = try await search { sim in

@@ -74,9 +74,15 @@ enum ACLLevel: Sendable, Equatable {
 extension ACLRules {
     /// Parses a policy in HCL or JSON. Unknown fields are ignored, as in Consul.
     ///
-    /// - Parameter isStrict: true to throw if an argument is set twice. Stored policies may do so.
+    /// - Parameters:
+    ///   - isStrict: true to throw if an argument is set twice. Stored policies may do so.
+    ///   - explain: returns the message for an invalid access level, in place of Consul's.
     /// - Throws: Consul's error for a syntax error, or for the first invalid rule.
-    init(parsing text: String, isStrict: Bool = false) throws(FormatError) {
+    init(
+        parsing text: String,
+        isStrict: Bool = false,
+        explain: ((_ subject: String, _ level: String) -> String)? = nil
+    ) throws(FormatError) {
         guard !text.isEmpty else { return }
 
         do throws(FormatError) {
@@ -85,7 +91,17 @@ extension ACLRules {
             throw FormatError("Failed to parse ACL rules: \(error.message)")
         }
 
-        try validate()
+        do throws(InvalidLevel) {
+            try validate()
+        } catch {
+            throw FormatError(explain?(error.subject, error.level) ?? error.message)
+        }
+    }
+
+    private struct InvalidLevel: Error {
+        let subject: String
+        let level: String
+        let message: String
     }
 
     private mutating func read(_ document: HCLRecord) throws(FormatError) {
@@ -111,7 +127,7 @@ extension ACLRules {
     }
 
     /// Validates the rules in the same order as Consul (`PolicyRules.Validate`).
-    private func validate() throws(FormatError) {
+    private func validate() throws(InvalidLevel) {
         try validate(.acl)
         for section in Section.allCases {
             for rule in self[section] {
@@ -124,19 +140,29 @@ extension ACLRules {
         }
     }
 
-    private func validate(_ global: GlobalKind) throws(FormatError) {
+    private func validate(_ global: GlobalKind) throws(InvalidLevel) {
         let policy = self[global]
         guard policy.isEmpty || Self.isValid(policy) else {
-            throw FormatError("Invalid \(global.rawValue) policy: \(GoQuote.quote(policy))")
+            let message = "Invalid \(global.rawValue) policy: \(GoQuote.quote(policy))"
+            throw InvalidLevel(subject: global.rawValue, level: policy, message: message)
         }
     }
 
-    private func validate(_ rule: Rule, _ section: Section) throws(FormatError) {
+    private func validate(_ rule: Rule, _ section: Section) throws(InvalidLevel) {
+        func error(_ field: String, _ level: String) -> InvalidLevel {
+            let message = "Invalid \(section.rawValue) \(field): \(section.goText(of: rule))"
+            return InvalidLevel(
+                subject: "\(section.rawValue) \(GoQuote.quote(rule.name))",
+                level: level,
+                message: message
+            )
+        }
+
         guard Self.isValid(rule.policy, allowsList: section == .key || section == .keyPrefix) else {
-            throw FormatError("Invalid \(section.rawValue) policy: \(section.goText(of: rule))")
+            throw error("policy", rule.policy)
         }
         guard rule.intentions.isEmpty || Self.isValid(rule.intentions) else {
-            throw FormatError("Invalid \(section.rawValue) intentions policy: \(section.goText(of: rule))")
+            throw error("intentions policy", rule.intentions)
         }
     }
 

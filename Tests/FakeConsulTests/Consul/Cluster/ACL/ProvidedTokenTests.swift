@@ -32,7 +32,10 @@ struct ProvidedTokenTests {
         expectEqual(world.send("PUT", "/v1/kv/a", at: "s1", as: token).status, status)
     }
 
-    @Test(arguments: [("{}", "rules"), (#"{"rules": "key {"}"#, "rules"), (#"{"rules": ""}"#, "needs ACLs")])
+    @Test(arguments: [
+        ("{}", "rules"), (#"{"rules": "key {"}"#, "rules"), (#"{"rules": ""}"#, #"acl="deny""#),
+        (#"{"rules": "key \"a\" { policy = \"wrte\" }"}"#, #"key "a" has the policy "wrte": use read, write"#),
+    ])
     func request_isRejected_withoutValidRulesOrACLs(body: String, error: String) throws {
         let response = try TestWorld().text("POST", "/sim/v1/tokens", body)
         expectEqual(response.status, 400)
