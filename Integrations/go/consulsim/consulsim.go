@@ -84,7 +84,7 @@ func (c Config) flags() []string {
 func (c Config) timeLimit() time.Duration { return cmp.Or(c.TimeLimit, time.Hour) }
 
 // Test calls body once for each seed, and several more times to shrink a failure. It calls t.Fatal if a run fails, or
-// if the test is inconclusive. Runs use all cores, and the first one that fails is reported. The test also fails
+// if the test is inconclusive. Runs use all cores, and each distinct failure is reported. The test also fails
 // shortly before the -timeout of go test, with the number of runs that have passed.
 //
 // Each run has a new cluster, and a new process of the test binary. That process executes TestMain and the test function

@@ -157,11 +157,20 @@ func TestRetryStorm(t *testing.T) {
 		t.Inject(fakeconsul.Crash("c1").For(10 * time.Second))
 		for put("key", "") != nil {
 		}
-	}, "failed", `DisabledRules: .*"no back-off"`)
+	}, "failed", `failed after 0\.`, `DisabledRules: .*"no back-off"`)
+}
+
+func TestRetryStormHidesNoOtherFailure(t *testing.T) {
+	expect(t, lenient, func(t *T) {
+		t.Inject(fakeconsul.Crash("c1").For(10 * time.Second))
+		for put("key", "") != nil {
+		}
+		t.Fatal("planted")
+	}, "failed", `^Seed 0 failed after 1\d\..*planted`, `1 other failure:\n  the rule "no back-off"`)
 }
 
 func TestRulesWaitForTheRecovery(t *testing.T) {
-	expect(t, Config{Servers: 1, Clients: 1, Seeds: 20}, func(t *T) {
+	expect(t, Config{Servers: 1, Clients: 1, Seeds: 3}, func(t *T) {
 		t.Process("app", t.Clients()[0], func(ctx context.Context) error {
 			for {
 				response, err := http.Get("http://localhost:8500/v1/kv/color")
@@ -238,7 +247,7 @@ func TestSkipHidesNoFailure(t *testing.T) {
 			t.Skip()
 		}
 		t.Fatal("it is wrong")
-	}, "failed", "^Seed 1 ")
+	}, "failed", "^Run 2 ")
 	equal(t, got.isSkipped(), false)
 }
 

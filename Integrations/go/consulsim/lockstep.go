@@ -41,6 +41,7 @@ type proceeding struct {
 	Progress string
 	Trace    string
 	Rule     string
+	Found    []string
 	Run      *runDescription
 	Result   *result
 }
@@ -52,6 +53,7 @@ type stepRequest struct {
 }
 
 type stepResponse struct {
+	Stop      bool
 	Now       time.Duration
 	NextEvent time.Duration `json:"next_event"`
 	Events    []event

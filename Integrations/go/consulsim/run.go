@@ -76,6 +76,7 @@ type run struct {
 	unfinished   []string      // the calls that must return before the test does
 	hasEnded     bool          // true after the body and its cleanup
 	hasReturned  bool
+	isStopped    bool // true once the simulator has ended the run
 	listsWaits   bool // true if the failure needs a list of the goroutines
 	caveats      []caveat
 	reads        []perProcessRead
@@ -173,7 +174,7 @@ func (r *run) elapsed() time.Duration { return time.Since(r.description.Start) }
 func (r *run) isOver() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.outcome.Failure != nil || r.outcome.Skipped || r.hasEnded && !r.checker.isTolerating()
+	return r.isStopped || r.outcome.Failure != nil || r.outcome.Skipped || r.hasEnded && !r.checker.isTolerating()
 }
 
 // advance moves the clock to the next event or timer. It returns true if there was an event.
@@ -210,6 +211,7 @@ func (r *run) step(until time.Duration) {
 	}
 	r.actions, r.unsentBytes = nil, 0
 	r.simulated, r.nextEvent = response.Now, response.NextEvent
+	r.isStopped = response.Stop
 	r.pending = append(r.pending, response.Events...)
 }
 
@@ -336,7 +338,7 @@ func (r *run) finish() {
 	} else if r.listsWaits {
 		r.outcome.Failure.Message += describeWaits()
 	}
-	if !r.outcome.Skipped {
+	if !r.outcome.Skipped && !r.isStopped {
 		if !r.hasReturned {
 			r.failLocked("Goexit", "the body has ended its goroutine without returning")
 		}

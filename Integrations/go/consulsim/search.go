@@ -55,8 +55,8 @@ type coordinator struct {
 	changed       *sync.Cond
 	progress      int // increases whenever a waiting job may get a run
 	loggedAt      time.Time
-	status        string // the simulator's latest text about the progress
-	firstFailure  string
+	status        string   // the simulator's latest text about the progress
+	found         []string // a line for each failure so far
 	perProcessUse perProcessUse
 	finished      bool
 	result        result
@@ -141,8 +141,8 @@ func searchContext(t *testing.T, config Config) (context.Context, context.Cancel
 func (c *coordinator) conclude() (result, error) {
 	if errors.Is(c.err, context.DeadlineExceeded) {
 		const reason = "the search was stopped, because the -timeout of go test is about to expire"
-		if c.firstFailure != "" {
-			return c.result, fmt.Errorf("%s. Raise it to get the report of this failure: %s", reason, c.firstFailure)
+		if len(c.found) > 0 {
+			return c.result, fmt.Errorf("%s. Raise it to get the full report.\n%s", reason, strings.Join(c.found, "\n"))
 		}
 		return c.result, fmt.Errorf("%s: %s passed. Raise it, or set FAKE_CONSUL_TIME to a shorter time", reason, c.status)
 	}
@@ -165,6 +165,8 @@ func (c *coordinator) work(conn *connection, next proceeding) {
 		} else if seen, err = c.awaitProgress(seen); err == nil {
 			err = conn.call(object{"op": "next"}, &next)
 		}
+		c.showFailures(next.Found)
+		next.Found = nil
 	}
 
 	c.update(func() {
@@ -175,6 +177,16 @@ func (c *coordinator) work(conn *connection, next proceeding) {
 		}
 		c.finished = true
 	})
+}
+
+// showFailures prints the failures whose report has to wait for further runs.
+func (c *coordinator) showFailures(lines []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.found = append(c.found, lines...)
+	for _, line := range lines {
+		fmt.Fprintln(c.t.Output(), line)
+	}
 }
 
 func (c *coordinator) perform(conn *connection, run *runDescription) (next proceeding, err error) {
@@ -196,11 +208,6 @@ func (c *coordinator) perform(conn *connection, run *runDescription) (next proce
 		c.result.traces = append(c.result.traces, next.Trace)
 		c.status = cmp.Or(next.Progress, c.status)
 		c.perProcessUse.add(outcome.PerProcessUse)
-		if outcome.Failure != nil {
-			c.firstFailure = cmp.Or(c.firstFailure, outcome.Failure.Message)
-		} else if next.Rule != "" {
-			c.firstFailure = cmp.Or(c.firstFailure, fmt.Sprintf("the rule %q was violated", next.Rule))
-		}
 		if next.Progress != "" && time.Since(c.loggedAt) >= progressInterval {
 			c.loggedAt = time.Now()
 			fmt.Fprintln(c.t.Output(), next.Progress)

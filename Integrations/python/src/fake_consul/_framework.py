@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import sys
 from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
 
@@ -43,6 +44,10 @@ class Framework:
 
     def show_progress(self, text: str) -> None:
         """An empty text removes the previous one."""
+
+    def show_failure(self, line: str) -> None:
+        """Receives a failure whose report has to wait for further runs."""
+        print(f"{self.name}: {line}", file=sys.stderr)
 
     def expect_debugger(self) -> None:
         """Called when the test may start to wait for the user."""

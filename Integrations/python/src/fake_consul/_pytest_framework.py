@@ -187,6 +187,19 @@ class PytestFramework(Framework):
             # The cursor returns to where pytest has left it.
             print("\x1b[K" + shown + "\b" * len(shown), end="", flush=True)
 
+    def show_failure(self, line: str) -> None:
+        terminal = self._config.pluginmanager.get_plugin("terminalreporter")
+        capture = self._config.pluginmanager.get_plugin("capturemanager")
+        if not (terminal and capture) or self._item.get_closest_marker("xfail"):
+            return
+
+        self.show_progress("")
+        writer = self._config.get_terminal_writer()
+        with capture.global_and_fixture_disabled():
+            if writer.width_of_current_line:
+                writer.line()
+            writer.write(f"{self.name}: {line}\n", flush=True)
+
     def expect_debugger(self) -> None:
         if cancel := getattr(self._config.hook, "pytest_timeout_cancel_timer", None):
             cancel(item=self._item)

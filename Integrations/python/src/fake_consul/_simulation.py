@@ -17,7 +17,7 @@ from typing import Any, Callable, Literal, TypeVar
 
 from ._cluster import Agent, Cluster
 from ._conditions import Condition
-from ._control import Json
+from ._control import Json, Rejected
 from ._eventually import Eventually
 from ._http import Response
 from ._simulated_process import Process
@@ -236,11 +236,20 @@ class Simulation(Cluster):
         goals.setdefault(goal, False)
         self._add_check(check)
 
+    def token_for(self, rules: str) -> str:
+        """Like `Cluster.token_for`, but an error ends the whole test, because no seed causes it."""
+        try:
+            return super().token_for(rules)
+        except Rejected as error:
+            message = CallSite().describe(f"Can't create the token: {error}")
+            self._scheduler.abort(FakeConsulError(message))
+
     def _fail(self, failure: Failure, condition: Condition) -> None:
         if error := condition.failed_assertion:
             message = failure.message + condition.detail
             failure = replace(failure, message=message, traceback=error.__traceback__)
-        if hint := self._unobserved_copies():
+        # A condition that reads the wrong copy fails in every run.
+        if self._run.description["first"] and (hint := self._unobserved_copies()):
             failure = replace(failure, message=f"{failure.message}\n{hint}")
         self._scheduler.end(failure)
 

@@ -6,8 +6,10 @@ from __future__ import annotations
 import faulthandler
 import itertools
 import os
+import re
 import shutil
 import sys
+from collections.abc import Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass, field
 from functools import partial
@@ -26,8 +28,6 @@ from .errors import FakeConsulError, SimulationFailed
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
-# The identity of a failure that the simulator has found, so that the run has no exception for it.
-_RULE = "a rule"
 _CRASH_FILE = "crash"
 _MAX_CRASH_LINES = 12
 _EXIT_TIMEOUT = 5
@@ -59,6 +59,12 @@ class Outcome:
     folder: Path | None = None
 
 
+@dataclass(frozen=True)
+class _Progress:
+    text: str = ""
+    found: Sequence[str] = ()
+
+
 def search(plan: Plan, jobs: int) -> Outcome:
     """Performs all runs of a test, up to `jobs` at a time. Raises the error that ends the test."""
     with suppress(_NeedsTerminal), TemporaryDirectory(prefix="fake-consul-") as folder:
@@ -72,9 +78,11 @@ def _search(plan: Plan, jobs: int, folder: Path) -> Outcome:
     framework = plan.framework
     template = Fork(lambda parent: _Template(plan, jobs, folder, parent).main())
     try:
-        while isinstance(outcome := template.receive(), str):
-            framework.show_progress(outcome)
-            if not outcome and framework.debugs:
+        while isinstance(outcome := template.receive(), _Progress):
+            for line in outcome.found:
+                framework.show_failure(line)
+            framework.show_progress(outcome.text)
+            if not outcome.text and framework.debugs:
                 framework.expect_debugger()
     except BaseException:  # Ctrl-C, or pytest-timeout.
         with suppress(OSError):
@@ -108,7 +116,7 @@ class _Run:
 
 
 class _Template:
-    """Sends texts about its progress to its parent, and then an `Outcome`."""
+    """Sends its `_Progress` to its parent, and then an `Outcome`."""
 
     def __init__(self, plan: Plan, jobs: int, folder: Path, parent: Connection) -> None:
         self._plan = plan
@@ -153,7 +161,7 @@ class _Template:
         self._process.print_notes()
 
         while "result" not in response:
-            self._parent.send(response["progress"])
+            self._parent.send(_Progress(response["progress"], response["found"]))
             if "run" not in response:
                 idle.append(simulator)
             else:
@@ -196,9 +204,8 @@ class _Template:
         self._outcome.traces.setdefault(int(run.description["seed"]), response["trace"])
 
         del self._running[run.process.channel]
-        failure = fields["failure"]
-        if response["rule"] and run.description["final"]:
-            failure = {"identity": _RULE}
+        # A violation has no frames to keep, and the last run is the one that its report describes.
+        failure = None if response["rule"] else fields["failure"]
         if unneeded := self._keep(run, failure) if failure else run:
             unneeded.process.kill()
             if self._outcome.folder:
@@ -222,13 +229,12 @@ class _Template:
 
         message = result["message"].rstrip()
         if result["repeats"]:
-            message += "\n" + _ADVICE
+            message = re.sub(r"(?m)^Reproduce it with: .*", rf"\g<0>\n{_ADVICE}", message)
         self._outcome.error = PortableError(SimulationFailed(message))
-        if result["failure"] and (run := self._failed.get(result["failure"]["run"])):
+        failure = result["failure"]
+        if failure and not failure["rule"] and (run := self._failed.get(failure["run"])):
             self._outcome.folder = run.folder
-            if run.identity == _RULE:
-                return
-            self._parent.send("")
+            self._parent.send(_Progress())
             with suppress(OSError):  # It has crashed.
                 run.process.channel.send(message)
                 self._wait_for([run.process.channel])

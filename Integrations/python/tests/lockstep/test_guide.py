@@ -21,6 +21,7 @@ def test_the_documented_tests_fail_until_the_bug_is_fixed(pytester):
     result = pytester.runpytest_subprocess()
     result.assert_outcomes(failed=2)
     result.stdout.fnmatch_lines(['E *"at most one leader" was violated*'] * 2)
+    result.stdout.fnmatch_lines(['test_only_one_worker_leads: Found in run 2: "at most one*'])
 
     pytester.makepyfile(worker=worker.replace(fix.partition(" and ")[0], fix))
     pytester.runpytest_subprocess().assert_outcomes(passed=2)
@@ -46,3 +47,11 @@ def test_the_documented_script_can_be_observed(pytester):
         """,
     )
     simulate(body, clients=2)
+
+
+def test_the_documented_policy_is_sufficient(pytester):
+    (test,) = blocks("docs/guides/acls.md")
+    pytester.makepyfile(worker=blocks(TUTORIAL)[0], test_worker=test.replace("200", "2"))
+    result = pytester.runpytest_subprocess()
+    result.assert_outcomes(passed=1)
+    result.stdout.no_fnmatch_line("*lacks a permission*")

@@ -180,7 +180,7 @@ def test_fixtures_and_outcomes_work_in_forked_runs(pytester):
     "option, line",
     [
         ("--sim-seeds=2", "test_it: 2 seeds, *never true*"),
-        ("--sim-seeds=3-4", "E *Seed 4 failed*"),
+        ("--sim-seeds=3-4", "E *Run 2 failed*"),
         ("--sim-time=1h", "E *SEED=4 python -m pytest *"),
     ],
 )

@@ -268,6 +268,18 @@ def test_a_wait_for_the_tests_copy_of_a_module_points_to_observe(write):
         run(body)
 
 
+def test_a_failure_after_the_first_run_does_not_point_to_observe(write):
+    def body(sim):
+        importlib.import_module("helper")
+        start(sim)
+        sim.eventually("planted", lambda: sim.seed == 0, within=1)
+
+    write(helper="", app="import helper")
+    with pytest.raises(SimulationFailed, match="^Run 2 .*planted") as failure:
+        simulate(body, seeds=range(2))
+    assert "process.observe" not in str(failure.value)
+
+
 @pytest.mark.parametrize("observes", [False, True])
 def test_an_invariant_on_the_tests_copy_of_a_module_gets_a_warning(write, recwarn, observes):
     def body(sim):

@@ -4,11 +4,13 @@
 import http.client
 import json
 import os
+import re
 import time
+from contextlib import nullcontext
 
 import pytest
 
-from fake_consul import InconclusiveError, SimulationFailed, simulate
+from fake_consul import FakeConsulError, InconclusiveError, SimulationFailed, simulate
 
 
 def send(method, path, body=None, timeout=15):
@@ -49,12 +51,12 @@ def lead(replaces_session=True):
         time.sleep(2)
 
 
-def search(main, **options):
+def search(main, *kinds, runs=20, **options):
     def body(sim):
         sim.process("app", lambda _: main(), on=sim.clients[0], **options)
-        sim.random_faults(seconds=120)
+        sim.random_faults(*kinds, seconds=120)
 
-    return simulate(body, clients=1, seeds=range(20))
+    return simulate(body, clients=1, seeds=range(runs))
 
 
 @pytest.mark.parametrize("main", [watch, serve, lead])
@@ -63,18 +65,62 @@ def test_a_correct_program_passes_without_a_warning(main):
 
 
 @pytest.mark.parametrize(
-    ("rule", "main"),
+    ("rule", "kind", "main"),
     [
-        ("registers once", lambda: serve(registers_again=False)),
-        ("does not reacquire its lock", lambda: lead(replaces_session=False)),
-        ("no timeout", lambda: watch(timeout=None)),
-        ("recovers slowly", lambda: watch(delay=99_999)),
-        ("no back-off", lambda: watch(delay=0.025)),
+        ("registers once", "replacement", lambda: serve(registers_again=False)),
+        ("does not reacquire its lock", "session_loss", lambda: lead(replaces_session=False)),
+        ("no timeout", "pause", lambda: watch(timeout=None)),
+        ("recovers slowly", "error", lambda: watch(delay=99_999)),
+        ("no back-off", "crash", lambda: watch(delay=0.025)),
     ],
 )
-def test_a_bug_violates_its_rule(rule, main):
+def test_a_bug_violates_its_rule(rule, kind, main):
     with pytest.raises(SimulationFailed, match=f'the rule "{rule}" was violated'):
-        search(main)
+        search(main, kind, runs=2)
+
+
+def test_an_assertion_comes_before_an_earlier_violation(capsys):
+    def body(sim):
+        sim.process("app", lambda _: watch(delay=99_999), on=sim.clients[0])
+        sim.random_faults("crash", seconds=120)
+        assert sim.seed != 3, "planted"
+
+    report = r'^Run 4 .*planted(?s:.*)other failure:\n.*"recovers slowly".*\n +FAKE_CONSUL_SCHEDULE'
+    with pytest.raises(SimulationFailed, match=report):
+        simulate(body, clients=1, seeds=range(20))
+    assert re.search('run 2: .*"recovers slowly".*\n.*run 4: .*planted', capsys.readouterr().err)
+
+
+def test_a_report_points_at_the_violation():
+    def body(sim, timeout):
+        sim.faults.pause("c1", lifetime=80)
+        sim.process("app", lambda _: watch(timeout), on=sim.clients[0])
+        time.sleep(140)
+
+    simulate(lambda sim: body(sim, 15), clients=1)
+    with pytest.raises(SimulationFailed, match=r"failed after 70\.") as failure:
+        simulate(lambda sim: body(sim, None), clients=1)
+    failure.match(r"The request was sent at test_rules.py:\d+")
+    failure.match(r"! .* GET /v1/kv/color.* still waiting after 70.0s.*<- no timeout")
+    assert "ends: " not in str(failure.value)
+
+
+@pytest.mark.parametrize("is_disabled", [False, True])
+def test_a_retry_loop_with_a_tiny_delay_stays_cheap(is_disabled):
+    def main(_):
+        for _ in range(400):
+            status, _, _ = send("GET", "kv/color")
+            time.sleep(5 if status == 404 else 0)
+        raise AssertionError("the flood was not slowed down")
+
+    def body(sim):
+        sim.process("app", main, on=sim.clients[0])
+        sim.random_faults("crash", seconds=20)
+
+    expected = pytest.raises(SimulationFailed, match=r'^Run 2 failed after 10\..*"no back-off"')
+    with nullcontext() if is_disabled else expected:
+        disabled = ["no back-off"] if is_disabled else []
+        simulate(body, clients=1, seeds=range(2), disabled_rules=disabled)
 
 
 def test_a_process_that_keeps_crashing_is_inconclusive():
@@ -97,3 +143,14 @@ def test_a_report_names_the_permission_that_a_token_lacks(cluster):
 
     with pytest.raises(SimulationFailed, match="the process app lacks 'key:read' on \"b\""):
         simulate(body, **cluster)
+
+
+@pytest.mark.parametrize(
+    ("acl", "policy", "text"), [(None, "write", 'acl="deny"'), ("deny", "wrte", "use read, write")]
+)
+def test_a_token_that_cannot_be_created_is_a_usage_error(acl, policy, text):
+    def body(sim):
+        sim.process("app", print, on=sim.clients[0], token_rules=f'operator = "{policy}"')
+
+    with pytest.raises(FakeConsulError, match=f"^Can't create the token: .*{text}"):
+        simulate(body, acl=acl)

@@ -43,7 +43,7 @@ def test_the_lowest_seed_is_reported_even_if_it_fails_last(tmp_path):
             LIBC.usleep(1000)
         raise ValueError(f"in seed {sim.seed}")
 
-    with pytest.raises(SimulationFailed, match="^Seed 1 .* in seed 1") as failure:
+    with pytest.raises(SimulationFailed, match="^Run 2 .* in seed 1") as failure:
         simulate(body, seeds=range(4))
     assert "raise ValueError(f" in "".join(traceback.format_exception(None, failure.value, None))
 
@@ -76,7 +76,7 @@ def test_a_crash_of_the_interpreter_is_reported_with_its_seed(crash, text):
         if sim.seed == 2:
             crash(sim)
 
-    with pytest.raises(SimulationFailed, match=f"^Seed 2 .* the interpreter {text}") as failure:
+    with pytest.raises(SimulationFailed, match=f"^Run 3 .* the interpreter {text}") as failure:
         simulate(body, seeds=range(4))
     assert "Reproduce it with: FAKE_CONSUL_SEED=2 " in str(failure.value)
 

@@ -18,7 +18,7 @@ from typing import Any
 from .._control import Json
 from . import dns
 from .endpoint import ANY_HOST, LOCALHOST, Address, Endpoint, SocketState, format_address, os_error
-from .failures import Failure
+from .failures import CallSite, Failure
 from .incarnation import Incarnation
 from .outside import Allowlist, Outside
 from .scheduler import Scheduler, escape
@@ -29,6 +29,7 @@ _ALIASES = {"localhost": LOCALHOST, "::1": LOCALHOST, "": ANY_HOST, "::": ANY_HO
 _FREE_PORTS = range(61_000, 65_536)
 _HTTPS_PORTS = (443, 8501)
 _MAX_DATAGRAM_BYTES = 65_507
+_MAX_PLACE_LENGTH = 250
 
 
 def normalized(host: str | bytes) -> str:
@@ -77,6 +78,7 @@ class Network:
         self.changes = 0
         """The number of times that a socket may have become ready."""
         self._seed = run["seed"]
+        self._reports_places = run["final"]
         self._agents: dict[str, Json] = {
             agent[key].lower(): agent for agent in run["agents"] for key in ("node", "name")
         }
@@ -292,6 +294,9 @@ class Network:
         self._act(action, endpoint, host=host, port=port, process=endpoint.process.name, **fields)
 
     def _act(self, action: str, endpoint: Endpoint, **fields: Any) -> None:
+        if self._reports_places and action in ("connect", "send"):
+            place = CallSite().with_libraries()[:_MAX_PLACE_LENGTH]
+            fields["place"] = place.encode(errors="replace").decode() or None
         if endpoint.number:
             self._actions.append({"action": action, "socket": endpoint.number, **fields})
 

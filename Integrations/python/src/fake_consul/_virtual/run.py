@@ -338,6 +338,8 @@ class Run(Control):
             response = self._call("step", until=deadline, actions=actions)
             now, events = response["now"], response["events"]
             self._simulator_time, self._next_event = now, response["next_event"] or 0
+            if "stop" in response:
+                self.scheduler.end(None)
 
         self._reads.clear()
         self.scheduler.set_time(now)
