@@ -142,7 +142,7 @@ final class ExamCaseRun {
             return fail("\(exit) before the first fault\(hint)\(lastLine)")
         }
 
-        if !hasFinished || checker.idsWithoutFaults != nil && !checker.unmet.isEmpty {
+        if !hasFinished || checker.activitiesWithoutFaults != nil && !checker.unmet.isEmpty {
             ownFindings.append(RuleFinding(.exits, .violation, exit + lastLine.prefix(100)))
         }
         calls.mayStop = true
@@ -265,7 +265,7 @@ final class ExamCaseRun {
         if !states.isEmpty {
             data.endLearning()
         }
-        checker.idsWithoutFaults = checker.ongoingIDs
+        checker.activitiesWithoutFaults = checker.activities
         startScenario()
     }
 

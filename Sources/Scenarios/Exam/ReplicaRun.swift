@@ -207,8 +207,9 @@ final class ReplicaRun {
     private var hasOnlyInstanceFaults: Bool {
         guard phase == .faults, log.rules.hasHadInstanceFaults, !log.rules.hasHadFaults else { return false }
 
-        return services.lookedUp.allSatisfy {
-            services.instanceNames(of: $0).isEmpty || testbed.state.passingCount($0, in: datacenter) > 0
+        return services.lookedUp.allSatisfy { service in
+            services.instanceNames(of: service).isEmpty
+                || services.datacenters(of: service).allSatisfy { testbed.state.passingCount(service, in: $0) > 0 }
         }
     }
 

@@ -23,7 +23,9 @@ final class FloodThrottle {
         defer { isProven = false }
         guard isProven || !floods.isEmpty, let end = record.endedAt else { return }
 
-        let call = Call(process: record.process, endpoint: record.endpoint, hasSucceeded: record.hasSucceeded)
+        // Each retry may have a new name.
+        let endpoint = record.access?.requestClass.text ?? record.endpoint
+        let call = Call(process: record.process, endpoint: endpoint, hasSucceeded: record.hasSucceeded)
         guard floods[call] != nil || isProven && floods.count < Self.maxFloods,
             let last = floods.updateValue(record, forKey: call)
         else { return }

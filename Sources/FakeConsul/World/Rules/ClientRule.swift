@@ -48,8 +48,8 @@ package struct RuleFinding: Hashable, Sendable {
     package let severity: Severity
     /// The program's behaviour, or the reason why it was not checked.
     package let message: String
-    /// The ID of the unmet obligation, if only the run without faults shows that the client still has it.
-    var ongoingID: ClientActivity?
+    /// The activity that the finding is about, if only the run without faults shows that it must go on.
+    var activity: ClientActivity?
     /// The time at which the behaviour became a violation; nil for the end of the run.
     var time: Instant?
     /// The journal's number of the request that shows the behaviour; nil if no single one does.

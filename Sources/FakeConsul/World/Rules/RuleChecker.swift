@@ -11,10 +11,10 @@ package final class RuleChecker {
     /// The longest blocking query whose end a run without faults waits for. A test decides its own duration.
     package var maxAwaitedWait = Duration.zero
     package var disabledRules: Set<ClientRule> = []
-    /// The result of `ongoingIDs` without faults; nil if there was no such run.
-    package var idsWithoutFaults: Set<ClientActivity>?
-    /// The same, for only the obligation that a reproduction is about.
-    var reproducedID: ClientActivity?
+    /// The result of `activities` without faults; nil if there was no such run.
+    package var activitiesWithoutFaults: Set<ClientActivity>?
+    /// The same, for only the activity that a reproduction is about.
+    var reproducedActivity: ClientActivity?
     /// The end of the test's latest random faults; nil if it has none.
     var randomFaultsEnd: Instant?
     /// Called with each finding that is reported at once, even if its rule is disabled or already has one.
@@ -210,14 +210,16 @@ package final class RuleChecker {
     }
 
     /// Everything that the clients are doing continuously.
-    package var ongoingIDs: Set<ClientActivity> { Set(clients.flatMap(\.ongoing) + locks.ongoing + history.ongoing) }
+    package var activities: Set<ClientActivity> { Set(clients.flatMap(\.ongoing) + locks.ongoing + history.ongoing) }
 
     /// The activities that are known to outlast the test.
-    var expectedActivities: Set<ClientActivity> { (idsWithoutFaults ?? []).union(reproducedID.map { [$0] } ?? []) }
+    var expectedActivities: Set<ClientActivity> {
+        (activitiesWithoutFaults ?? []).union(reproducedActivity.map { [$0] } ?? [])
+    }
 
     /// Returns true if an activity outlasts the test without faults; nil if that is unknown.
     func isOngoing(_ activity: ClientActivity) -> Bool? {
-        activity == reproducedID ? true : idsWithoutFaults?.contains(activity)
+        activity == reproducedActivity ? true : activitiesWithoutFaults?.contains(activity)
     }
 
     /// Returns false for something that has begun in the second half of a test, and so may be only one of its steps.
@@ -349,7 +351,7 @@ package final class RuleChecker {
         )
         if obligation.proof == .silence {
             assert(obligation.activity != nil, "only the run without faults can make silence a violation")
-            finding.ongoingID = obligation.activity
+            finding.activity = obligation.activity
         }
         return finding
     }

@@ -98,7 +98,7 @@ final class TimeoutObserver {
 
         let message = "\(client.name) still waits for \(wait.record.summary) after \(limit.roughText)"
         var finding = RuleFinding(.noTimeout, severity, message).at(wait.start + limit, request: wait.record.number)
-        finding.ongoingID = wait.activity
+        finding.activity = wait.activity
         return [finding]
     }
 }

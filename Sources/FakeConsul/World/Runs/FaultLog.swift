@@ -34,7 +34,7 @@ package struct RunFaults: Sendable {
             faults: periods.isEmpty ? nil : faults,
             omittedSteps: omitted,
             maxRetries: schedule.maxRetries,
-            ongoingID: schedule.ongoingID
+            activity: schedule.activity
         )
     }
 }

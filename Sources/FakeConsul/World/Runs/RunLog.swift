@@ -15,8 +15,8 @@ package final class RunLog {
     private let settings: RunSettings
     private let start: Instant
     private var requestHash = FNV1a()
-    /// The clients' ongoing obligations when the body returned; nil until then.
-    private var ongoingIDs: Set<ClientActivity>?
+    /// The clients' activities when the body returned; nil until then.
+    private var activities: Set<ClientActivity>?
     private var cluster: Cluster { driver.world.cluster }
     private var elapsed: Duration { cluster.now - start }
 
@@ -29,8 +29,8 @@ package final class RunLog {
         evidence = SimulationEvidence(driver.world.cluster)
         commits = CommitTracker(driver.world.cluster)
         rules = RuleChecker(on: driver, commits: commits)
-        rules.idsWithoutFaults = settings.ongoingIDs
-        rules.reproducedID = settings.schedule.ongoingID
+        rules.activitiesWithoutFaults = settings.activities
+        rules.reproducedActivity = settings.schedule.activity
         if settings.recordsTimeline {
             driver.world.history.enable(in: driver.world.cluster)
             driver.world.recordTimeline(listsInProcessClients: true)
@@ -86,7 +86,7 @@ package final class RunLog {
 
         var outcome = finish(hasTrace: false)
         // The caller ends a run at a violation of its own. In the recovery, little is left to hide.
-        if ongoingIDs == nil, outcome.violations.contains(where: findings.contains) {
+        if activities == nil, outcome.violations.contains(where: findings.contains) {
             outcome.isCutShort = true
         }
         return outcome.focused(on: outcome.violations.first.map { .rule($0.rule) })
@@ -136,8 +136,8 @@ package final class RunLog {
 
     /// Returns how long the run must continue after its body; nil once the rules have decided.
     package func continueRecovery() -> Duration? {
-        let isFirst = ongoingIDs == nil
-        ongoingIDs = ongoingIDs ?? (settings.recordsProfile && settings.ongoingIDs == nil ? rules.ongoingIDs : [])
+        let isFirst = activities == nil
+        activities = activities ?? (settings.recordsProfile && settings.activities == nil ? rules.activities : [])
 
         let time = rules.continueRecovery()
         // The run of a program has no body.
@@ -185,7 +185,7 @@ package final class RunLog {
             faults: injected,
             violations: findings.filter { $0.severity == .violation && $0.rule != .neverStarts },
             warnings: findings.filter { $0.severity != .violation },
-            ongoingIDs: ongoingIDs ?? [],
+            activities: activities ?? [],
             start: start,
             isCutShort: flood != nil,
             limitations: evidence.limitations
@@ -221,10 +221,8 @@ extension RuleFinding {
     fileprivate static func retryStorm(of count: Int, endingWith record: JournalRecord, at receiver: String) -> Self {
         let sender = record.process.map { "the process " + $0 } ?? "the code under test"
         let call = record.summary + (record.method == .tcp ? " to " : " at ") + receiver
-        var finding = Self(.noBackOff, .violation, "\(sender) retried \(count) times without a delay: \(call)")
-        finding.time = record.endedAt
-        finding.request = record.number
-        return finding
+        let finding = Self(.noBackOff, .violation, "\(sender) retried \(count) times without a delay: \(call)")
+        return finding.at(record.endedAt ?? record.at, request: record.number)
     }
 
     fileprivate var text: String {

@@ -9,8 +9,8 @@ package struct RunSchedule: Hashable, Sendable {
     var omittedSteps: [Int] = []
     /// The number of failures in a row that count as a retry storm; nil for the default.
     var maxRetries: Int?
-    /// The obligation that the run has left unmet, if it takes the run without faults to know that it is one.
-    var ongoingID: ClientActivity?
+    /// The activity that a client has dropped, if only the run without faults shows that it must go on.
+    var activity: ClientActivity?
 
     private static let maxFaults = 100_000
 
@@ -26,8 +26,8 @@ package struct RunSchedule: Hashable, Sendable {
         if let maxRetries {
             members.append(("max_retries", maxRetries.document))
         }
-        if let ongoingID {
-            members.append(("ongoing", ongoingID.fields.document))
+        if let activity {
+            members.append(("ongoing", activity.fields.document))
         }
 
         // Without single quotes, the same text fits between those of a shell and of Python.
@@ -36,7 +36,7 @@ package struct RunSchedule: Hashable, Sendable {
     }
 
     /// True if the seed alone reproduces the run.
-    package var isOnlySeed: Bool { faults == nil && omittedSteps.isEmpty && maxRetries == nil && ongoingID == nil }
+    package var isOnlySeed: Bool { faults == nil && omittedSteps.isEmpty && maxRetries == nil && activity == nil }
 
     /// The variable to put in front of a test's command.
     package var assignment: String { isOnlySeed ? "FAKE_CONSUL_SEED=\(seed)" : "FAKE_CONSUL_SCHEDULE='\(text)'" }
@@ -67,10 +67,8 @@ extension RunSchedule {
         }
         maxRetries = try fields.integer("max_retries", in: RetryStormDetector.limits)
         if let texts = try fields.texts("ongoing", upTo: 3) {
-            guard let activity = ClientActivity(fields: texts) else {
-                throw fields.error("ongoing", "must be as in the report")
-            }
-            ongoingID = activity
+            activity = ClientActivity(fields: texts)
+            guard activity != nil else { throw fields.error("ongoing", "must be as in the report") }
         }
         try fields.finish()
     }

@@ -10,8 +10,8 @@ package struct RunSettings: Sendable {
     var isSupplied = false
     /// True to collect a `ProgramProfile`.
     var recordsProfile = false
-    /// The clients' ongoing obligations at the end of the run without faults; nil if there was none.
-    var ongoingIDs: Set<ClientActivity>?
+    /// The clients' activities at the end of the run without faults; nil if there was none.
+    var activities: Set<ClientActivity>?
     /// The rules whose violations must not end the run, because the search looks for other failures.
     package var knownRules: Set<ClientRule> = []
     /// True for a rerun after a failure.

@@ -14,8 +14,8 @@ package struct SimulationOutcome: Sendable {
     var violations: [RuleFinding] = []
     /// The findings that don't change the verdict.
     package internal(set) var warnings: [RuleFinding] = []
-    /// The clients' ongoing obligations at the end of a run without faults.
-    var ongoingIDs: Set<ClientActivity> = []
+    /// The clients' activities at the end of a run without faults.
+    var activities: Set<ClientActivity> = []
     var start = Instant.simulationStart
     /// For each violated rule, the timeline up to the violation, if the run has recorded one.
     var timelines: [ClientRule: RunTimeline] = [:]
@@ -70,7 +70,7 @@ extension SimulationOutcome {
         var outcome = self
         let time = violation.time.map { $0 - start }
         outcome.failure = SimulationFailure(kind: .rule(rule), message: lines.joined(separator: "\n  "), time: time)
-        outcome.faults.schedule.ongoingID = violation.ongoingID
+        outcome.faults.schedule.activity = violation.activity
         if let timeline = timelines[rule] {
             outcome.details?.timeline = timeline
         }

@@ -101,7 +101,7 @@ package struct SeedSearch {
     private var endReason: EndReason?
     private var planner: FaultPlanner?
     /// Nil until the run without faults has ended, and for a test without random faults.
-    private var baseline: (schedule: RunSchedule, ongoingIDs: Set<ClientActivity>)?
+    private var baseline: (schedule: RunSchedule, activities: Set<ClientActivity>)?
     private(set) var tally = RunTally()
     private var failures = FailureTable()
     private var notices: [String] = []
@@ -190,7 +190,7 @@ package struct SeedSearch {
         }
 
         var settings = planner?.plan(at: position, seed: seed) ?? RunSettings(seed: seed)
-        settings.ongoingIDs = baseline?.ongoingIDs
+        settings.activities = baseline?.activities
         return Run(id: id, kind: .seed, name: name, settings: settings)
     }
 
@@ -207,7 +207,7 @@ package struct SeedSearch {
         guard !isRerunning, var settings = entry.diagnosis?.nextRun else { return nil }
 
         isRerunning = true
-        settings.ongoingIDs = entry.run.settings.ongoingIDs
+        settings.activities = entry.run.settings.activities
         settings.knownRules = entry.run.settings.knownRules.union(ClientRule.floods).filter { $0 != entry.rule }
         var rerun = entry.run
         rerun.settings = settings
@@ -302,7 +302,7 @@ package struct SeedSearch {
         countedCount += 1
         let hasPeriods = !outcome.faults.periods.isEmpty
         if run.kind == .baseline, hasPeriods {
-            baseline = (outcome.faults.schedule, outcome.ongoingIDs)
+            baseline = (outcome.faults.schedule, outcome.activities)
             planner = FaultPlanner(baseline: outcome.faults, shard: options.shard)
             tally.isAimed = true
         } else if run.kind == .seed {

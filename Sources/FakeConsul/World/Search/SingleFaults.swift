@@ -337,7 +337,9 @@ struct SingleFaults {
     private func powerLoss(_ priority: Priority, like instance: AgentDirectory.ServiceInstance) -> Candidate? {
         let directory = period.directory
         let used = Set(profile.clients.map(\.agent) + directory.applications.map { directory.name(of: $0.agent) })
-        let hosts = directory.instances.filter { group(of: $0) == group(of: instance) }.map { directory.members[$0.agent] }
+        let hosts = directory.instances.filter { group(of: $0) == group(of: instance) }.map {
+            directory.members[$0.agent]
+        }
         if allows(.machine), let host = hosts.first(where: { !$0.isServer && $0.isRunning && !used.contains($0.name) })
         {
             return instanceOutage(priority, .machine, .crash(.machine(host.name)))
