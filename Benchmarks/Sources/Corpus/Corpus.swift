@@ -85,13 +85,13 @@ import Foundation
         return hasPassed
     }
 
-    /// Returns true if there was no false alarm.
+    /// Returns true if there was no false alarm, not even a warning.
     private func runCorrectClients() async -> Bool {
         var hasPassed = true
         for client in select(from: Self.clients.map { $0.correctVersion }) {
             let search = await client.search(seeds(defaultCount: client.runs), parallel: true)
             Self.show(search.hasPassed ? search.report : "\(client.name): \(search.report)")
-            hasPassed = hasPassed && search.hasPassed
+            hasPassed = hasPassed && search.hasPassed && !search.report.contains("warning: ")
         }
         return hasPassed
     }
