@@ -8,7 +8,9 @@ extension API {
         let access = RequestAccess(request.method, path: request.rawPath, query: query, datacenter: home)
         access.parameters = query.pairs.map { $0.name }.sorted().joined(separator: "&")
         access.hasFilter = query.has("filter")
-        if request.method == .get, request.blockingIndex != nil || query.has("hash") {
+        // An invalid index is an attempt to block, too.
+        let hasIndex = query["index"].map { !$0.isEmpty && UInt64($0) != 0 } ?? false
+        if request.method == .get, hasIndex || query.has("hash") {
             access.wait = query.longestWait
         }
 
@@ -33,6 +35,9 @@ extension API {
             break
         }
 
+        if case .readService(_, let tags)? = access.operations.first, !tags.isEmpty {
+            access.qualify(with: " with the tag " + tags.sorted().joined(separator: ", "))
+        }
         if access.datacenter != home {
             access.qualify(with: " in " + access.datacenter)
         }

@@ -34,8 +34,6 @@ struct ProgramProfile: Sendable {
         let isSlot: Bool
         let start: Instant
         var end = Instant.latest
-
-        var folder: ArraySlice<UInt8> { key.bytes[..<(key.bytes.lastIndex(of: UInt8(ascii: "/")) ?? 0)] }
     }
 
     /// A declared process, or all other code, as the user of one agent.
@@ -68,8 +66,8 @@ struct ProgramProfile: Sendable {
 
     /// Returns a client's holdings, without the key that every contender of Consul's semaphore recipe locks.
     func holdings(of client: Client) -> [Holding] {
-        let semaphores = Set(clients.flatMap(\.holdings).filter(\.isSlot).map(\.folder))
-        return client.holdings.filter { $0.isSlot || !semaphores.contains($0.folder) }
+        let semaphores = Set(clients.flatMap(\.holdings).filter(\.isSlot).map(\.key.folder))
+        return client.holdings.filter { $0.isSlot || !semaphores.contains($0.key.folder) }
     }
 
     func isHolder(_ client: Client, at time: Instant) -> Bool {
@@ -252,6 +250,11 @@ final class ProfileRecorder {
         guard let pair = state.kv.pairs[holding.key] else { return false }
         return holding.isSlot ? pair.lists(holding.session) : pair.session == holding.session
     }
+}
+
+extension KVKey {
+    /// The part before the last slash.
+    var folder: ArraySlice<UInt8> { bytes[..<(bytes.lastIndex(of: UInt8(ascii: "/")) ?? 0)] }
 }
 
 extension KVPair {

@@ -40,7 +40,8 @@ final class CheckObserver {
     /// A leader may fail its check when it steps down, and any service when it stops or has lost a dependency.
     private func checkCause(ofFailureOf check: Check, after lastPass: Instant) {
         let checker = client.checker
-        guard client.hasFailed(since: lastPass), !client.hasRoles, checker.hasOnlyConsulFailed, !check.failsByItself,
+        guard client.hasFailed(since: lastPass), !client.keepsContending, checker.hasOnlyConsulFailed,
+            !check.failsByItself,
             checker.isOngoing(client.activity(.failures, check.service)) != true
         else { return }
 
@@ -53,7 +54,7 @@ final class CheckObserver {
     /// A standby may be critical on purpose, and so may a service in a test without random faults.
     var unmet: [Obligation] {
         let checker = client.checker
-        guard client.isProcess, !client.hasRoles, !checker.hasHadFaults, !checker.hasHadInstanceFaults,
+        guard client.isProcess, !client.keepsContending, !checker.hasHadFaults, !checker.hasHadInstanceFaults,
             checker.isExam || checker.randomFaultsEnd != nil
         else { return [] }
 

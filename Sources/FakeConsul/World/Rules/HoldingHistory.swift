@@ -35,6 +35,8 @@ final class HoldingHistory {
         var holdings: [Holding] = []
         /// The names of the clients that have tried to acquire it.
         var contenders: Set<String> = []
+        /// The number of attempts to write it with check-and-set.
+        var checkAndSetCount = 0
         /// The most slots that it has had at once.
         var capacity = 0
         /// The number of times that a client has deleted its own lease.
@@ -88,7 +90,7 @@ final class HoldingHistory {
         keys.contains { key in
             guard let claim = claim(of: client, on: key) else { return false }
             guard checker.hasHadFaults else { return key.contenders.count > 1 && claim.since <= read }
-            return claim.kind == .lock || key.name != written
+            return claim.kind != .lease || key.name != written && key.checkAndSetCount > 1
         }
     }
 
@@ -100,6 +102,8 @@ final class HoldingHistory {
             switch operation {
             case .acquire(let name, _, _):
                 key(name).contenders.insert(client.name)
+            case .setKey(let name, _) where request.access.has({ $0.isConditional }):
+                key(name).checkAndSetCount += 1
             case .destroySession(let id):
                 for holding in keys.flatMap(\.holdings) where holding.client === client && holding.session == id {
                     holding.isClaimed = false
@@ -241,6 +245,15 @@ final class HoldingHistory {
         return keys.compactMap { obligation(toFree: $0, in: store) }
     }
 
+    /// Returns true if the client has locked a key of its own in the same folder, as in Consul's semaphore recipe.
+    /// Otherwise, a value with a single session may only record who has written it.
+    private func hasContenderKey(_ client: ObservedClient, beside key: Key) -> Bool {
+        keys.contains { other in
+            guard let claim = claim(of: client, on: other), claim.kind == .lock else { return false }
+            return other.name.folder == key.name.folder && other.name.text.cut(at: claim.session) != nil
+        }
+    }
+
     private func obligation(toFree key: Key, in store: StateStore) -> Obligation? {
         guard let latest = key.holdings.last, latest.kind != .lock, let pair = store.kv.pairs[key.name] else {
             return nil
@@ -257,7 +270,7 @@ final class HoldingHistory {
             let query = client.queries.continuing.first {
                 $0.access.datacenter == datacenter && $0.access.has { $0.covers(key.name) }
             }
-            guard let query else { continue }
+            guard let query, key.capacity != 1 || hasContenderKey(client, beside: key) else { continue }
 
             let holder = hasDeadSlot ? "a session that is gone" : "a process that has ended"
             return client.obligation(

@@ -53,6 +53,8 @@ final class LockObserver {
     /// The sessions that the clients have used, newest last.
     private var sessions: [SessionUse] = []
     private var creationCount = 0
+    /// True once a client has released its lock, other than by deleting the key.
+    private var hasSeenUnlock = false
     private var possibleLeak: Obligation?
 
     private static let maxCount = 200
@@ -82,6 +84,7 @@ final class LockObserver {
     /// Returns true if a session only makes a key expire. Consul has no TTL for keys, so caches lock them instead.
     func isOfCache(_ id: String) -> Bool {
         sessions.contains { $0.id == id && $0.deletesKeys && $0.ttl != nil && !$0.isRenewed } && locks.count > 1
+            && !hasSeenUnlock
     }
 
     private func stored(_ session: SessionUse) -> Session? {
@@ -114,8 +117,13 @@ final class LockObserver {
             case .acquire(let key, let id, _):
                 recordAttempt(on: key.text, with: use(id, by: request), request)
             case .destroySession(let id):
+                hasSeenUnlock =
+                    hasSeenUnlock || hasUsed(id, request.client) && locks.contains { $0.acquisition?.session.id == id }
                 locks.filter { $0.acquisition?.session.id == id }.forEach(release)
-            case .release, .deleteKey, .deleteKeys:
+            case .release:
+                hasSeenUnlock = true
+                fallthrough
+            case .deleteKey, .deleteKeys:
                 locks.filter {
                     $0.attempts.contains { operation.covers(KVKey($0.key)) && $0.client === request.client }
                 }

@@ -17,7 +17,11 @@ final class ObservedClient {
     var connections = ConnectionObserver()
 
     /// True if it competes with others, so that its work can move to them.
-    var hasRoles = false
+    var hasRoles: Bool { usesSessions || checkAndSetCount > 0 }
+    /// The same, unless it has only used check-and-set once or twice, as for storing a default.
+    var keepsContending: Bool { usesSessions || checkAndSetCount > 2 }
+    private var usesSessions = false
+    private var checkAndSetCount = 0
     /// True once it has sent or accepted anything, to Consul or not.
     var usesNetwork = false
     /// The latest start, or the end of the latest freeze. It is `latest` while the process doesn't run.
@@ -56,8 +60,9 @@ final class ObservedClient {
 
     func started(_ request: ObservedRequest) {
         abandoned = []
-        if !hasRoles, !request.access.isRead {
-            hasRoles = request.access.has { $0.isOnSessions || $0.isAcquire || $0.isConditional }
+        if !usesSessions, !request.access.isRead {
+            usesSessions = request.access.has { $0.isOnSessions || $0.isAcquire }
+            checkAndSetCount += request.access.has { $0.isConditional } ? 1 : 0
         }
 
         rejections.started(request)

@@ -17,6 +17,8 @@ final class ObservedQuery {
     var wait = Duration.zero
     /// The journal's numbers of its requests that have not ended.
     var open: [UInt64] = []
+    /// The number of its latest blocking query.
+    var lastBlocking: UInt64?
     /// Its latest request that has ended.
     private(set) var last: JournalRecord?
     private var lastSuccess: JournalRecord?
@@ -45,6 +47,7 @@ final class ObservedQuery {
     }
 
     var isWatch: Bool { wait > .zero }
+    var isBlocked: Bool { lastBlocking.map(open.contains) ?? false }
     var hasSucceeded: Bool { lastSuccess != nil }
 
     /// True if the rules for sessions or registrations cover it, or if it only resolves a host name.

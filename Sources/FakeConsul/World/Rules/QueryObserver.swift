@@ -54,12 +54,18 @@ final class QueryObserver {
         if request.access.isBlocking {
             if !query.isWatch, watches.count < Self.maxWatchesInTurn {
                 watches.append(query)
+                query.concurrentWatches = []
             }
             query.wait = request.access.wait
+            query.lastBlocking = request.record.number
         }
-        for watch in watches where watch !== query && !watch.open.isEmpty {
+
+        // Another thread may read the target of a watch that is waiting for its turn.
+        for watch in watches where watch !== query && watch.isBlocked && request.access.isBlocking == query.isWatch {
             query.concurrentWatches.insert(watch.name)
-            watch.concurrentWatches.insert(query.name)
+            if query.isWatch {
+                watch.concurrentWatches.insert(query.name)
+            }
         }
 
         let change = lastChanged === query ? nil : lastChanged?.changes.last
@@ -131,16 +137,21 @@ final class QueryObserver {
         }
     }
 
-    /// Returns true if another query has just had its first change since the request's start.
+    /// Returns true if another query has had a change this moment, or recently its first since the request's start.
     private func isClosedBecauseOfAChange(_ request: ObservedRequest) -> Bool {
-        all.contains { other in
+        if let latest = lastChanged?.changes.last, now - latest <= .milliseconds(100) {
+            return true
+        }
+        return all.contains { other in
             other.changes.first { $0 > request.record.at }.map { now - $0 <= Self.reactionTime } ?? false
         }
     }
 
     /// A contender may limit the time for which it waits for a lock, and an error may make a client start over.
     private func mayTimeOutEarly(_ query: ObservedQuery) -> Bool {
-        !checker.hasHadFaults && !(client.hasRoles && query.access.has { $0.readsKeys })
+        guard !checker.hasHadFaults else { return false }
+        guard client.keepsContending, query.access.has({ $0.readsKeys }) else { return true }
+        return !checker.locks.isEmpty && !checker.locks.isOnLock(query.access)
     }
 
     /// Keeps the run going until a watch has shown whether it stays for its whole wait.
@@ -272,13 +283,22 @@ final class QueryObserver {
         let ownTime = max(interval, roundTime(for: query))
         guard max(end, client.unhinderedSince) < loadEnd - ownTime * 3 / 2 - Self.reactionTime else { return nil }
 
-        // The data may have told it to read something else.
-        let hasMovedOn = continuing.contains { $0.access.endpoint == query.access.endpoint && $0.rhythm.first >= end }
-        guard !hasMovedOn else { return nil }
+        guard !hasMovedOn(from: query, between: end - ownTime, and: end + ownTime) else { return nil }
 
         let problem = "has stopped sending \(query.name), which it keeps sending without faults"
         let poll = client.activity(.poll, query.name)
         return client.obligation(.recoversSlowly, poll, problem, .silence, since: end, ownTime: ownTime)
+    }
+
+    /// Returns true if the data may have told the client to read other names instead, such as those of other nodes.
+    private func hasMovedOn(from query: ObservedQuery, between start: Instant, and end: Instant) -> Bool {
+        let siblings = continuing.filter { $0 !== query && $0.access.endpoint == query.access.endpoint }
+        guard !siblings.contains(where: { $0.rhythm.first > max(start, query.rhythm.first + Self.reactionTime) }) else {
+            return true
+        }
+
+        let others = all.filter { $0.access.endpoint != query.access.endpoint }
+        return !siblings.isEmpty && others.contains { $0.changes.contains(where: (start...end).contains) }
     }
 
     private func isExpectedPoll(_ query: ObservedQuery) -> Bool {

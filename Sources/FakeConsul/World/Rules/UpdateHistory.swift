@@ -6,14 +6,24 @@ final class UpdateHistory {
         /// The response had all writes up to this index.
         let index: UInt64
         let time: Instant
+        /// The number of plain reads of the key since the client has last written it.
+        var count = 0
     }
 
     /// The knowledge of one start of a process.
     private final class Reader {
-        var keys: [KVKey: Read] = [:]
+        var keys = RecentValues<KVKey, Use>()
         var prefixes: [KVKey: Read] = [:]
-        /// The start of its latest successful write to each key. The reads before that are used up.
-        var writes: [KVKey: Instant] = [:]
+    }
+
+    /// The requests of such a process for one key.
+    private struct Use {
+        var plainRead: Read?
+        var watchedRead: Read?
+        var plainCount = 0
+        /// The start of its latest successful write. The reads before that are used up.
+        var lastWrite: Instant?
+        var plainCountAtLastWrite = 0
     }
 
     private final class Key {
@@ -41,6 +51,10 @@ final class UpdateHistory {
     }
 
     private func history(of key: KVKey) -> Key? {
+        // An import must not use up the room.
+        if keys[key] == nil, keys.count == ObservedClient.maxEntries {
+            keys = keys.filter { $0.value.writes.count > 1 }
+        }
         if keys[key] == nil, keys.count < ObservedClient.maxEntries {
             keys[key] = Key()
         }
@@ -58,29 +72,50 @@ final class UpdateHistory {
 
         for operation in request.access.operations {
             switch operation {
+            case .readKey(let key) where request.access.isBlocking:
+                update(key, of: reader) { $0.watchedRead = read }
             case .readKey(let key):
-                guard let history = history(of: key) else { continue }
-                reader.keys[key] = read
-                history.pattern.readCount += request.access.isBlocking ? 0 : 1
+                update(key, of: reader) { use in
+                    use.plainRead = read
+                    use.plainCount += 1
+                }
             case .readKeys(let prefix, withValues: true):
-                guard history(of: prefix) != nil else { continue }
+                if reader.prefixes.count == ObservedClient.maxEntries {
+                    reader.prefixes = [:]
+                }
                 reader.prefixes[prefix] = read
-            case .setKey(let key, _) where keys[key] != nil && !request.isDeclined:
-                reader.writes[key] = record.at
+            case .setKey(let key, _) where !request.isDeclined:
+                update(key, of: reader) { use in
+                    use.lastWrite = record.at
+                    use.plainCountAtLastWrite = use.plainCount
+                }
             default:
                 break
             }
         }
     }
 
-    /// Returns the client's latest read of a key, unless it has written the key since.
+    private func update(_ key: KVKey, of reader: Reader, _ change: (inout Use) -> Void) {
+        var use = reader.keys[key] ?? Use()
+        change(&use)
+        reader.keys.set(use, for: key)
+    }
+
+    /// Returns the read on which the client's next write to a key may be based.
     func unusedRead(of key: KVKey, by client: ObservedClient) -> Read? {
         guard let reader = readers[client.name] else { return nil }
 
-        let listings = reader.prefixes.filter { key.hasPrefix($0.key) }.values
-        let reads = listings + (reader.keys[key].map { [$0] } ?? [])
-        guard let latest = reads.max(by: { ($0.index, $0.time) < ($1.index, $1.time) }) else { return nil }
-        return reader.writes[key].map { $0 >= latest.time } == true ? nil : latest
+        let use = reader.keys[key] ?? Use()
+        let count = use.plainCount - use.plainCountAtLastWrite
+        var reads = [use.plainRead].compactMap { $0 }
+        // A client that reads before each write doesn't rely on its watches. But those begin with a plain read too.
+        if count == 0 || use.plainCountAtLastWrite == 0 {
+            reads += [use.watchedRead].compactMap { $0 } + reader.prefixes.filter { key.hasPrefix($0.key) }.values
+        }
+
+        guard var latest = reads.max(by: { ($0.index, $0.time) < ($1.index, $1.time) }) else { return nil }
+        latest.count = count
+        return use.lastWrite.map { $0 >= latest.time } == true ? nil : latest
     }
 
     func stopped(_ client: ObservedClient) {
@@ -114,7 +149,14 @@ final class UpdateHistory {
 
         let base = table.kv.pairs[pair.key]?.value
         let previous = history.writes.first { $0.client === client }?.value
-        var update = UpdatePattern.Update(read: base, written: pair.value, previous: previous, time: client.now)
+        var update = UpdatePattern.Update(
+            client: client.name,
+            readCount: read.count,
+            read: base,
+            written: pair.value,
+            previous: previous,
+            time: client.now
+        )
         if let other = history.writes.last, other.client !== client, other.index > read.index,
             other.value == current?.value, other.value != base
         {

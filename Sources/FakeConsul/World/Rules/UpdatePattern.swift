@@ -7,6 +7,9 @@
 struct UpdatePattern {
     /// A write without a condition or a lock, after a read.
     struct Update {
+        let client: String
+        /// The number of its plain reads of the key since its previous write.
+        let readCount: Int
         /// Nil if the key did not exist.
         let read: [UInt8]?
         let written: [UInt8]
@@ -17,11 +20,8 @@ struct UpdatePattern {
         var conflict: (overwritten: [UInt8], finding: RuleFinding)?
     }
 
-    /// The number of plain reads of only this key.
-    var readCount = 0
     /// The number of unconditional writes that are no `Update`.
     var blindCount = 0
-    private var updateCount = 0
     private var conflictCount = 0
     /// The first updates, and the first conflicts.
     private var samples: [Update] = []
@@ -34,7 +34,6 @@ struct UpdatePattern {
     var hasConflict: Bool { conflictCount > 0 }
 
     mutating func add(_ update: Update) {
-        updateCount += 1
         if update.conflict != nil, conflictCount < Self.maxConflicts {
             conflictCount += 1
             samples.append(update)
@@ -49,12 +48,12 @@ struct UpdatePattern {
         let conflicts = edits.filter { $0.finding != nil }
         let ofExistingKey = edits.filter { $0.read != nil }
         // A cache is read far more often than it is written.
-        let writesAfterMostReads = readCount <= 2 * updateCount + 4
+        let writesAfterMostReads = Self.isMost(samples.count { $0.readCount <= 2 }, of: samples.count)
 
-        let steps = Dictionary(grouping: ofExistingKey.flatMap(\.steps)) { $0 }.values.map(\.count).max() ?? 0
-        let isCounter = Self.isMost(steps, of: ofExistingKey.count) && writesAfterMostReads
-        if isCounter, steps >= Self.minSteps {
-            return conflicts.first?.finding
+        let steps = Dictionary(grouping: ofExistingKey, by: \.client).values.map(Self.countOfEqualSteps).reduce(0, +)
+        let hasSteps = Self.isMost(steps, of: ofExistingKey.count)
+        if hasSteps, steps >= Self.minSteps {
+            return writesAfterMostReads ? conflicts.first?.finding : conflicts.first?.warning
         }
 
         let isList = Self.isMost(ofExistingKey.count(where: \.onlyAddsOrRemoves), of: ofExistingKey.count)
@@ -62,8 +61,11 @@ struct UpdatePattern {
             return lost.finding
         }
 
-        let isRecord = conflicts.allSatisfy { $0.read == nil || !$0.changesSameField }
-        if isRecord, let lost = conflicts.first(where: \.revertsField) {
+        // The fields of a heartbeat can match those that were read by chance.
+        let reverts = conflicts.filter(\.revertsField)
+        if conflicts.allSatisfy({ !$0.changesSameField }), let lost = reverts.first,
+            !lost.hasCommonTime || Self.isMost(reverts.count, of: conflicts.count)
+        {
             return lost.finding
         }
 
@@ -71,15 +73,14 @@ struct UpdatePattern {
         let independentCount = blindCount + repeated.count(where: \.isIndependent)
         guard 2 * independentCount < max(1, blindCount + repeated.count) else { return nil }
 
-        let mayBuildOnReads = isCounter || isList && writesAfterMostReads
-        guard let unclear = conflicts.first(where: { mayBuildOnReads || !$0.agreesWithOther })?.finding else {
-            return nil
-        }
-        return RuleFinding(
-            .losesUpdates,
-            .warning,
-            unclear.message + ", which is only right if the last write should win"
-        )
+        let mayBuildOnReads = (hasSteps || isList) && writesAfterMostReads
+        return conflicts.first { mayBuildOnReads || !$0.agreesWithOther }?.warning
+    }
+
+    /// Returns how often one client has made its most frequent step. A single step only counts if it is 1.
+    private static func countOfEqualSteps(in edits: [Edit]) -> Int {
+        let groups = Dictionary(grouping: edits.flatMap(\.steps)) { $0 }
+        return groups.filter { $0.value.count > 1 || $0.key.size == 1 }.values.map(\.count).max() ?? 0
     }
 
     private static func isMost(_ count: Int, of total: Int) -> Bool {
@@ -95,6 +96,7 @@ private struct Edit {
         let size: UInt
     }
 
+    let client: String
     let read: [Word]?
     let written: [Word]
     let previous: [Word]?
@@ -103,11 +105,18 @@ private struct Edit {
     let finding: RuleFinding?
 
     init(_ update: UpdatePattern.Update) {
+        client = update.client
         read = update.read.map { Word.split($0, at: update.time) }
         written = Word.split(update.written, at: update.time)
         previous = update.previous.map { Word.split($0, at: update.time) }
         overwritten = Word.split(update.conflict?.overwritten ?? [], at: update.time)
         finding = update.conflict?.finding
+    }
+
+    var warning: RuleFinding? {
+        finding.map {
+            RuleFinding($0.rule, .warning, $0.message + ", which is only right if the last write should win")
+        }
     }
 
     /// Returns true if the client has written the same word there before, such as its own name.
@@ -145,23 +154,22 @@ private struct Edit {
 
     // MARK: Records
 
-    /// Returns the positions at which a value differs from the one that was read; nil if it has another shape.
-    private func changedFields(of value: [Word]) -> Set<Int>? {
-        guard let read, read.count == value.count else { return nil }
-        return Set(value.indices.filter { value[$0] != read[$0] })
+    /// The positions that each writer has changed, and that both have. All are empty if the values differ in shape.
+    private var changedFields: (own: Set<Int>, other: Set<Int>, both: Set<Int>) {
+        guard let read, read.count == written.count, read.count == overwritten.count else { return ([], [], []) }
+
+        let own = Set(read.indices.filter { written[$0] != read[$0] })
+        let other = Set(read.indices.filter { overwritten[$0] != read[$0] })
+        return (own.subtracting(other), other.subtracting(own), own.intersection(other))
     }
 
-    var changesSameField: Bool {
-        guard let own = changedFields(of: written), let other = changedFields(of: overwritten) else { return false }
-        return !own.isDisjoint(with: other)
-    }
+    var changesSameField: Bool { changedFields.both.contains { !written[$0].isTime } }
+    var hasCommonTime: Bool { changedFields.both.contains { written[$0].isTime } }
 
     /// True if the client has changed a field, and has copied the old content of one that the other has changed.
     var revertsField: Bool {
-        guard let own = changedFields(of: written), let other = changedFields(of: overwritten), !own.isEmpty else {
-            return false
-        }
-        return other.subtracting(own).contains { written[$0].isTime || !isOwnWord(at: $0) }
+        let (own, other, _) = changedFields
+        return !own.isEmpty && other.contains { written[$0].isTime || !isOwnWord(at: $0) }
     }
 
     // MARK: Heartbeats and caches

@@ -13,7 +13,7 @@ struct ClientBehaviourTests {
 
     /// Returns the rules in the report of a search, with `warning:` in front of those that don't fail it.
     private func findings(
-        runs: UInt64 = 3,
+        runs: Int = 3,
         disabling disabled: Set<ClientRule> = [.noTimeout],
         _ body: @escaping @Sendable (Simulation) async throws -> Void
     ) async -> String {
@@ -32,15 +32,24 @@ struct ClientBehaviourTests {
         ClientRule.all.map(\.name).filter { report.contains("\"\($0)\"") }
     }
 
+    private static func watchAllKeys(with transport: FakeConsul.Transport) {
+        _ = Task {
+            var index: UInt64 = 0
+            while true {
+                index = try await transport.send("GET", "/v1/kv/?recurse&index=\(index)").index ?? 0
+            }
+        }
+    }
+
     // MARK: Lost updates
 
     enum Value: CaseIterable {
-        case invoiceNumber, counterInJSON, upAndDown, list, fieldsOfARecord, balance
+        case invoiceNumber, counterInJSON, upAndDown, list, fieldsOfARecord, ownCounters, balance
         case unixTime, timeOfDay, ownName, ownSequence, copiedVersion, copiedList, randomLoad
 
         var finding: String {
             switch self {
-            case .invoiceNumber, .counterInJSON, .upAndDown, .list, .fieldsOfARecord: "loses updates"
+            case .invoiceNumber, .counterInJSON, .upAndDown, .list, .fieldsOfARecord, .ownCounters: "loses updates"
             case .balance, .randomLoad: "warning: loses updates"
             case .unixTime, .timeOfDay, .ownName, .ownSequence, .copiedVersion, .copiedList: ""
             }
@@ -55,6 +64,7 @@ struct ClientBehaviourTests {
             case .upAndDown: "\(numbers[0] + (round % 3 == 2 ? -1 : 1))"
             case .list: old + ",job-\(replica)-\(round)"
             case .fieldsOfARecord: replica == 0 ? "a=\(time) b=\(numbers[1])" : "a=\(numbers[0]) b=\(time)"
+            case .ownCounters: "a=\(numbers[0] + replica) b=\(numbers[1] + 1 - replica) updated=\(time)"
             case .balance: "\(numbers[0] + noise)"
             case .unixTime: "\(time)000"
             case .timeOfDay: "2026-01-01T00:\(time / 60 % 60):\(time % 60)Z"
@@ -67,11 +77,14 @@ struct ClientBehaviourTests {
         }
     }
 
-    @Test(arguments: Value.allCases)
-    func overtakenWrite_isJudgedByItsValues(value: Value) async {
+    @Test(arguments: Value.allCases, [false, true])
+    func overtakenWrite_isJudgedByItsValues(value: Value, alsoWatches: Bool) async {
         let found = await findings(runs: 1) { sim in
             for (replica, agent) in sim.clients.enumerated() {
                 sim.process("app\(replica)", on: agent) { process in
+                    if alsoWatches {
+                        Self.watchAllKeys(with: process.transport)
+                    }
                     for round in 0...20 {
                         let old = try await process.send("GET", "/v1/kv/a?raw").text
                         try await process.clock.sleep(for: .milliseconds(500))
@@ -140,6 +153,22 @@ struct ClientBehaviourTests {
         expectEqual(found, hasEnded ? "" : "breaks a lock")
     }
 
+    @Test func recordThatNamesASession_isNoSemaphore() async {
+        let found = await findings { sim in
+            sim.process("app", on: sim.clients[0]) { process in
+                let session = try await process.send("PUT", "/v1/session/create").json.text("ID")
+                _ = try await process.send("PUT", "/v1/kv/jobs/a?cas=0", body: Array("done by \(session)".utf8))
+                Self.watchAllKeys(with: process.transport)
+                while true {
+                    _ = try await process.send("GET", "/v1/session/info/" + session)
+                    try await process.clock.sleep(for: .seconds(5))
+                }
+            }
+            try await sim.randomFaults([.sessionLoss], for: .seconds(60))
+        }
+        expectEqual(found, "")
+    }
+
     // MARK: Timeouts
 
     @Test(arguments: [true, false])
@@ -190,6 +219,19 @@ struct ClientBehaviourTests {
             try await sim.clock.sleep(for: .seconds(20))
         }
         expectEqual(found, follows ? "" : "sends failing requests")
+    }
+
+    @Test(arguments: [("999999", ""), ("undefined", "sends failing requests")])
+    func firstRead_vouchesForNoIndex(index: String, finding: String) async {
+        let found = await findings(runs: 1) { sim in
+            sim.process("app", on: sim.clients[0]) { process in
+                for index in ["0", index] {
+                    _ = try await process.send("GET", "/v1/kv/a?wait=5s&index=" + index)
+                }
+            }
+            try await sim.clock.sleep(for: .seconds(20))
+        }
+        expectEqual(found, finding)
     }
 
     @Test func batchOfManyKeys_isNoRetry() async {
