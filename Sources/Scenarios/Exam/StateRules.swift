@@ -27,6 +27,8 @@ final class StateRules {
         /// The first successful read since the change, and since the latest outage.
         var readAt: Instant?
         var stateBeforeChange = ""
+        /// True once it has violated a rule, so that it doesn't violate another one when its status changes.
+        var isReported = false
 
         init(_ source: Source, _ name: String, words: Set<String>, at now: Instant) {
             self.source = source
@@ -418,7 +420,7 @@ final class StateRules {
 
     private func reportMismatch(of item: Item) {
         // Another rule reports a program that has stopped reading.
-        guard item.readAt != nil || !checker.hasStalledClient else { return }
+        guard !item.isReported, item.readAt != nil || !checker.hasStalledClient else { return }
 
         let time = (now - item.changedAt).roughText
         guard item.isShown, let rule = item.mustDrop else {
@@ -432,6 +434,7 @@ final class StateRules {
                 "the state has changed, but still has an unhealthy instance: print only those in use"
             )
         } else {
+            item.isReported = true
             report(
                 isUntidy ? .missesUpdates : rule,
                 .violation,

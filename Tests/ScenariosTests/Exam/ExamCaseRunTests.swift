@@ -174,7 +174,7 @@ struct ExamCaseRunTests {
             }
         }
         expect(result.wasEvaluated, result.message)
-        expectEqual(result.findings.map(\.rule.name), drops ? [] : ["trusts dead instances"])
+        expectEqual(result.findings.map(\.rule.name), drops ? [] : ["trusts dead instances"], result.details)
     }
 
     @Test func queryThatIsNeverRepeated_isNamed() throws {

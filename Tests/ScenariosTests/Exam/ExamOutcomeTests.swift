@@ -101,7 +101,9 @@ struct ExamOutcomeTests {
                 program.send("PUT", "/v1/agent/check/update/service:own", body)
             }
         }
-        expectFailure(of: recovers ? nil : "does not restore its checks", in: result)
+        let violations = recovers ? [] : ["does not restore its checks"]
+        expectEqual(result.findings.map(\.rule.name), violations + ["fails with Consul"])
+        expectEqual(result.outcome, recovers ? "warning" : "failed")
     }
 
     // MARK: Values

@@ -98,7 +98,7 @@ struct ExamDocTests {
     @Test func examDoc_describesEveryRule() throws {
         let path = #filePath.replacing("/Tests/ScenariosTests/Exam/ExamTests.swift", with: "/docs/reference/rules.md")
         let page = try String(contentsOfFile: path, encoding: .utf8)
-        expectEqual(page.matches(of: /\n\| `([a-z -]+)` \|/).map { String($0.1) }, ClientRule.all.map(\.name))
+        expectEqual(page.matches(of: /\n\| `([A-Za-z -]+)` \|/).map { String($0.1) }, ClientRule.all.map(\.name))
     }
 
     /// `docs/reference/exam.md` lists all test cases. With `UPDATE_DOCUMENTS=1` in the environment, this test

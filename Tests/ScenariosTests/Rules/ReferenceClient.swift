@@ -286,8 +286,10 @@ final class ReferenceClient {
     private func restartWatchAtChanges(from index: UInt64, _ watch: RoutedRequest? = nil) {
         get("kv/release?pretty", from: index) { [self] response in
             watch?.cancel()
-            send("GET /v1/health/service/target?index=999999&wait=5m", timeout: 330) { _ in }
-            after(1) { [self, pending] in restartWatchAtChanges(from: response.indexOrZero, pending) }
+            send("GET /v1/health/service/target") { [self] instances in
+                send("GET /v1/health/service/target?wait=5m&index=\(instances.indexOrZero)", timeout: 330) { _ in }
+                after(1) { [self, pending] in restartWatchAtChanges(from: response.indexOrZero, pending) }
+            }
         }
     }
 

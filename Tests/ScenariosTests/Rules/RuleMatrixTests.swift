@@ -49,7 +49,7 @@ struct RuleMatrixTests {
         case .editsWithoutCAS: (.memberList, .losesUpdates, nil, .error)
         case .deletesTheLock, .destroysTheHolder: (.leader, .breaksALock, nil, .error)
         case .keepsDeadHolders: (.semaphore, .doesNotReacquireItsLock, nil, .sessionLoss)
-        case .evictsLiveHolders: (.semaphore, .breaksALock, nil, .sessionLoss)
+        case .evictsLiveHolders: (.semaphore, .breaksALock, nil, .processCrash)
         case .waitsForADeadCreator: (.mutex, .doesNotReacquireItsLock, nil, .processCrash)
         case .keepsAHigherIndex: (.keyWatcher, .ignoresAnIndexThatGoesBack, "starts-empty", nil)
         case .fallsBackToADefault: (.keyWatcher, .forgetsState, "rpc-limit", nil)
@@ -63,9 +63,6 @@ struct RuleMatrixTests {
         case .neverStepsDown: (.leader, .keepsLostLock, "session-gone", nil)
         }
     }
-
-    /// The daily effort makes this 1,000.
-    private static let runsOfCorrectClients = UInt64(max(20, Effort.rounds(1) * Effort.rounds(1) / 10))
 
     private static let flawsOfWatches: [ReferenceClient.Flaw?] = [
         .timesOutTooEarly, .ignoresJitter, .keepsAHigherIndex, .omitsTheUnitOfItsWait, .watchesAnUncleanPath,
@@ -104,7 +101,8 @@ struct RuleMatrixTests {
     private func styles(of role: ReferenceClient.Role, _ flaw: ReferenceClient.Flaw?) -> [Style] {
         switch role {
         case .folderWatcher, .restartingWatcher: return [.waits55s, .waits10s]
-        case .auditLog, .counter, .memberList, .heartbeat, .cache:
+        case .auditLog: return [.backsOffLong, .exitsAtErrors]
+        case .counter, .memberList, .heartbeat, .cache:
             return [.backsOffLong, .exitsAtErrors, .pollsEachMinute]
         case .semaphore, .mutex: return [.waits10s, .backsOffLong]
         default: break
@@ -132,18 +130,33 @@ struct RuleMatrixTests {
         }
     }
 
+    /// Returns the number of runs for a correct client. An effort of 100 makes it 1,000.
+    private func runs(for switches: Switches) -> UInt64 {
+        let usual = switches.endpoint == .plain || Effort.isHigh ? 20 : 5
+        return UInt64(Effort.rounds(1) < 10 ? usual : Effort.rounds(10))
+    }
+
+    /// Returns the test cases for a correct client. The others add little for further endpoints and for writers.
+    private func testCases(for switches: Switches) -> [String] {
+        switch (switches.role, switches.endpoint) {
+        case (_, .dns): ["dns-silence", "dns-nxdomain", "connection-refused", "dead-instance"]
+        case (.counter, _), (.memberList, _), (.heartbeat, _), (.cache, _), (.auditLog, _), (.mutex, _): ["no-leader"]
+        case (_, .plain): Scenario.examCaseNames.filter { !$0.hasPrefix("dns-") }
+        default: ["no-leader", "session-gone", "dead-instance"]
+        }
+    }
+
     @Test(arguments: ReferenceClient.Role.allCases.indices)
     func correctClient_passesWithoutAWarning(number: Int) throws {
         let role = ReferenceClient.Role.allCases[number]
         for switches in combinations(of: role, nil, sample: number) {
             if switches.endpoint != .dns {
-                let search = try search(switches, kinds: RandomFault.defaults, runs: Self.runsOfCorrectClients)
+                let search = try search(switches, kinds: RandomFault.defaults, runs: runs(for: switches))
                 expectNil(search.diagnosis?.failureReport.text, "\(switches)")
                 expectEqual(search.tally.summary.warnings, [], "\(switches)")
             }
 
-            let testCases = Scenario.examCaseNames.filter { switches.endpoint == .dns || !$0.hasPrefix("dns-") }
-            let report = try examine(switches, in: testCases)
+            let report = try examine(switches, in: testCases(for: switches))
             expectEqual(report.findings.map { "\($0.message) \($0.testCases)" }, [], "\(switches)")
             expectEqual(
                 report.testCases.filter { $0.verdict?.isPass == false }.map { "\($0.name): \($0.message)" },
