@@ -10,7 +10,7 @@ package struct ClientActivity: Hashable, Comparable, Sendable {
         case poll
         /// Any other repeated request.
         case request
-        /// So many requests to an endpoint that their failures look like retries.
+        /// A rate of requests at which failures look like retries.
         case load
         case service
         /// A service's checks pass.

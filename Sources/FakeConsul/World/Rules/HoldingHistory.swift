@@ -68,7 +68,7 @@ final class HoldingHistory {
             return known
         }
 
-        // The new key may protect a write, so an old one makes room.
+        // The new key may protect a write, so it replaces an old one.
         if keys.count == Self.maxCount {
             let unused = keys.firstIndex { !$0.holdings.contains(where: \.isClaimed) } ?? 0
             keysByName[keys.remove(at: unused).name] = nil

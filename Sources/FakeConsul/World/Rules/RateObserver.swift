@@ -145,7 +145,7 @@ final class RateObserver {
         let finding = group.excess?.finding ?? finding(of: request, in: group, above: limit)
         group.excess = (max(count, group.excess?.count ?? 0), finding)
 
-        // Otherwise, the client may be one that is always this busy, and has started during the outage.
+        // Otherwise, the client may always be this busy, and have started during the outage.
         let isQuietWithoutFaults = client.checker.isOngoing(ClientActivity(.load, request.access.endpoint)) == false
         let isBeyondDoubt = count > 10 * limit && (group.hasOneTarget || usualRate(of: group) > 0)
         if isJudged(group), isQuietWithoutFaults || isBeyondDoubt {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Finds requests that Consul always rejects, or redirects in vain.
+/// Finds requests that Consul always rejects, and redirects that the client doesn't follow.
 ///
 /// A success only vouches for requests with the same parameters, so a plain read says nothing about a blocking query.
 final class RejectionObserver {

@@ -328,12 +328,19 @@ package final class RuleChecker {
         let observed = clients.flatMap(\.findings).filter { finding in
             !reported.contains { $0.rule == finding.rule && $0.message == finding.message }
         }
-        let all = Array(
-            [reported, history.findings, permissions.findings, observed, unmet.compactMap(finding)].joined()
-        )
+        let ofRequests = (reported + history.findings).map(includingResponse)
+        let all = Array([ofRequests, permissions.findings, observed, unmet.compactMap(finding)].joined())
         guard !all.isEmpty else { return [] }
 
         return ClientRule.all.filter { !disabledRules.contains($0) }.flatMap { rule in all.filter { $0.rule == rule } }
+    }
+
+    /// Moves a finding to the response that follows at once, so that its timeline doesn't end with an open request.
+    private func includingResponse(_ finding: RuleFinding) -> RuleFinding {
+        guard let time = finding.time, let end = finding.request.flatMap(journal.record)?.endedAt,
+            (time..<time + .seconds(1)).contains(end)
+        else { return finding }
+        return finding.at(end, request: finding.request)
     }
 
     private func finding(of obligation: Obligation) -> RuleFinding? {
@@ -345,15 +352,12 @@ package final class RuleChecker {
             return RuleFinding(obligation.rule, .notChecked, "\(obligation.problem), but \(reason)")
         }
 
-        var finding = RuleFinding(obligation.rule, severity, obligation.problem).at(
-            deadline,
-            request: obligation.request
-        )
+        var finding = RuleFinding(obligation.rule, severity, obligation.problem)
         if obligation.proof == .silence {
             assert(obligation.activity != nil, "only the run without faults can make silence a violation")
             finding.activity = obligation.activity
         }
-        return finding
+        return finding.at(deadline, request: obligation.request)
     }
 }
 

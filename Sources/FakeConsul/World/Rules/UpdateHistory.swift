@@ -51,7 +51,7 @@ final class UpdateHistory {
     }
 
     private func history(of key: KVKey) -> Key? {
-        // An import must not use up the room.
+        // Keys with a single writer, such as those of an import, must not fill the table.
         if keys[key] == nil, keys.count == ObservedClient.maxEntries {
             keys = keys.filter { $0.value.writes.count > 1 }
         }

@@ -364,7 +364,7 @@ package struct SeedSearch {
         return hasEnded ? [] : lines
     }
 
-    /// That of the main failure; nil unless a run has failed, and the search has ended.
+    /// The diagnosis of the main failure; nil unless a run has failed, and the search has ended.
     var diagnosis: Diagnosis? {
         guard hasEnded, let index = failures.mainIndex else { return nil }
 
