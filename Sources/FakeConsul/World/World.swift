@@ -304,7 +304,8 @@ package final class World {
 
         cluster.journal.recordStart(request, id: id, at: agent, now: cluster.now)
         if agent < Instance.first {
-            cluster.faults.fixtures.record(request, at: agent)
+            let access = cluster.faults.isPartOfRun ? cluster.journal.open(id)?.access : nil
+            cluster.faults.fixtures.record(request, at: agent, access: access)
         }
         if let sender = request.sender {
             applicationRequests[id] = sender.process

@@ -20,9 +20,9 @@ struct Fixtures: Sendable {
     static let maxKeys = 100
     private static let maxServices = 1_000
     private static let kvPath = "/v1/kv/"
-    private static let writePaths = [kvPath, "/v1/txn", "/v1/session/"]
 
-    mutating func record(_ request: Request, at agent: Int) {
+    /// - Parameter access: the meaning of a request of the code under test; nil outside a simulation test.
+    mutating func record(_ request: Request, at agent: Int, access: RequestAccess?) {
         if request.method == .get {
             if listedPrefixes.count < Self.maxKeys, request.query.has("recurse") || request.query.has("keys"),
                 !request.isOwn, let prefix = Self.key(of: request), !listedPrefixes.contains(prefix)
@@ -32,8 +32,8 @@ struct Fixtures: Sendable {
             return
         }
 
-        if !hasClientWrites, !request.isOwn {
-            hasClientWrites = Self.writePaths.contains(where: request.rawPath.hasPrefix)
+        if !hasClientWrites, !request.isOwn, let access {
+            hasClientWrites = access.has { $0.writesKeys || $0 == .createSession }
         }
 
         guard request.method == .put, request.userAgent == Request.helperUserAgent else { return }

@@ -16,7 +16,6 @@ struct ProgramProfile: Sendable {
 
         var isRecurring: Bool { times.count > 2 || kind.isBlocking }
         var isRead: Bool { accesses.allSatisfy(\.isRead) }
-        var usesServers: Bool { accesses.contains(where: \.usesServers) }
         var writesKeys: Bool { has(\.writesKeys) }
         var isRenewal: Bool { has(\.isRenewal) }
         var keys: [KVKey] { accesses.flatMap(\.operations).compactMap(\.key) }
