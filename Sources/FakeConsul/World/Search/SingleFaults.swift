@@ -337,15 +337,19 @@ struct SingleFaults {
     private func powerLoss(_ priority: Priority, like instance: AgentDirectory.ServiceInstance) -> Candidate? {
         let directory = period.directory
         let used = Set(profile.clients.map(\.agent) + directory.applications.map { directory.name(of: $0.agent) })
-        let hosts = directory.instances.filter { group(of: $0) == group(of: instance) }.map {
-            directory.members[$0.agent]
+        let datacenter = directory.members[instance.agent].datacenter
+        let all = directory.instances.filter {
+            $0.service == instance.service && directory.members[$0.agent].datacenter == datacenter
         }
+        let hosts = all.map { directory.members[$0.agent] }
         if allows(.machine), let host = hosts.first(where: { !$0.isServer && $0.isRunning && !used.contains($0.name) })
         {
             return instanceOutage(priority, .machine, .crash(.machine(host.name)))
         }
 
-        let target = AgentSelector.named(instance.name)
+        // The new node is listed last. As after a real loss of power, the order of the instances stays the same.
+        let last = all.max { ($0.agent, $0.name) < ($1.agent, $1.name) } ?? instance
+        let target = AgentSelector.named(last.name)
         var candidate = instanceOutage(priority, .variation(.failedNode), .vary(.failedNode, of: target))
         // The instance only moves in a single write while no other fault is active.
         let length = min(Self.minOutage, period.duration - settledTime) - Self.tick * 2

@@ -152,8 +152,12 @@ struct VirtualExamTests {
 
     @Test(arguments: [true, false])
     func untidyData_namesEachVariationThatMatters(isBuggy: Bool) async throws {
+        let steps = ["external_node", "weights", "odd_tags"].map {
+            #"step { at = "5s"  for = "60s"  vary = "\#($0)" }"#
+        }
+        folder.write(Array((["servers = 1"] + steps).joined(separator: "\n").utf8), to: "untidy.hcl")
         let (status, report) = try await exam(
-            "-only untidy-data",
+            "-only untidy.hcl",
             state: "cat $TMPDIR/s",
             Self.balancer(dropping: isBuggy ? #""legacy","legacy"\|"Address":"""# : "critical")
         )

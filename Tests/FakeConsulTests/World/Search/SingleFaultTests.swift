@@ -47,7 +47,7 @@ struct SingleFaultTests {
 
     @Test(arguments: [
         (2, "serfHealth", "the machine of the agent c2 is without power"),
-        (1, "externalNodeHealth", "web-1 is on a node that has failed (failed_node)"),
+        (1, "externalNodeHealth", "web-2 is on a node that has failed (failed_node)"),
         (1, "_service_maintenance", "is in maintenance mode (service_maintenance)"),
     ])
     func ignoredCheck_isFound(clients: Int, ignored: String, cause: String) async {

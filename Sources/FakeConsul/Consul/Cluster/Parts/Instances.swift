@@ -67,7 +67,7 @@ final class Instance {
 
     func externalNode(with variations: [DataVariation]) -> String? {
         if variations.contains(.failedNode) {
-            return "host-of-" + name
+            return "vm-of-" + name
         }
         if variations.contains(.sharedNode) {
             return "k8s-sync"
