@@ -35,7 +35,7 @@ struct LockstepTestTests {
         try slow.call("end")
         let fast = try LockstepDriver(seeds: [], sharing: test)
         expectEqual(try fast.call("next")["run"]?["seed"], .string("2"))
-        expectEqual(try fast.call("end", ["failure": failure]).members.map(\.name), ["trace", "rule", "progress"])
+        expectEqual(try fast.call("end", ["failure": failure]).members.map(\.name), ["trace", "rule", "progress", "found"])
 
         let result = try result(of: slow) { ["failure": failure] }
         expectEqual(result["failure"]?["schedule"], .string(#"{"seed":1}"#))
@@ -95,7 +95,7 @@ struct LockstepTestTests {
     @Test(arguments: [
         (#"{"op": "end"}"#, true, "passed: 1 seed, 1 request"),
         (#"{"op": "end"}"#, false, "inconclusive: The test is inconclusive: the code under test sent no request"),
-        (#"{"op": "end", "gaps": ["a"]}"#, true, "inconclusive: Run 1 is inconclusive: a."),
+        (#"{"op": "end", "gaps": ["a"]}"#, true, "inconclusive: Seed 1 is inconclusive: a."),
         (#"{"op": "end", "sometimes": ["a", "b"], "reached": ["a"]}"#, true, "failed: b was never true"),
         (#"{"op": "end", "failure": {"message": "a"}}"#, true, "failed: The run cannot be reproduced, because a"),
     ])
