@@ -117,7 +117,7 @@ def test_a_retry_loop_with_a_tiny_delay_stays_cheap(is_disabled):
         sim.process("app", main, on=sim.clients[0])
         sim.random_faults("crash", seconds=20)
 
-    expected = pytest.raises(SimulationFailed, match=r'^Run 2 failed after 10\..*"no back-off"')
+    expected = pytest.raises(SimulationFailed, match=r'^Run 2 failed after 5\..*"no back-off"')
     with nullcontext() if is_disabled else expected:
         disabled = ["no back-off"] if is_disabled else []
         simulate(body, clients=1, seeds=range(2), disabled_rules=disabled)
