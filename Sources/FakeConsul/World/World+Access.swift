@@ -12,6 +12,20 @@ extension World {
         }
     }
 
+    /// Records what variations need to know about a request. A replay must find the same, so this ignores the journal.
+    func updateFixtures(for request: Request, at agent: Int) {
+        cluster.faults.fixtures.record(request, at: agent)
+        guard cluster.faults.isPartOfRun, request.method != .get, !request.isOwn else { return }
+
+        for operation in access(of: request, at: agent).operations {
+            if case .readKeys(let prefix, _) = operation {
+                cluster.faults.fixtures.recordListing(of: prefix.text)
+            } else if operation.writesKeys || operation == .createSession {
+                cluster.faults.fixtures.hasClientWrites = true
+            }
+        }
+    }
+
     /// Returns the meaning of a request to an agent. Most requests repeat, so it remembers the small ones.
     func access(of request: Request, at agent: Int) -> RequestAccess {
         let line = "\(agent) \(request.method.name) \(request.rawPath)?\(request.rawQuery) "

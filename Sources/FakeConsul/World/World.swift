@@ -304,8 +304,7 @@ package final class World {
 
         cluster.journal.recordStart(request, id: id, at: agent, now: cluster.now)
         if agent < Instance.first {
-            let access = cluster.faults.isPartOfRun ? cluster.journal.open(id)?.access : nil
-            cluster.faults.fixtures.record(request, at: agent, access: access)
+            updateFixtures(for: request, at: agent)
         }
         if let sender = request.sender {
             applicationRequests[id] = sender.process

@@ -13,27 +13,28 @@ struct Fixtures: Sendable {
     private(set) var agentsWithMaintenance: Set<Int> = []
     /// The key prefixes that the code under test has listed.
     private(set) var listedPrefixes: [String] = []
-    /// True once the code under test has written a key or created a session. Its folders may then be its own.
-    private(set) var hasClientWrites = false
+    /// True once the code of a simulation test has written a key or created a session. Its folders may then be its own.
+    var hasClientWrites = false
 
     /// The limit for keys and for prefixes. Further ones are not varied.
     static let maxKeys = 100
     private static let maxServices = 1_000
     private static let kvPath = "/v1/kv/"
 
-    /// - Parameter access: the meaning of a request of the code under test; nil outside a simulation test.
-    mutating func record(_ request: Request, at agent: Int, access: RequestAccess?) {
+    mutating func recordListing(of prefix: String) {
+        if listedPrefixes.count < Self.maxKeys, !listedPrefixes.contains(prefix) {
+            listedPrefixes.append(prefix)
+        }
+    }
+
+    mutating func record(_ request: Request, at agent: Int) {
         if request.method == .get {
-            if listedPrefixes.count < Self.maxKeys, request.query.has("recurse") || request.query.has("keys"),
-                !request.isOwn, let prefix = Self.key(of: request), !listedPrefixes.contains(prefix)
+            if request.query.has("recurse") || request.query.has("keys"), !request.isOwn,
+                let prefix = Self.key(of: request)
             {
-                listedPrefixes.append(prefix)
+                recordListing(of: prefix)
             }
             return
-        }
-
-        if !hasClientWrites, !request.isOwn, let access {
-            hasClientWrites = access.has { $0.writesKeys || $0 == .createSession }
         }
 
         guard request.method == .put, request.userAgent == Request.helperUserAgent else { return }
