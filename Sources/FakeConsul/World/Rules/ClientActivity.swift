@@ -19,6 +19,8 @@ package struct ClientActivity: Hashable, Comparable, Sendable {
         case failures
         case heartbeats
         case lock
+        /// Clients overwrite a key, whatever they have read.
+        case overwrites
     }
 
     /// Empty if it doesn't matter which client does it.

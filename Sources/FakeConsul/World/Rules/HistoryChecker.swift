@@ -106,7 +106,7 @@ final class HistoryChecker {
 
     private var inOrder: [Datacenter] { datacenters.sorted { $0.key < $1.key }.map(\.value) }
 
-    var ongoing: [ClientActivity] { inOrder.flatMap(\.holdings.ongoing) }
+    var ongoing: [ClientActivity] { inOrder.flatMap { $0.holdings.ongoing + $0.updates.ongoing } }
     var unmet: [Obligation] { inOrder.flatMap(\.holdings.unmet) }
-    var findings: [RuleFinding] { inOrder.flatMap(\.updates.findings) }
+    var findings: [RuleFinding] { inOrder.flatMap { $0.updates.findings(for: checker) } }
 }

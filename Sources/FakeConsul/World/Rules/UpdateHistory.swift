@@ -168,10 +168,20 @@ final class UpdateHistory {
         history.pattern.add(update)
     }
 
-    /// The first violation and the first warning.
-    var findings: [RuleFinding] {
+    var ongoing: [ClientActivity] {
+        let shared = keys.filter { $0.value.writes.count > 1 && $0.value.pattern.isOverwritten }
+        return shared.keys.sorted().map { ClientActivity(.overwrites, $0.summary) }
+    }
+
+    /// Returns the first violation and the first warning.
+    func findings(for checker: RuleChecker) -> [RuleFinding] {
         let contended = keys.filter { $0.value.pattern.hasConflict }.sorted { $0.key < $1.key }
-        let all = contended.compactMap { $0.value.pattern.finding }
+        let all = contended.compactMap { key, history -> RuleFinding? in
+            // Faults can leave too few writes to tell what the run without them has shown.
+            let isExplained = checker.isOngoing(ClientActivity(.overwrites, key.summary)) == true
+            let finding = history.pattern.finding
+            return isExplained && finding?.severity == .warning ? nil : finding
+        }
         return [all.first { $0.severity == .violation }, all.first { $0.severity == .warning }].compactMap { $0 }
     }
 }

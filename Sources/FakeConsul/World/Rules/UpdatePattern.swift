@@ -69,12 +69,16 @@ struct UpdatePattern {
             return lost.finding
         }
 
-        let repeated = edits.filter { $0.previous != nil }
-        let independentCount = blindCount + repeated.count(where: \.isIndependent)
-        guard 2 * independentCount < max(1, blindCount + repeated.count) else { return nil }
+        guard !isOverwritten else { return nil }
 
         let mayBuildOnReads = (hasSteps || isList) && writesAfterMostReads
         return conflicts.first { mayBuildOnReads || !$0.agreesWithOther }?.warning
+    }
+
+    /// True if at least half of the writes don't depend on a read.
+    var isOverwritten: Bool {
+        let repeated = samples.filter { $0.previous != nil }.map(Edit.init)
+        return 2 * (blindCount + repeated.count(where: \.isIndependent)) >= max(1, blindCount + repeated.count)
     }
 
     /// Returns how often one client has made its most frequent step. A single step only counts if it is 1.

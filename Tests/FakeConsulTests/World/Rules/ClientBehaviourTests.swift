@@ -99,6 +99,24 @@ struct ClientBehaviourTests {
         expectEqual(found, value.finding)
     }
 
+    @Test func heartbeat_getsNoWarning_ifFaultsLeaveOnlyItsFirstWrites() async {
+        let found = await findings { sim in
+            for agent in sim.clients {
+                sim.process("app-" + agent.name, on: agent) { process in
+                    while true {
+                        if (try? await process.send("GET", "/v1/kv/a")) != nil {
+                            try await process.clock.sleep(for: .seconds(1))
+                            _ = try? await process.send("PUT", "/v1/kv/a", body: Array(agent.name.utf8))
+                        }
+                        try await process.clock.sleep(for: .seconds(20))
+                    }
+                }
+            }
+            try await sim.randomFaults([.fault(.crash(.clients))], for: .seconds(50))
+        }
+        expectEqual(found, "")
+    }
+
     @Test(arguments: [("lock", false, ""), ("lock", true, "loses updates"), ("", false, "loses updates")])
     func lock_protectsACounter_ifItIsSharedAndCoversTheRead(lock: String, readsFirst: Bool, finding: String) async {
         let found = await findings(runs: 1) { sim in
