@@ -161,7 +161,9 @@ final class QueryObserver {
         if let cancellations = query.cancellations {
             guard cancellations.count <= Self.maxCancellations else { return nil }
 
-            let end = cancellations.last + cancellations.after * 3 + .seconds(65)
+            // The next few queries may get their responses in time.
+            let attemptTime = cancellations.after + .seconds(65)
+            let end = min(query.rhythm.last, cancellations.last + cancellations.after * 2) + attemptTime
             return client.observation(for: .timesOutTooEarly, "has cancelled \(query.name)", until: end)
         }
 
