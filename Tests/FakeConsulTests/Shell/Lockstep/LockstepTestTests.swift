@@ -35,7 +35,8 @@ struct LockstepTestTests {
         try slow.call("end")
         let fast = try LockstepDriver(seeds: [], sharing: test)
         expectEqual(try fast.call("next")["run"]?["seed"], .string("2"))
-        expectEqual(try fast.call("end", ["failure": failure]).members.map(\.name), ["trace", "rule", "progress", "found"])
+        let response = try fast.call("end", ["failure": failure])
+        expectEqual(response.members.map(\.name), ["trace", "rule", "progress", "found"])
 
         let result = try result(of: slow) { ["failure": failure] }
         expectEqual(result["failure"]?["schedule"], .string(#"{"seed":1}"#))
