@@ -165,4 +165,21 @@ struct SimulationRuleTests {
         }
         expect(report, contains: #"inconclusive: the rule "never starts" found that the process stuck"#)
     }
+
+    @Test(arguments: [("service/deregister", false), ("check/deregister", false), ("service/unregister", true)])
+    func summary_warnsOfA404_unlessTheClientWantsTheIDGone(endpoint: String, warns: Bool) async {
+        let text = await report { sim in
+            sim.spawn {
+                while true {
+                    _ = try? await sim.clients[0].transport.send("GET", "/v1/kv/a")
+                    _ = try? await sim.clients[0].transport.send("PUT", "/v1/agent/\(endpoint)/api")
+                    try await sim.clock.sleep(for: .seconds(5))
+                }
+            }
+            try await sim.randomFaults(for: .seconds(60))
+        }
+
+        expectEqual(text.contains("6 runs"), true, text)
+        expectEqual(text.contains("failed without a fault"), warns, text)
+    }
 }

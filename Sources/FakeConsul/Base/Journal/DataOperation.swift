@@ -126,6 +126,13 @@ extension DataOperation {
         }
     }
 
+    var deregisters: Bool {
+        switch self {
+        case .deregisterService, .deregisterCheck: true
+        default: false
+        }
+    }
+
     /// True if the response depends on the agent having a service or a check.
     var needsRegistration: Bool {
         switch self {

@@ -164,8 +164,10 @@ final class ExposureTracker {
         let isRejected = !hasSucceeded && record.status > 0 && !record.isAffected && last?.isRejected != false
         guard hasSucceeded || isRejected else { return }
 
-        total.rejected += isRejected ? 1 : 0
-        if isRejected, total.firstRejection == nil {
+        // A deregistration that finds nothing has still reached its goal.
+        let isMistake = isRejected && !(record.status == 404 && record.access?.has(\.deregisters) == true)
+        total.rejected += isMistake ? 1 : 0
+        if isMistake, total.firstRejection == nil {
             let result = record.isFiltered ? "a list that ACLs have emptied" : "\(record.status)"
             total.firstRejection = "\(record.method.name) \(Redaction.path(record.path)) got \(result)"
         }
