@@ -6,8 +6,8 @@ import FakeConsulLibC
 ///
 /// Seeds overlap only in `simulate`. A seed's test starts when that of the previous seed has called `simulate` or has
 /// ended. After its first run, `simulate` waits for the seed's *turn*, which comes when all lower seeds have passed.
-/// So only the lowest seed that fails is shrunk and reported, and a test that doesn't simulate runs serially. If only
-/// rules were violated, the test is called once more at the end, for the reruns and the report.
+/// The runner thus shrinks and reports only the lowest seed that fails. A test that doesn't simulate runs serially.
+/// A search that has found only rule violations calls the test once more at the end, for the reruns and the report.
 package struct SeedRunner: Sendable {
     package typealias Test = @Sendable (FakeConsul) async throws -> Void
 

@@ -141,7 +141,7 @@ private struct Edit {
 
     // MARK: Lists
 
-    /// Returns how much more often a value has each word than the one that was read, apart from times.
+    /// Counts the words that a value has gained (positive) or lost (negative) since the read. Times are ignored.
     private func difference(of value: [Word]) -> [Word: Int] {
         let changes = value.map { ($0, 1) } + (read ?? []).map { ($0, -1) }
         return Dictionary(changes, uniquingKeysWith: +).filter { $0.value != 0 && !$0.key.isTime }
@@ -170,7 +170,7 @@ private struct Edit {
     var changesSameField: Bool { changedFields.both.contains { !written[$0].isTime } }
     var hasCommonTime: Bool { changedFields.both.contains { written[$0].isTime } }
 
-    /// True if the client has changed a field, and has copied the old content of one that the other has changed.
+    /// True if the client's change to one field undoes the other writer's change to another.
     var revertsField: Bool {
         let (own, other, _) = changedFields
         return !own.isEmpty && other.contains { written[$0].isTime || !isOwnWord(at: $0) }
