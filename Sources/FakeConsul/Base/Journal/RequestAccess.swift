@@ -40,6 +40,8 @@ package final class RequestAccess: Hashable, @unchecked Sendable {
     }
 
     package var isBlocking: Bool { wait > .zero }
+    /// True if its writes take effect only if a condition holds or a lock is free.
+    var mayBeDeclined: Bool { has { $0.isConditional || $0.isAcquire } }
 
     /// Returns true if any of its operations meets the condition.
     package func has(_ condition: (DataOperation) -> Bool) -> Bool {

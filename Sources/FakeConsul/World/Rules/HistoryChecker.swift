@@ -53,7 +53,7 @@ final class HistoryChecker {
 
         var write = Write(request: request)
         for case .setKey(let key, isConditional: false) in access.operations {
-            guard !access.has({ $0.isConditional || $0.isAcquire }),
+            guard !access.mayBeDeclined,
                 let read = datacenter.updates.unusedRead(of: key, by: request.client),
                 !datacenter.holdings.protects(key, of: request.client, since: read.time)
             else { continue }

@@ -47,6 +47,8 @@ final class HoldingHistory {
         init(_ name: KVKey) {
             self.name = name
         }
+
+        var activity: ClientActivity { ClientActivity(.lock, name.summary) }
     }
 
     private unowned let checker: RuleChecker
@@ -237,7 +239,7 @@ final class HoldingHistory {
 
     /// The semaphores, and the keys that are locks without a session, because their creators keep deleting them.
     var ongoing: [ClientActivity] {
-        keys.filter { $0.capacity > 0 || $0.turnCount > 1 }.map { ClientActivity(.lock, $0.name.summary) }
+        keys.filter { $0.capacity > 0 || $0.turnCount > 1 }.map(\.activity)
     }
 
     var unmet: [Obligation] {
@@ -261,9 +263,8 @@ final class HoldingHistory {
 
         let slots = key.holdings.filter { $0.kind == .slot && pair.lists($0.session) }
         let live = slots.filter { store.sessions[$0.session] != nil }
-        let activity = ClientActivity(.lock, key.name.summary)
         let hasDeadSlot = live.count < slots.count && slots.count == key.capacity
-        let hasDeadLease = latest.kind == .lease && !latest.isAlive && checker.isOngoing(activity) == true
+        let hasDeadLease = latest.kind == .lease && !latest.isAlive && checker.isOngoing(key.activity) == true
         guard hasDeadSlot || hasDeadLease else { return nil }
 
         for client in checker.clients where client.hasRoles && !live.contains(where: { $0.client === client }) {
@@ -275,7 +276,7 @@ final class HoldingHistory {
             let holder = hasDeadSlot ? "a session that is gone" : "a process that has ended"
             return client.obligation(
                 .doesNotReacquireItsLock,
-                activity,
+                key.activity,
                 "waits for \(key.name.summary), which is still held by \(holder)",
                 hasDeadSlot ? .notGivenUp : .silence,
                 since: latest.since,

@@ -46,6 +46,8 @@ final class ObservedQuery {
         rhythm = Rhythm(at: now)
     }
 
+    /// The wait without Consul's jitter.
+    var requestedWait: Duration { wait * 16 / 17 }
     var isWatch: Bool { wait > .zero }
     var isBlocked: Bool { lastBlocking.map(open.contains) ?? false }
     var hasSucceeded: Bool { lastSuccess != nil }

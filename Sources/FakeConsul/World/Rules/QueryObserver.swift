@@ -117,7 +117,7 @@ final class QueryObserver {
 
     private func checkTimeout(of request: ObservedRequest, in query: ObservedQuery) {
         let time = now - request.record.at
-        let requested = query.wait * 16 / 17
+        let requested = query.requestedWait
         let tolerance = Duration.seconds(1)
         // No request outlasts a timeout. One that is answered sooner proves nothing.
         if let earlier = query.cancellations, time > earlier.after + tolerance {
@@ -168,7 +168,7 @@ final class QueryObserver {
         }
 
         guard !query.open.isEmpty, query.wait <= checker.maxAwaitedWait, !checker.hasHadInstanceFaults,
-            query.longestOpenTime < query.wait * 16 / 17
+            query.longestOpenTime < query.requestedWait
         else { return nil }
 
         let end = min(query.rhythm.last, checker.recoveryStart ?? now) + query.wait

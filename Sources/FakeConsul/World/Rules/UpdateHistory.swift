@@ -126,9 +126,9 @@ final class UpdateHistory {
 
     func committed(_ write: HistoryChecker.Write, at index: UInt64, from old: KVTable, to new: KVTable) {
         let access = write.request.access
+        let mayBeDeclined = access.mayBeDeclined
         for case .setKey(let key, _) in access.operations {
             // A write of the same value leaves the index as it is, and so does one whose condition is false.
-            let mayBeDeclined = access.has { $0.isConditional || $0.isAcquire }
             guard let pair = new.pairs[key], pair.modifyIndex == index || !mayBeDeclined, let history = history(of: key)
             else { continue }
 
