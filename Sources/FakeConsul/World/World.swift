@@ -228,8 +228,11 @@ package final class World {
             let message = try? DNSDecoder.decode(packet), let question = message.questions.first,
             !isReadyForRequest(dns.access(of: question, in: message, at: cluster.agents[agent]))
         {
-            cluster.schedule(after: Self.readinessInterval, owner: self) {
-                $0.receivedDNS(packet, id: id, at: agent, isTCP: isTCP, client: client)
+            let record = cluster.journal.continued?.number
+            cluster.schedule(after: Self.readinessInterval, owner: self) { world in
+                _ = world.cluster.journal.continuing(record) {
+                    world.receivedDNS(packet, id: id, at: agent, isTCP: isTCP, client: client)
+                }
             }
             return
         }

@@ -12,7 +12,7 @@ final class Journal {
     /// The record numbers of the requests that are in flight.
     private var open: [RequestID: UInt64] = [:]
     /// The record that the next request takes over, during `continuing`.
-    private var continued: JournalRecord?
+    private(set) var continued: JournalRecord?
     private var lastToken: (secret: String, fingerprint: TokenFingerprint) = ("", .none)
     /// The number of requests to each agent or service instance that got an error or no response, including those whose
     /// records have been evicted.

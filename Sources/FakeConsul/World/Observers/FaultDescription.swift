@@ -142,6 +142,8 @@ struct FaultDescription: Sendable {
         let target: String
         switch rule.match.path {
         case .exact(let path)?, .glob(let path)?: target = path + query
+        case .anyOf(let patterns)? where query.isEmpty:
+            target = "request for " + patterns.map { JSONWriter.document($0.write).text }.joined(separator: ", ")
         case nil: target = query.isEmpty ? "request" : "request with " + query
         default: return nil
         }

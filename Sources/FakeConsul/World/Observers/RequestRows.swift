@@ -89,7 +89,8 @@ struct RequestRows {
 
         let query = record.query.isEmpty ? "" : "?" + Self.limited(Redaction.query(record.query))
         let request = [record.method.name, path + query, record.details?.value ?? ""].filter { !$0.isEmpty }
-        let text = request.joined(separator: " ") + " -> " + outcome.text
+        let subject = record.method == .tcp ? "TCP " + receiver : request.joined(separator: " ")
+        let text = subject + " -> " + outcome.text
         let hasWritten = record.details?.commits.isEmpty == false
         // Folding across a fault would hide a gap, such as that of a frozen process.
         let identity = "\(text) \(kind) \(record.responseIndex) \(faultTimes.count)"
