@@ -310,7 +310,7 @@ final class LockObserver {
             return nil
         }
 
-        guard !holders.isEmpty || !mayBeUnneeded(lock) else { return nil }
+        guard !holders.isEmpty || !mayBeUnneeded(lock) && !isReplaced(lock) else { return nil }
 
         let isOfProcess = lock.attempts.contains(where: \.client.isProcess)
         let isBlocked = !holders.isEmpty && lock.rhythm.continues(at: now)
@@ -334,6 +334,19 @@ final class LockObserver {
             let hasSession = sessions.contains { $0.client === client && $0.isRenewed && stored($0) != nil }
             return client.queries.continuing.contains { $0.access.has(\.readsKeys) && !isOnLock($0.access) }
                 && (hasSession || checker.mayLackWork(after: lock.rhythm.last, interval: lock.rhythm.interval))
+        }
+    }
+
+    /// Returns true if its holder has since taken another key of the same folder instead, such as any free worker ID.
+    private func isReplaced(_ lock: Lock) -> Bool {
+        guard let (session, time, _) = lock.acquisition else { return false }
+
+        return locks.contains { other in
+            guard let new = other.acquisition, new.at > time, !new.session.users.isDisjoint(with: session.users) else {
+                return false
+            }
+            return KVKey(other.name).folder == KVKey(lock.name).folder && checker.isOngoing(other.activity) == false
+                && new.session.isRenewed && holders(of: other).contains(new.session.id)
         }
     }
 
