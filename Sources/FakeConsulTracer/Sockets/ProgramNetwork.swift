@@ -92,8 +92,8 @@ final class ProgramNetwork {
     }
 
     func recordRefusal(at address: VirtualAddress) {
-        // No server can listen at port 0.
-        if refusedAddresses.count < 1_000, address.port != 0 {
+        // No server can listen at port 0. The address of an instance can change again before the run ends.
+        if refusedAddresses.count < 1_000, address.port != 0, !simulated.isInside(address) {
             refusedAddresses.insert(address)
         }
     }
