@@ -82,7 +82,7 @@ let package = Package(
         .target(
             name: "Scenarios",
             dependencies: ["FakeConsul", "FakeConsulLibC"],
-            exclude: ["Library", "ExamCases", "Clients"],
+            exclude: ["Library", "Clients"],
             swiftSettings: lean
         ),
         // Only the command uses the tracer. It handles every read and write of a program, so it is optimized.

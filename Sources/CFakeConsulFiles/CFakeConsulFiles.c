@@ -116,34 +116,6 @@
     EACH(upgrade_hcl, "Library/upgrade.hcl") \
     EACH(upgrade_in_a_hurry_hcl, "Library/upgrade-in-a-hurry.hcl") \
     EACH(upgrade_leader_first_hcl, "Library/upgrade-leader-first.hcl") \
-    EACH(exam_baseline_hcl, "ExamCases/baseline.hcl") \
-    EACH(exam_no_leader_hcl, "ExamCases/no-leader.hcl") \
-    EACH(exam_quorum_loss_hcl, "ExamCases/quorum-loss.hcl") \
-    EACH(exam_rpc_limit_hcl, "ExamCases/rpc-limit.hcl") \
-    EACH(exam_one_rejection_hcl, "ExamCases/one-rejection.hcl") \
-    EACH(exam_acl_not_found_hcl, "ExamCases/acl-not-found.hcl") \
-    EACH(exam_connection_refused_hcl, "ExamCases/connection-refused.hcl") \
-    EACH(exam_agent_restart_hcl, "ExamCases/agent-restart.hcl") \
-    EACH(exam_frozen_hcl, "ExamCases/frozen.hcl") \
-    EACH(exam_slow_responses_hcl, "ExamCases/slow-responses.hcl") \
-    EACH(exam_reset_in_body_hcl, "ExamCases/reset-in-body.hcl") \
-    EACH(exam_index_goes_back_hcl, "ExamCases/index-goes-back.hcl") \
-    EACH(exam_starts_empty_hcl, "ExamCases/starts-empty.hcl") \
-    EACH(exam_empty_list_hcl, "ExamCases/empty-list.hcl") \
-    EACH(exam_one_service_hcl, "ExamCases/one-service.hcl") \
-    EACH(exam_session_gone_hcl, "ExamCases/session-gone.hcl") \
-    EACH(exam_unknown_service_hcl, "ExamCases/unknown-service.hcl") \
-    EACH(exam_dns_silence_hcl, "ExamCases/dns-silence.hcl") \
-    EACH(exam_dns_nxdomain_hcl, "ExamCases/dns-nxdomain.hcl") \
-    EACH(exam_dns_cut_hcl, "ExamCases/dns-cut.hcl") \
-    EACH(exam_gone_hcl, "ExamCases/gone.hcl") \
-    EACH(exam_late_agent_hcl, "ExamCases/late-agent.hcl") \
-    EACH(exam_dead_instance_hcl, "ExamCases/dead-instance.hcl") \
-    EACH(exam_returned_instance_hcl, "ExamCases/returned-instance.hcl") \
-    EACH(exam_silent_instance_hcl, "ExamCases/silent-instance.hcl") \
-    EACH(exam_refusing_instance_hcl, "ExamCases/refusing-instance.hcl") \
-    EACH(exam_deployment_hcl, "ExamCases/deployment.hcl") \
-    EACH(exam_untidy_data_hcl, "ExamCases/untidy-data.hcl") \
     EACH(consul_template_hcl, "Clients/consul-template.hcl") \
     EACH(envoy_hcl, "Clients/envoy.hcl") \
     EACH(go_lock_hcl, "Clients/go-lock.hcl") \

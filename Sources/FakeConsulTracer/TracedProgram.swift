@@ -91,6 +91,8 @@ final class TracedProgram: ProgramHandle {
         }
     }
 
+    var hasChildren: Bool { mainID == nil && !processIDs.isEmpty }
+
     /// Reports the exit of the first process, once. Its output must have been read.
     func reportExit() {
         guard let status, !hasReportedExit else { return }

@@ -231,7 +231,6 @@ extension CommandHelp {
     /// The placeholders that descriptions can contain, with their values.
     private static let values = [
         ("{release}", "\(ConsulRelease.defaultRelease)"),
-        ("{clients}", ClientKind.names.joined(separator: ", ")),
         ("{address}", ConsulClient.defaultAddress),
     ]
 

@@ -43,10 +43,11 @@ struct ProgressTests {
         expectEqual(output(seeds(2, of: .max, after: 3), at: 3), [.line("2 of \(Int.max) seeds, 3s elapsed")])
     }
 
-    @Test func expectedDuration_replacesTheExtrapolation() {
-        var progress = seeds(2, of: 20, after: 15)
-        progress.expectedDuration = .seconds(60)
-        expectEqual(output(progress, at: 20), [.line("2 of 20 seeds, about 40s left")])
+    @Test func detail_isShown_andDoesNotChangeTheEstimate() {
+        var progress = seeds(10, of: 100, after: 10)
+        progress.record(completed: 10, at: .seconds(55))
+        progress.detail = "frozen at 5s"
+        expectEqual(output(progress, at: 55), [.line("10 of 100 seeds, about 45s left: frozen at 5s")])
     }
 
     @Test func bar_isOmitted_whenItDoesNotFit() {

@@ -5,10 +5,10 @@ import FakeConsul
 extension ExamReport: CustomStringConvertible {
     private static let lineWidth = 80
 
-    private var raftMultipliers: [Int] { testCases.compactMap(\.raftMultiplier) }
-
-    /// The clusters' `raft_multiplier` as a string; nil if every test case had a single agent.
     private var timing: String? { raftMultipliers.isEmpty ? nil : ScenarioRun.timing(raftMultipliers) }
+
+    /// The program's output, if it may explain why the exam can't decide.
+    private var output: [String] { calibration.usage == nil || calibration.model.gap != nil ? calibration.output : [] }
 
     /// The report for a terminal: the findings with their advice, followed by a line for each test case.
     package var description: String {
@@ -18,7 +18,6 @@ extension ExamReport: CustomStringConvertible {
             lines += parts.enumerated().map { ($0 == 0 ? head : pad("", to: max(2, head.count))) + $1 }
         }
 
-        var shown: [Cause] = []
         for finding in allFindings {
             let label =
                 switch finding.severity {
@@ -33,30 +32,41 @@ extension ExamReport: CustomStringConvertible {
                 add(finding.rule.advice, after: "  ")
             }
             if let cause = finding.cause {
-                lines +=
-                    (shown.contains(cause) ? [] : [""] + cause.lines.map { "  " + $0 }) + [
-                        "  Repeat it with: " + cause.command
-                    ]
-                shown.append(cause)
+                lines += [""] + cause.lines.map { "  " + $0 } + ["  Repeat it with: " + cause.command]
             }
             lines.append("")
         }
 
-        let evaluated = testCases.filter(\.wasEvaluated)
-        let width = evaluated.map(\.name.count).max() ?? 0
-        for testCase in evaluated {
-            add(testCase.message, after: "\(pad(testCase.name, to: width))  \(testCase.verdict?.label ?? "")  ")
+        let lists = [
+            ("Learned from the state", calibration.model.learned.unique),
+            ("Read, but not shown in the state", calibration.model.notShown),
+            (
+                "Measurements (to make one fail, add -limit RULE=DURATION)",
+                measurements.map { "\($0.rule.name): \($0.message)" }
+            ),
+            ("The program's output", output),
+        ]
+        for (title, items) in lists where !items.isEmpty {
+            lines += [title + ":"] + items.map { "  " + $0 } + [""]
         }
 
-        let others = Dictionary(grouping: testCases.filter { !$0.wasEvaluated }, by: \.message)
+        let isDecided = { (entry: Entry) in entry.verdict?.isPass == true || entry.verdict?.isFailure == true }
+        let width = testCases.filter(isDecided).map(\.name.count).max() ?? 0
+        for entry in testCases.filter(isDecided) {
+            add(entry.message, after: "\(pad(entry.name, to: width))  \(entry.verdict?.label ?? "")  ")
+        }
+
+        let others = Dictionary(grouping: testCases.filter { !isDecided($0) }, by: \.message)
         for (reason, group) in others.sorted(by: { $0.key < $1.key }) {
             add("\(group[0].verdict?.label ?? "Skipped") \(group.map(\.name).joined(separator: ", ")): \(reason)")
         }
+        for entry in testCases where baseline != nil {
+            if case .failed(let reason)? = verdict(of: entry) {
+                add("Regression in \(entry.name): \(reason)")
+            }
+        }
         for note in notes {
             add("Note: \(note).")
-        }
-        if let reducedJobs {
-            add("Because of an overload, test cases were repeated, at most \(reducedJobs) at a time.")
         }
         if let timing {
             add("Clusters ran with \(timing).")
@@ -67,7 +77,7 @@ extension ExamReport: CustomStringConvertible {
         return lines.joined(separator: "\n")
     }
 
-    /// The report as JSON. A later exam can use it as its baseline; see ``regressions(since:)``.
+    /// The report as JSON. A later exam can use it as its baseline.
     package var json: String { value.compact }
 
     /// A self-contained HTML report with a diagram of each test case.
@@ -82,20 +92,23 @@ extension ExamReport: CustomStringConvertible {
                     let lines = ["\(finding.rule.name): \(finding.message)", finding.rule.reason, finding.rule.advice]
                     return (lines + cause).joined(separator: "\n")
                 }
-            return JUnit.Check(
+            var check = JUnit.Check(
                 testCase.name,
-                testCase.verdict,
-                details: testCase.skipReason ?? details.joined(separator: "\n\n")
+                verdict(of: testCase),
+                details: (details + [testCase.skipReason].compactMap { $0 }).joined(separator: "\n\n")
             )
+            check.duration = testCase.duration
+            return check
         }
 
+        // CI systems take a suite without a failure or an error for a success.
+        let isExplained = verdict.isPass || checks.contains { $0.verdict?.isPass == false }
         return JUnit.xml(
             "exam of \(program)",
             raftMultipliers: raftMultipliers,
             isOfCopy: isOfCopy,
-            allowsInconclusive: allowsInconclusive && testCases.allSatisfy { $0.failure == nil },
-            // CI systems take a suite with only skipped tests for a success.
-            testCases.allSatisfy { $0.verdict == nil } ? checks + [JUnit.Check("exam", verdict)] : checks
+            allowsInconclusive: allowsInconclusive && !couldNotRun,
+            isExplained ? checks : checks + [JUnit.Check("exam", verdict)]
         )
     }
 
@@ -105,18 +118,19 @@ extension ExamReport: CustomStringConvertible {
                 [
                     "rule": .string(finding.rule.name), "severity": .string(finding.severity.rawValue),
                     "message": .string(finding.message),
+                    "cause": .array(testCase.causes[finding.rule]?.lines.map(JSONValue.string) ?? []),
                 ]
             }
             return [
                 "name": .string(testCase.name),
                 "summary": .string(testCase.summary),
                 "verdict": testCase.verdict.map { JSONValue.string($0.name) } ?? .null,
-                "reason": .string(testCase.verdict?.reason ?? testCase.message),
-                "skipped": .bool(testCase.skipReason != nil),
+                "reason": .string(testCase.message),
+                "skipped": .bool(testCase.verdict == nil),
                 "message": .string(testCase.message),
-                "failed_expectations": .array(testCase.failedExpectations.map(JSONValue.string)),
                 "findings": .array(findings),
-                "run": testCase.diagram,
+                "states": .array(testCase.states),
+                "history": testCase.history,
             ]
         }
 
@@ -138,11 +152,18 @@ extension ExamReport: CustomStringConvertible {
             "verdict": .string(verdict.name),
             "reason": .string(verdict.reason),
             "seconds": .seconds(duration),
-            "reduced_jobs": reducedJobs.map { .number($0) } ?? .null,
             "timing": timing.map(JSONValue.string) ?? .null,
             "warning": isOfCopy ? .string(DatacenterCopy.reportWarning) : .null,
             "findings": .array(findings.map(value)),
             "not_checked": .array(notChecked.map(value)),
+            "learned": .array(calibration.model.learned.unique.map(JSONValue.string)),
+            "not_shown": .array(calibration.model.notShown.map(JSONValue.string)),
+            "measurements": .array(
+                measurements.map {
+                    ["rule": .string($0.rule.name), "seconds": .seconds($0.time), "message": .string($0.message)]
+                }
+            ),
+            "output": .array(output.map(JSONValue.string)),
             "notes": .array(notes.map(JSONValue.string)),
             "test_cases": .array(testCases),
         ]

@@ -2,130 +2,316 @@
 
 import FakeConsul
 
-/// The test case that runs several replicas under the faults of a `SeedSearch`. Any thread can perform its runs.
+/// Runs an exam: the calibration, and then a `SeedSearch` whose first schedules are the test cases.
 package final class ExamSearch: Sendable {
-    package static let name = "search"
-    package static let replicaRange = 1...10
-    package static let defaultRuns: UInt64 = 100
+    /// The means by which the command describes the exam to its user.
+    package struct Output: Sendable {
+        /// The command line that runs the schedule in `FAKE_CONSUL_SCHEDULE`.
+        package var command = ""
+        /// Gets the number of completed runs, and the run that is in progress.
+        package var progress: @Sendable (Int, String) -> Void = { _, _ in }
+        /// Gets a line for each finding, when it is confirmed.
+        package var announce: @Sendable (String) -> Void = { _ in }
 
-    let testCase: Scenario
-    let runs: SharedSearch
-
-    private let replicas: Int
-    /// The first warning of each rule, and those about further permissions.
-    private let warnings = Locked<[RuleFinding]>([])
-
-    /// Each run starts the program again, so shrinking gets fewer than in a simulation test.
-    private static let shrinkBudget = 30
-    private static let maxPermissions = 10
-
-    /// Returns its cluster, which has a client agent for each replica.
-    package static func testCase(replicas: Int) -> Scenario {
-        var testCase = Scenario(
-            "The replicas run under faults that are aimed at their requests, and under random ones."
-        ) {}
-        testCase.source.name = name
-        testCase.servers = 3
-        testCase.clients = replicas
-        return testCase
+        package init() {}
     }
 
-    package init(_ testCase: Scenario, replicas: Int, seeds: ClosedRange<UInt64>) throws(FakeConsulError) {
-        self.testCase = testCase
-        self.replicas = replicas
-
-        var options = try SeedSearch.Options(seeds: seeds)
-        options.diagnosesEachFailure = true
-        options.stopsAtGap = true
-        options.shrinkBudget = Self.shrinkBudget
-        runs = try SharedSearch(
-            options,
-            rememberedAs: nil,
-            SearchVariables.current.get().ignoring(["FAKE_CONSUL_SEED"])
-        )
+    private struct State {
+        var report: ExamReport
+        /// The positions of the named schedules in the report, by the ID of their run.
+        var positions: [Int] = []
+        var findings: [SeedSearch.Finding] = []
+        var announced: Set<ClientRule> = []
+        var completedRuns = 0
+        var runningJobs = 0
+        var error: FakeConsulError?
     }
 
-    /// The number of runs without those for shrinking; nil if only a time budget limits it.
-    package var runCount: Int? { runs.runCount }
+    private let exam: Exam
+    private let driver: ProgramDriver
+    private let output: Output
+    private let state: Locked<State>
+    private let jobEnded = ConditionVariable()
 
-    func makeMachines(for exam: Exam) throws(FakeConsulError) -> [ExamMachine] {
-        try (1...replicas).map { replica throws(FakeConsulError) in
-            try ExamMachine(replica: replica, in: Self.name, of: exam)
+    private static let maxNotes = 5
+
+    package init(_ exam: Exam, output: Output = Output(), driver: @escaping ProgramDriver) {
+        self.exam = exam
+        self.driver = driver
+        self.output = output
+        state = Locked(State(report: ExamReport(program: exam.name)))
+    }
+
+    /// True once the exam must end. The driver must then end its runs, and `run` returns what is known so far.
+    package var isInterrupted: Bool {
+        get { state { $0.report.isInterrupted } }
+        set { state { $0.report.isInterrupted = newValue } }
+    }
+
+    /// Blocks until the exam has ended.
+    ///
+    /// - Throws: `FakeConsulError` if the cluster can't start.
+    package func run() throws(FakeConsulError) -> ExamReport {
+        let start = ContinuousClock.now
+        try work(jobs: 1) { [self] _ in
+            let calibration = try calibrate()
+            state { $0.report.calibration = calibration }
         }
-    }
 
-    func recordWarnings(of outcome: SimulationOutcome, in run: SeedSearch.Run) {
-        warnings { warnings in
-            for finding in outcome.warnings where !run.settings.isRerun {
-                let same = warnings.filter { $0.rule == finding.rule && $0.severity == finding.severity }
-                let limit = finding.rule == .lacksAPermission ? Self.maxPermissions : 1
-                if same.count < limit, !same.contains(where: { $0.message == finding.message }) {
-                    warnings.append(finding)
+        let calibration = state { $0.report.calibration }
+        if let usage = calibration.usage {
+            let plan = TestCase.Planner(usage: usage, model: calibration.model)
+            let runs = try makeSearch(plan)
+            try work(jobs: exam.jobs) { [self] job in
+                defer { collectFindings(of: runs) }
+                try runs.work { run in
+                    collectFindings(of: runs)
+                    return try perform(run, plan, as: job)
                 }
             }
+            conclude(runs)
+            try work(jobs: 1) { [self] _ in try separateVariations(plan) }
+        }
+
+        state { $0.report.duration = .now - start }
+        return state { $0.report }
+    }
+
+    /// Each job gets a thread of its own, because a driver blocks it, and may bind it to a CPU.
+    private func work(jobs: Int, _ body: @escaping @Sendable (_ job: Int) throws -> Void) throws(FakeConsulError) {
+        state { $0.runningJobs = jobs }
+        for job in 0..<jobs {
+            Threads.start { [self] in
+                do {
+                    try body(job)
+                } catch is CancellationError {
+                    assert(isInterrupted)
+                } catch {
+                    state { $0.error = $0.error ?? error as? FakeConsulError ?? FakeConsulError("\(error)") }
+                }
+                state { $0.runningJobs -= 1 }
+                jobEnded.broadcast()
+            }
+        }
+
+        state.wait(on: jobEnded) { $0.runningJobs == 0 }
+        if let error = state({ $0.error }) {
+            throw error
         }
     }
 
-    /// - Parameter command: returns the exam's command line with further flags.
-    func result(repeatedBy command: ([String]) -> String) -> ExamReport.ExamCase {
-        let search = runs.snapshot
-        let repeated = search.findings.filter(\.isRepeatable)
-        let violations = repeated.map(\.violation)
-        let unconfirmed = search.findings.map(\.violation).filter { !violations.map(\.rule).contains($0.rule) }
-        let findings = violations + unconfirmed.map(\.asWarning) + warnings { $0 }
+    // MARK: Planning
 
-        let exposure = search.exposure
-        let gaps = [search.gap ?? exposure.lackOfSuccess, unconfirmed.isEmpty ? nil : VirtualExam.unrepeatable]
-            .compactMap { $0 }
-        guard exposure.affected > 0 || runCount == 1 || !gaps.isEmpty || !violations.isEmpty else {
-            return ExamReport.ExamCase(testCase, .unaffected(findings))
-        }
-
-        let detail = "\(counted(exposure.requests, "request")), \(exposure.affected) affected by a fault"
-        let evidence = Verdict.Evidence(search.passedCount, "run", detail: detail)
-        let verdict = Verdict(violation: nil, gaps: gaps, evidence: evidence, otherwise: Exposure.noRequest)
-
-        var result = ExamReport.ExamCase(testCase, .evaluated(findings, run: verdict))
-        for finding in search.findings {
-            var schedule = finding.schedule
-            schedule.faults = schedule.faults ?? []
-            // The earlier findings could end the run too soon.
-            let flags = finding.knownRules.map(\.name).sorted().flatMap { ["-disable-rule", $0] }
-            let line = schedule.assignment + " " + command(flags)
-            result.causes[finding.violation.rule] = .init(lines: finding.lines, command: line)
+    private func calibrate() throws -> Calibration.Result {
+        var settings = RunSettings(RunSchedule([], seed: exam.seed))
+        settings.recordsProfile = true
+        settings.knownRules = Set(ClientRule.floods)
+        var (result, gaps) = try start("calibration", settings, replicas: 1, as: 0, Calibration.init)
+        // The runs report a gap themselves, unless it keeps the program from working.
+        if result.usage == nil, !gaps.isEmpty {
+            result.problem = (gaps + [result.problem]).unique.joined(separator: "; ")
+            result.isError = false
         }
         return result
     }
 
-    /// Performs the one run of `FAKE_CONSUL_SCHEDULE` in real time.
-    package func reproduce(in exam: Exam, command: ([String]) -> String) async throws -> ExamReport {
-        let start = ContinuousClock.now
-        guard let run = runs.nextRun() else { throw FakeConsulError("the search has no run") }
+    private func makeSearch(_ plan: TestCase.Planner) throws(FakeConsulError) -> SharedSearch {
+        var options = try SeedSearch.Options(seeds: exam.searchSeeds ?? 1...1)
+        options.skipsSeeds = exam.searchSeeds == nil
+        options.diagnosesEachFailure = true
+        options.stopsAtGap = true
+        options.shrinkBudget = exam.isVirtual ? exam.shrinkBudget : 0
 
-        let machines = try makeMachines(for: exam)
-        defer { ExamMachine.remove(machines) }
-
-        let consul = try await exam.startCluster(for: testCase, seed: run.settings.schedule.seed)
-        let outcome: SimulationOutcome = try await consul.performAndStop { host, loop, isCancelled, done in
-            let monitor = OverloadMonitor(of: host.launcher, on: loop) { exam.detectsOverload }
-            let replicas = ReplicaRun(of: exam, run.settings, on: machines, host) { outcome in
-                var outcome = outcome
-                if monitor.measure() {
-                    outcome.add(gaps: ["the machine was overloaded: repeat the run when it is less busy"])
-                }
-                done(outcome)
+        var entries: [ExamReport.Entry] = []
+        for (index, testCase) in TestCase.all.enumerated() where exam.testCases.contains(testCase.name) {
+            var entry = ExamReport.Entry(name: testCase.name, summary: testCase.summary)
+            do {
+                // With an odd seed, the first replica leads.
+                var settings = RunSettings(
+                    RunSchedule(try testCase.faults(plan), seed: (exam.seed &+ UInt64(index)) &* 2 &- 1)
+                )
+                settings.recordsTimeline = true
+                options.named.append((testCase.name, settings))
+            } catch {
+                entry.skipReason = (error as? TestCase.Skip)?.reason
             }
-            replicas.isCancelled = isCancelled
-            replicas.begin()
+            entries.append(entry)
+        }
+        for (name, schedule) in exam.schedules {
+            options.named.append((name, RunSettings(supplied: schedule)))
+            entries.append(ExamReport.Entry(name: name, summary: "A schedule from an earlier report."))
         }
 
-        recordWarnings(of: outcome, in: run)
-        runs.record(outcome, of: run)
-        var report = ExamReport(program: exam.name, testCases: [result(repeatedBy: command)], duration: .now - start)
-        report.notes = runs.notes
-        if report.verdict.isPass {
-            report.notes.append("in real time, a fault can miss its moment, so one pass doesn't rule out the bug")
+        state { state in
+            state.positions = entries.indices.filter { entries[$0].skipReason == nil }
+            state.completedRuns = entries.count - state.positions.count
+            state.report.testCases = entries
+            if exam.searchSeeds != nil {
+                state.report.testCases.append(.init(name: TestCase.searchName, summary: TestCase.searchSummary))
+            }
         }
-        return report
+        let variables = SearchVariables.current.get().ignoring(["FAKE_CONSUL_SEED", "FAKE_CONSUL_SCHEDULE"])
+        return try SharedSearch(options, rememberedAs: nil, variables)
+    }
+
+    // MARK: Runs
+
+    /// Starts a cluster and its replicas, and returns the result of their observer with the gaps of the driver.
+    private func start<Result>(
+        _ name: String,
+        _ settings: RunSettings,
+        replicas count: Int,
+        as job: Int,
+        _ observe: @escaping (ReplicaSet, @escaping (Result) -> Void) -> any ReplicaObserver
+    ) throws -> (Result, gaps: [String]) {
+        while !isInterrupted {
+            let folders = try (0..<count).map { _ in try TemporaryFolder(modeForRoot: 0o1777) }
+            defer { folders.forEach { $0.remove() } }
+
+            var result: Result?
+            var remarks = try driver(job, settings.schedule.seed) { [self] host, done in
+                guard host.testbed.agents(for: nil).count >= count else {
+                    done()
+                    return { _ in }
+                }
+
+                let variables = folders.map { exam.variables + ["EXAM_CASE=" + name, "TMPDIR=" + $0.path] }
+                let replicas = ReplicaSet(of: exam, settings, on: host, variables: variables)
+                state { $0.report.describeCluster(host.testbed.state) }
+                showProgress(of: (settings.isRerun ? "confirming " : "") + name, on: host.testbed, after: .zero)
+                _ = observe(replicas) {
+                    result = $0
+                    host.terminateAll(done)
+                }
+                return replicas.stop
+            }
+            guard !remarks.needsRepetition, !isInterrupted else { continue }
+            guard let result else {
+                remarks.gaps.append("each replica needs a client agent: use fewer replicas, or a larger cluster")
+                throw FakeConsulError(remarks.gaps[0])
+            }
+
+            state { $0.report.notes = Array(($0.report.notes + remarks.notes).unique.sorted().prefix(Self.maxNotes)) }
+            return (result, remarks.gaps)
+        }
+        throw CancellationError()
+    }
+
+    private func showProgress(of name: String, on testbed: Testbed, after time: Duration) {
+        output.progress(state { $0.completedRuns }, "\(name) at \(time.roughText)")
+        testbed.after(.seconds(5)) { [self, weak testbed] in
+            testbed.map { showProgress(of: name, on: $0, after: time + .seconds(5)) }
+        }
+    }
+
+    private func perform(
+        _ name: String,
+        _ settings: RunSettings,
+        _ plan: TestCase.Planner,
+        as job: Int
+    ) throws -> ExamRun.Result {
+        var (result, gaps) = try start(name, settings, replicas: exam.replicas, as: job) {
+            ExamRun($0, plan.usage, plan.model, finish: $1)
+        }
+        result.outcome.add(gaps: gaps)
+        return result
+    }
+
+    private func position(ofRun id: Int) -> Int {
+        state { id < $0.positions.count ? $0.positions[id] : $0.report.testCases.count - 1 }
+    }
+
+    private func perform(_ run: SeedSearch.Run, _ plan: TestCase.Planner, as job: Int) throws -> SimulationOutcome {
+        let (position, start) = (position(ofRun: run.id), ContinuousClock.now)
+        var settings = run.settings
+        // Real time can't afford to start a run again after a flood has ended it.
+        settings.knownRules.formUnion(exam.isVirtual ? [] : ClientRule.floods)
+        let result = try perform(state { $0.report.testCases[position].name }, settings, plan, as: job)
+
+        state { state in
+            state.report.testCases[position].duration += .now - start
+            if !settings.isRerun {
+                state.report.testCases[position].add(result, repeatedBy: output.command)
+                state.completedRuns += result.outcome.isCutShort ? 0 : 1
+            }
+        }
+        for violation in result.outcome.violations where !exam.isVirtual {
+            announce(violation, at: position)
+        }
+        return result.outcome
+    }
+
+    // MARK: Findings
+
+    private func announce(_ violation: RuleFinding, at position: Int) {
+        if state({ $0.announced.insert(violation.rule).inserted }) {
+            output.announce(
+                "FAIL: \(violation.rule.name) (\(state { $0.report.testCases[position].name })): \(violation.message)"
+            )
+        }
+    }
+
+    /// Keeps the confirmed findings, because an interrupted search forgets them.
+    private func collectFindings(of runs: SharedSearch) {
+        let findings = runs.snapshot.findings.filter(\.isRepeatable)
+        state { $0.findings = findings.count > $0.findings.count ? findings : $0.findings }
+        for finding in findings {
+            announce(finding.violation, at: position(ofRun: finding.run))
+        }
+    }
+
+    private func conclude(_ runs: SharedSearch) {
+        var (report, findings, confirmed) = state { ($0.report, $0.findings, $0.announced) }
+        let search = runs.snapshot
+        if exam.searchSeeds != nil, !isInterrupted {
+            report.testCases[report.testCases.count - 1].conclude(search)
+            report.notes += (search.coverage.map { ["the search's runs were " + $0] } ?? []) + runs.notes
+        }
+        for finding in findings {
+            let cause = ExamReport.Cause(
+                lines: finding.lines,
+                command: finding.schedule.assignment + " " + output.command
+            )
+            report.testCases[position(ofRun: finding.run)].causes[finding.violation.rule] = cause
+        }
+
+        let doubt =
+            isInterrupted
+            ? ExamReport.interruption
+            : "a violation did not repeat: the program may have a race, or keep files between runs"
+        for position in report.testCases.indices {
+            report.testCases[position].discardViolations(exceptOf: confirmed, because: doubt)
+        }
+        state { $0.report = report }
+    }
+
+    /// Shrinking leaves one variation, which can hide another bug. So this tries each one alone.
+    private func separateVariations(_ plan: TestCase.Planner) throws {
+        let entries = state { $0.report.testCases }
+        guard exam.isVirtual, exam.shrinkBudget > 0,
+            let position = entries.firstIndex(where: { $0.name == "untidy-data" })
+        else { return }
+
+        let others = entries.prefix(position).flatMap(\.violatedRules)
+        let rules = entries[position].violatedRules.filter { !others.contains($0) }
+        let faults = rules.isEmpty ? nil : try TestCase.all.first { $0.name == entries[position].name }?.faults(plan)
+        var names: [ClientRule: [String]] = [:]
+        for fault in faults ?? [] {
+            guard case .vary(let variation, _) = fault.injection.fault else { continue }
+
+            let result = try perform(
+                variation.rawValue,
+                RunSettings(RunSchedule([fault], seed: exam.seed)),
+                plan,
+                as: 0
+            )
+            for rule in result.outcome.violations.map(\.rule).unique {
+                names[rule, default: []].append(variation.rawValue)
+            }
+        }
+        for (rule, names) in names where names.count != faults?.count {
+            let line = "Each of these variations is enough: " + names.joined(separator: ", ")
+            state { $0.report.testCases[position].causes[rule]?.lines.insert(line, at: 0) }
+        }
     }
 }

@@ -3,34 +3,34 @@
 import FakeConsul
 
 /// Another replica of the program, which takes over a lock that the program has lost.
-///
-/// Without it, the program gets its lock back after the lock-delay, and never has to stop working.
 final class Rival {
-    let key: String
-    /// True from the loss of the lock until the rival has released it, or has given up.
+    let lock: ClusterInspector.HeldLock
+    /// True until the rival has released the lock, or has given up.
     private(set) var isActive = true
-    /// The period for which the rival holds the lock; nil until it has acquired it.
-    private(set) var period: ClosedRange<Instant>?
+    private(set) var hasLock = false
+    private(set) var session: String?
 
     private let testbed: Testbed
     private let agent: Int
-    /// The end of the lock-delay. The exam detects the loss up to 250 ms late, so the real end can be earlier.
+    /// The end of the lock-delay. The exam detects the loss up to a second late, so the real end can be earlier.
     private let freeAt: Instant
-    /// The program's `flags` parameter. Consul's Go client rejects a lock that has other flags.
-    private let flags: UInt64
-    private var session: String?
+    /// It has the form of the program's own value, which that may parse.
+    private let value: String
 
-    private static let holdTime = Duration.seconds(15)
     /// How long the rival keeps trying after the lock-delay.
     private static let timeout = Duration.seconds(5)
 
     /// Starts to contend for a lock.
-    init(for lock: ClusterInspector.HeldLock, flags: UInt64, on testbed: Testbed, agent: Int) {
-        key = lock.key
+    init(for lock: ClusterInspector.HeldLock, on testbed: Testbed, agent: Int) {
+        self.lock = lock
         self.testbed = testbed
         self.agent = agent
         freeAt = testbed.now + lock.lockDelay
-        self.flags = flags
+        let own = testbed.state.value(of: lock.key, in: testbed.agents[agent].datacenter) ?? ""
+        let fields = JSONValue.reading(Array(own.utf8))?.members.map { name, value in
+            if case .string = value { (name, JSONValue.string("rival")) } else { (name, value) }
+        }
+        value = fields.map { JSONValue.object($0).compact } ?? "rival"
 
         // The cluster may be in the middle of handling a request.
         testbed.after(.zero) { [self] in
@@ -43,22 +43,25 @@ final class Rival {
 
     /// Returns true if a request has to wait so that the rival is first.
     func delays(_ access: RequestAccess) -> Bool {
-        guard isActive, period == nil, testbed.now >= freeAt - .milliseconds(500) else { return false }
+        guard isActive, !hasLock, testbed.now >= freeAt - .milliseconds(1_500) else { return false }
         return access.has { if case .acquire(_, let other, _) = $0 { other != session } else { false } }
     }
 
     private func acquire() {
-        let isTaken = testbed.state.locks(in: testbed.agents[agent].datacenter).contains { $0.key == key }
-        guard let session, !isTaken, testbed.now < freeAt + Self.timeout else { return leave() }
+        guard let session, isActive, testbed.now < freeAt + Self.timeout else { return leave() }
 
-        send("PUT", "\(Client.path(of: key))?acquire=\(session)&flags=\(flags)", "rival") { [self] response in
-            guard response.text.hasPrefix("true") else { return testbed.after(.milliseconds(100), acquire) }
-
-            period = testbed.now...(testbed.now + Self.holdTime)
-            testbed.after(Self.holdTime) { [self] in
-                send("DELETE", Client.path(of: key)) { [self] _ in leave() }
+        // Consul's Go client rejects a lock that has other flags.
+        send("PUT", "\(Client.path(of: lock.key))?acquire=\(session)&flags=\(lock.flags)", value) { [self] response in
+            hasLock = response.text.hasPrefix("true")
+            if !hasLock {
+                testbed.after(max(.milliseconds(100), freeAt - .seconds(1) - testbed.now), acquire)
             }
         }
+    }
+
+    func release() {
+        guard hasLock else { return leave() }
+        send("DELETE", Client.path(of: lock.key)) { [self] _ in leave() }
     }
 
     private func leave() {

@@ -227,39 +227,26 @@ extension JSONValue: ExpressibleByStringLiteral, ExpressibleByDictionaryLiteral 
 
 /// The built-in scenarios. To add one, put a file in `Library` and list it in `CFakeConsulFiles.c`.
 extension Scenario {
-    /// The names of the built-in exam cases, in report order.
-    public static var examCaseNames: [String] { BuiltInFile.names(in: "ExamCases") }
+    /// The name in reports: the file name without directory and extension.
+    package var title: String {
+        String((source.name.split(separator: "/").last ?? "unnamed").split(separator: ".").first ?? "unnamed")
+    }
 
     /// The names of the built-in scenarios.
     public static var names: [String] { BuiltInFile.names(in: "Library") }
 
-    /// Returns the source of a built-in scenario or, if there is none with this name, of an exam case.
+    /// Returns the source of a built-in scenario.
     package static func file(named name: String) throws(FakeConsulError) -> String {
-        try file(name, in: ["Library", "ExamCases"], kind: "scenario")
-    }
-
-    /// Returns the source of a built-in exam case.
-    package static func file(examCase name: String) throws(FakeConsulError) -> String {
-        try file(name, in: ["ExamCases"], kind: "test case")
-    }
-
-    private static func file(_ name: String, in folders: [String], kind: String) throws(FakeConsulError) -> String {
-        guard let file = folders.compactMap({ BuiltInFile.named("\($0)/\(name).hcl") }).first else {
-            let names = folders.flatMap { BuiltInFile.names(in: $0) }
+        guard let file = BuiltInFile.named("Library/\(name).hcl") else {
             let suggestion = SpellingSuggestion.hint(for: name, among: names) ?? ""
-            throw FakeConsulError("unknown \(kind) \(GoQuote.quote(name))\(suggestion)")
+            throw FakeConsulError("unknown scenario \(GoQuote.quote(name))\(suggestion)")
         }
         return String(decoding: file.content, as: UTF8.self)
     }
 
-    /// Reads a built-in scenario, such as `leader-loss`, or else the exam case with this name.
+    /// Reads a built-in scenario, such as `leader-loss`.
     public init(named name: String) throws(FakeConsulError) {
         try self.init(parsing: Self.file(named: name), name: name)
-    }
-
-    /// Reads a built-in exam case, such as `quorum-loss`. A scenario of the same outage has the same name.
-    public init(examCase name: String) throws(FakeConsulError) {
-        try self.init(parsing: Self.file(examCase: name), name: name)
     }
 }
 

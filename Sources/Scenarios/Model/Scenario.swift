@@ -43,11 +43,6 @@ public struct Scenario: Sendable {
     public var duration: Duration?
     /// The time within which the cluster must converge after all faults are healed.
     public var convergenceTimeout: Duration
-    /// The Consul feature that this exam case tests. Exams skip the case for programs that don't use the feature. Nil
-    /// if the case applies to all programs.
-    package var requiredFeature: ConsulFeature?
-    /// The time at which an exam starts the program, relative to the start of the scenario. Nil starts it beforehand.
-    package var programStartTime: Duration?
 
     /// The actions that set up the cluster's initial state, in order.
     public var given: [Given] = []
@@ -125,19 +120,6 @@ extension Scenario: CodecRepresentable {
                 else: .seconds(120),
                 "The time within which the cluster must converge after all faults are healed."
             ),
-            Field.optional(
-                .choice(
-                    "required_feature",
-                    "Exams skip the test case for programs that don't use this feature."
-                )
-            ),
-            Field.optional(
-                .duration(
-                    "program_start_time",
-                    in: Self.durationRange,
-                    "The time at which an exam starts the program."
-                )
-            ),
             Field.list("given", upTo: 1_000, "Setup actions, in order."),
             Field.list("load", upTo: 100, "Simulated clients."),
             Field.list("step", upTo: 10_000, "The steps."),
@@ -155,8 +137,6 @@ extension Scenario: CodecRepresentable {
                 token,
                 duration,
                 convergenceTimeout,
-                feature,
-                programStartTime,
                 given,
                 loads,
                 steps,
@@ -175,8 +155,6 @@ extension Scenario: CodecRepresentable {
 
                 scenario.seed = seed
                 scenario.copyOf = copyOf
-                scenario.requiredFeature = feature
-                scenario.programStartTime = programStartTime
 
                 if instances != .null, !config.isEmpty, JSONValue.reading(Array(config.utf8)) == nil {
                     throw FakeConsulError("must be a block if the scenario has instances", field: "config")
@@ -203,8 +181,6 @@ extension Scenario: CodecRepresentable {
                 $0.token,
                 $0.duration,
                 $0.convergenceTimeout,
-                $0.requiredFeature,
-                $0.programStartTime,
                 $0.given,
                 $0.loads,
                 $0.steps,

@@ -4,8 +4,6 @@ import FakeConsul
 
 /// The time that a run has lost because the machine is busy.
 struct SchedulingDelay {
-    /// The time spent waiting for a CPU. Work can move between threads, so their waits add up.
-    var total = Duration.zero
     /// The longest time that one thread has waited beyond the usual latency of a busy machine.
     var excess = Duration.zero
 
@@ -15,21 +13,17 @@ struct SchedulingDelay {
 
     /// Includes the wait of one thread.
     mutating func include(wait: Duration, timeSlices: Int) {
-        total += max(.zero, wait)
         excess = max(excess, wait - Self.usualLatency * timeSlices)
     }
 }
 
 /// Decides from the delays of a run whether the machine is overloaded.
 struct OverloadDetector {
-    /// The sum of all delays since it was last reset.
-    var lostTime = Duration.zero
     private var recent: [(at: Instant, excess: Duration)] = []
 
     private static let window = Duration.seconds(10)
 
     mutating func record(_ delay: SchedulingDelay, at now: Instant) {
-        lostTime += delay.total
         recent.removeAll { $0.at <= now - Self.window }
         recent.append((now, delay.excess))
     }
@@ -87,7 +81,6 @@ struct DelayMeter {
             }
         }
 
-        delay.total = min(delay.total, elapsed)
         return delay
     }
 
@@ -105,7 +98,7 @@ package final class OverloadMonitor {
     private var meter: DelayMeter
     private var detector = OverloadDetector()
     private var deadline: Instant
-    private var wasOverloaded = false
+    private(set) var wasOverloaded = false
 
     private static let interval = Duration.seconds(1)
 

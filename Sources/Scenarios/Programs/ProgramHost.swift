@@ -13,6 +13,9 @@ package protocol ProgramHost: AnyObject {
 
 /// A command that has been started, with its children.
 package protocol ProgramHandle: AnyObject {
+    /// True if the first process has exited, but others are left.
+    var hasChildren: Bool { get }
+
     func setFrozen(_ isFrozen: Bool)
     /// Sends SIGTERM to the first process, as a container runtime does.
     func terminate()

@@ -107,12 +107,6 @@ package final class ProgramLauncher {
         done()
     }
 
-    /// Wraps a closure so that any thread can call it. The closure runs on the simulation's thread.
-    func callback(_ onExit: @escaping (Int32, String) -> Void) -> @Sendable (Int32, String) -> Void {
-        nonisolated(unsafe) let onExit = onExit
-        return { [loop] status, output in loop.perform { onExit(status, output) } }
-    }
-
     // MARK: Ports
 
     /// The last port that was handed out. The system's ephemeral ports are above this range.

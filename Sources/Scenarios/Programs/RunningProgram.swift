@@ -124,6 +124,8 @@ final class RunningProgram: ReadinessHandler, ProgramHandle {
         }
     }
 
+    var hasChildren: Bool { hasExited && !members.isEmpty }
+
     func setFrozen(_ isFrozen: Bool) {
         send(isFrozen ? SIGSTOP : SIGCONT)
     }

@@ -10,6 +10,7 @@ package enum JUnit {
         /// Nil if the check does not apply. The details then say why.
         let verdict: Verdict?
         let details: String
+        var duration: Duration?
 
         package init(_ name: String, _ verdict: Verdict?, details: String = "") {
             self.name = name
@@ -50,7 +51,9 @@ package enum JUnit {
         }
 
         for (check, result) in zip(checks, results) {
-            xml += "  <testcase classname=\"\(title)\" name=\"\(escape(check.name))\">\n    \(result)\n  </testcase>\n"
+            let time = check.duration.map { " time=\"\(JSONValue.seconds($0).compact)\"" } ?? ""
+            xml += "  <testcase classname=\"\(title)\" name=\"\(escape(check.name))\"\(time)>\n"
+            xml += "    \(result)\n  </testcase>\n"
         }
 
         return xml + "</testsuite>\n"
@@ -107,10 +110,7 @@ extension ScenarioRun {
         )
     }
 
-    private var value: JSONValue { value(with: []) }
-
-    /// - Parameter others: additional loads that are not part of the scenario.
-    private func value(with others: [JSONValue]) -> JSONValue {
+    private var value: JSONValue {
         var members: [(name: String, value: JSONValue)] = [
             ("scenario", .string(title)),
             (
@@ -126,7 +126,7 @@ extension ScenarioRun {
             ("trace", .string(traceHash)),
             ("agents", .array(agents.indices.map(agent))),
             ("instances", .array(instances.map(instance))),
-            ("loads", .array(scenario.loads.indices.map(load) + others)),
+            ("loads", .array(scenario.loads.indices.map(load))),
             ("faults", .array(timeline.faults.map { band($0) })),
             ("links", .array(links.map(change))),
             ("steps", .array(steps)),
@@ -259,18 +259,6 @@ extension ScenarioRun {
 
             return [sent, RequestEvent(at: at + took, load: 0, client: 0, response: response)]
         }
-    }
-
-    /// Returns the diagram data for an exam case: the run, with the program's requests as a load.
-    func diagram(of requests: [JournalEntry], states: [(at: Instant, text: String)]) -> JSONValue {
-        let states = states.map { JSONValue.array([.seconds($0.at - startedAt), .string($0.text)]) }
-        let run = value(
-            with: scenario.loads.isEmpty
-                ? [load("program", "", clients: 1, events(requests))]
-                : []
-        )
-
-        return .object(run.members + [("states", .array(states))])
     }
 
     private func load(

@@ -126,20 +126,6 @@ final class Client {
         }
     }
 
-    /// A description of the client's state, for exams.
-    var stateDescription: String {
-        switch lastResult {
-        case .nothing:
-            "leader=\(holdsLock)"
-        case .instances(let found):
-            counted(found.count, "instance")
-        case .addresses(let count):
-            counted(count, "address", plural: "addresses")
-        case .value(let value):
-            value ?? "no value"
-        }
-    }
-
     // MARK: Requests
 
     private func runUnlessStopped(_ work: @escaping () -> Void) {

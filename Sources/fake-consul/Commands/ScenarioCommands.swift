@@ -23,7 +23,7 @@ extension Subcommand {
 
     private static let showScenario: Subcommand = Subcommand("scenario show") { call in
         let name = try call.requiredArgument("the name of a scenario")
-        let file = try call.isOn("exam") ? Scenario.file(examCase: name) : Scenario.file(named: name)
+        let file = try Scenario.file(named: name)
         Terminal.print(String(file.dropLast()))
     }
 

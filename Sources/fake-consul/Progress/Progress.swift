@@ -17,8 +17,8 @@ struct Progress {
         case line(String)
     }
 
-    /// The total time, if the caller can predict it. Otherwise it is extrapolated from the completed units.
-    var expectedDuration: Duration?
+    /// The work that is in progress, after the count and the time.
+    var detail: String?
     /// A line that is printed once if the work will take minutes.
     var hint: String?
 
@@ -46,6 +46,8 @@ struct Progress {
     }
 
     mutating func record(completed: Int, at now: Duration) {
+        guard completed != self.completed else { return }
+
         self.completed = completed
         lastCompletion = now
     }
@@ -64,8 +66,7 @@ struct Progress {
             outputs.append(.bar(bar(at: now, width: width)))
         } else if now >= nextLine {
             outputs.append(.line(text(at: now)))
-            // With a known duration, there is little news before the first result.
-            nextLine = now + Self.lineInterval * (expectedDuration != nil && completed == 0 ? 6 : 1)
+            nextLine = now + Self.lineInterval
         }
 
         return outputs
@@ -73,7 +74,7 @@ struct Progress {
 
     /// Returns nil if there is no estimate yet, or if the work has already taken longer.
     private func timeLeft(at now: Duration) -> Duration? {
-        guard let end = expectedDuration ?? extrapolatedDuration, end > now else { return nil }
+        guard let end = extrapolatedDuration, end > now else { return nil }
         return end - now
     }
 
@@ -92,7 +93,7 @@ struct Progress {
     private func text(at now: Duration) -> String {
         let count = total.map { "\(completed) of \(counted($0, unit))" } ?? counted(completed, unit)
         let time = timeLeft(at: now).map { "about \(Self.format($0)) left" } ?? "\(Self.format(now)) elapsed"
-        return "\(count), \(time)"
+        return "\(count), \(time)" + (detail.map { ": " + $0 } ?? "")
     }
 
     /// Returns the text, after a bar if the total is known and both fit.

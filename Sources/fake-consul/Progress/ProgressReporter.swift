@@ -36,9 +36,9 @@ final class ProgressReporter: Sendable {
         state { $0.progress.record(completed: completed, at: .now - start) }
     }
 
-    /// Replaces the predicted total time.
-    func expect(duration: Duration) {
-        state { $0.progress.expectedDuration = duration }
+    /// Names the work that is in progress.
+    func describe(_ detail: String) {
+        state { $0.progress.detail = detail }
     }
 
     /// Prints a line above the progress bar.

@@ -15,7 +15,7 @@ struct CommonFlagsTests {
 
     private static let hasPromtool = TestSystem.hasProgram("promtool")
     private static let commands =
-        ["scenario run short.hcl", "exam -like traefik -only short.hcl"]
+        ["scenario run short.hcl", "exam -setup false"]
         + (hasPromtool ? ["alerts test rules.yml -scenario short.hcl"] : [])
 
     private static let files = [
@@ -33,7 +33,9 @@ struct CommonFlagsTests {
             folder.write(Array(text.utf8), to: name)
         }
 
-        let arguments = line.split(separator: " ").map(String.init)
+        // With a setup that fails, an exam ends as soon as it has started its cluster.
+        let program = line.hasPrefix("exam -setup") ? ["--", "true"] : []
+        let arguments = line.split(separator: " ").map(String.init) + program
         return try await BuiltCommand.run(arguments, in: URL(fileURLWithPath: folder.path))
     }
 
@@ -105,7 +107,6 @@ struct CommonFlagsTests {
         ("topology -from source.json", #""Node": "alpha""#),
         ("topology source.json", "use -from source.json"),
         ("scenario run short.hcl -report a.txt", "must end with"),
-        ("exam -like envoy -only baseline -- false", "-like: cannot be combined with a program"),
         ("run -seeds 10 -- true", "; use -sim-seed,"),
         ("exam -seeds 10 -- false", "-seeds: requires -virtual-time"),
         ("replay a -consul-version 2.0", "but you can use"),

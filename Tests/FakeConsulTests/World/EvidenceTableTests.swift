@@ -7,11 +7,12 @@ import Testing
 @testable import FakeConsulHarness
 @testable import Scenarios
 
-/// Every tool that chooses the faults for the user's code passes only the correct subject.
+/// Every tool that chooses the faults for the user's code passes only the correct subject. For the exam, see
+/// `ExamEvidenceTests`.
 @Suite(.liveOverlapping)
 struct EvidenceTableTests {
     enum Tool: CaseIterable {
-        case simulate, scenarioInSimulate, lockstep, fixture, scenario, run, exam
+        case simulate, scenarioInSimulate, lockstep, fixture, scenario, run
     }
 
     /// A program that writes a key before, during and after the faults, unless its name says otherwise.
@@ -29,15 +30,12 @@ struct EvidenceTableTests {
             case .fixture: try await fixture(subject)
             case .scenario: try scenario(subject)
             case .run: try await run(subject)
-            case .exam: try exam(subject)
             }
 
         let expected =
             switch subject {
             case .correct: ("passed", "")
             case .idle: ("inconclusive", "sent no request")
-            // The faults of an exam wait for the program.
-            case .onlyAfter where tool == .exam: ("passed", "")
             case .onlyBefore, .onlyAfter: ("inconclusive", "no fault affected any")
             case .alwaysDenied: ("inconclusive", "none succeeded: PUT /v1/kv/a got 403")
             case .misspelledPath: ("inconclusive", "none succeeded: PUT /v1/v1/kv/a got 404")
@@ -152,31 +150,6 @@ struct EvidenceTableTests {
         running.commandExited(with: worker.hasGivenUp ? 1 : 0)
         _ = withExtendedLifetime(running) { testbed.advance(within: .seconds(600)) { result != nil } }
         let verdict = try require(result).verdict
-        return (verdict.name, verdict.reason)
-    }
-
-    private func exam(_ subject: Subject) throws -> Outcome {
-        let testbed = try EmbeddedTestbed(simulation: .null, configuration: subject.settings, seed: 1)
-        defer { testbed.cancelTimers() }
-
-        let testCase = try Scenario(examCase: "rpc-limit")
-        var result: ExamReport.ExamCase?
-        ExamCaseRun(testCase, on: testbed, .init(disabledRules: [.sendsFailingRequests])) { result = $0 }.begin()
-
-        // The exam starts with the first request, and its fault is over within a minute.
-        let worker = Worker(subject)
-        for second in 0..<600 where result == nil {
-            if worker.sends(at: second < 60 ? min(second, Worker.outage.lowerBound) : second)
-                || second == 0 && subject == .onlyAfter
-            {
-                testbed.send("PUT", subject.path, by: "worker", to: 0, within: .seconds(1)) { worker.record($0.status) }
-            }
-            testbed.advance(by: .seconds(1))
-        }
-
-        let testCaseResult = try require(result)
-        let verdict =
-            testCaseResult.verdict ?? .inconclusive(testCaseResult.wasUnaffected ? "no fault affected any" : "")
         return (verdict.name, verdict.reason)
     }
 

@@ -6,139 +6,154 @@ import Testing
 @testable import FakeConsul
 @testable import Scenarios
 
-/// Exams of a program that calls service instances, in virtual time.
+/// Exams of a program that calls service instances.
 struct CallRuleTests {
-    private static let testCases = [
-        "baseline", "dead-instance", "returned-instance", "silent-instance", "refusing-instance", "deployment",
-        "empty-list", "untidy-data",
-    ]
+    private func exam(_ testCases: [String], _ misbehavior: ServiceCaller.Misbehavior?) -> ScriptedExam {
+        ScriptedExam(testCases) { ServiceCaller(misbehavior, in: $0).begin() }
+    }
 
-    /// - Parameter existing: the number of instances that a cluster of several agents already has; nil for the test
-    ///   cases' own clusters.
-    private func findings(
-        of misbehavior: ServiceCaller.Misbehavior?,
-        existing: Int? = nil,
-        seed: UInt64
-    ) throws -> [String] {
-        let results = try (Self.testCases + (existing == nil ? [] : ["frozen"])).map { name in
-            var testCase = try Scenario(examCase: name)
-            testCase.clients = existing == nil ? testCase.clients : 3
-            let testbed = try testCase.makeTestbed(seed: seed)
-            for number in 0..<(existing ?? 0) {
-                let cluster = testbed.cluster
+    @Test func carefulCaller_passes() throws {
+        let testCases = [
+            "baseline", "dead-instance", "returned-instance", "silent-instance", "refusing-instance", "deployment",
+            "empty-list", "no-address", "drained-instance", "connection-refused",
+        ]
+        let report = try exam(testCases, nil).run()
+        expectOutcome(report, "passed", saying: "10 passed")
+        expectEqual(report.notChecked.map(\.message), [])
+    }
+
+    @Test(arguments: [(nil, "passed"), (ServiceCaller.Misbehavior.givesUp, "tries no other instance")])
+    func existingInstances_areUsed_whateverTheirNames(misbehavior: ServiceCaller.Misbehavior?, outcome: String) throws {
+        var script = exam(["refusing-instance"], misbehavior)
+        script.datacenters = "dc1=1+3"
+        script.prepare = { testbed in
+            let cluster = testbed.cluster
+            for number in 1...3 {
                 let instance = cluster.instances.add(
                     InstanceSettings("web"),
                     name: "web/node\(number)",
                     serviceID: "frontend-\(number)",
-                    agent: 1 + number % 3,
+                    agent: number,
                     now: cluster.now
                 )
                 cluster.links[instance.machine] = .dead
                 cluster.start(instance)
             }
-
-            testbed.advance(by: .seconds(existing == nil ? 0 : 20))
-            let caller = ServiceCaller(misbehavior, testbed)
-            var subject = ExamSubject()
-            var result: ExamReport.ExamCase?
-            subject.start = { _ in caller.begin() }
-            ExamCaseRun(testCase, on: testbed, subject) { result = $0 }.begin()
-            expect(testbed.advance(within: .seconds(600)) { result != nil })
-            expectEqual(testbed.state.instanceCount, existing ?? 3)
-
-            return try require(result)
+            testbed.advance(by: .seconds(20))
         }
-
-        let report = ExamReport(program: "caller", testCases: results, duration: .zero)
-        expectEqual(results.filter { !$0.wasEvaluated }.map(\.message), [])
-
-        return report.findings.map { "\($0.rule.name) (\($0.testCases.joined(separator: ", ")))" }
-    }
-
-    @Test func carefulCaller_hasNoFindings() throws {
-        for seed in Effort.seeds(1) {
-            try expectEqual(findings(of: nil, seed: seed), [])
-        }
-    }
-
-    @Test func existingInstances_areUsed_whateverTheirNames() throws {
-        try expectEqual(findings(of: nil, existing: 9, seed: 1), [])
-        try expectEqual(findings(of: .givesUp, existing: 3, seed: 1), ["tries no other instance (refusing-instance)"])
+        try expectOutcome(script.run(), outcome, saying: "web/node1")
     }
 
     @Test(
         arguments: [
-            (.keepsDead, "calls dead instances (dead-instance, silent-instance)"),
-            (.callsOne, "calls one instance only (baseline)"),
-            (.neverReturns, "forgets instances that return (returned-instance)"),
-            (.waitsForever, "waits for a silent instance (silent-instance)"),
-            (.givesUp, "tries no other instance (refusing-instance)"),
-            (.keepsAddresses, "fails in deployments (deployment)"),
-            (.trustsEmptyList, "stops calling healthy instances (empty-list)"),
-            (.ignoresNodeAddress, "stops calling healthy instances (untidy-data)"),
-        ] as [(ServiceCaller.Misbehavior, String)]
+            (.keepsDead(.infinity), "dead-instance", "calls dead instances"),
+            (.callsOne, "baseline", "calls one instance only"),
+            (.avoidsFailed(.infinity), "returned-instance", "forgets instances that return"),
+            (.waits(3_600), "silent-instance", "waits for a silent instance"),
+            (.givesUp, "refusing-instance", "tries no other instance"),
+            (.keepsAddresses(.infinity), "deployment", "fails in deployments"),
+            (.pausesAtAnError(.infinity), "rpc-limit", "stops calling healthy instances"),
+            (.trustsEmptyList, "empty-list", "passed, warning: stops calling healthy instances"),
+            (.ignoresNodeAddress, "no-address", "stops calling healthy instances"),
+        ] as [(ServiceCaller.Misbehavior, String, String)]
     )
-    func misbehavior_isFound_andNothingElse(misbehavior: ServiceCaller.Misbehavior, finding: String) throws {
-        for seed in Effort.seeds(1) {
-            try expectEqual(findings(of: misbehavior, seed: seed), [finding])
-        }
+    func misbehavior_isFound_andNothingElse(
+        misbehavior: ServiceCaller.Misbehavior,
+        testCase: String,
+        outcome: String
+    ) throws {
+        try expectOutcome(exam([testCase], misbehavior).run(), outcome)
+    }
+
+    @Test(
+        arguments: [
+            (.keepsDead(60), "dead-instance", .callsDeadInstances),
+            (.avoidsFailed(90), "returned-instance", .forgetsReturnedInstances),
+            (.waits(60), "silent-instance", .waitsForSilentInstance),
+            (.keepsAddresses(75), "deployment", .failsInDeployments),
+            (.pausesAtAnError(45), "rpc-limit", .stopsCalling),
+        ] as [(ServiceCaller.Misbehavior, String, ClientRule)]
+    )
+    func slowReaction_isMeasured(misbehavior: ServiceCaller.Misbehavior, testCase: String, rule: ClientRule) throws {
+        let report = try exam([testCase], misbehavior).run()
+        expectOutcome(report, "passed")
+        try expect(report.measurement(of: rule), isIn: Duration.seconds(20)...Duration.seconds(90))
+    }
+
+    @Test func rareProbe_isNoTraffic() throws {
+        let report = try exam(["dead-instance"], .probesDead).run()
+        expectOutcome(report, "passed")
+        expectEqual(report.measurements.map(\.message), [])
     }
 }
 
-/// A program that watches the service `web`, and calls one of its instances every 200 ms.
+/// A program that watches the service `web`, and calls one of its instances every second.
 final class ServiceCaller {
-    enum Misbehavior {
-        case keepsDead, callsOne, neverReturns, waitsForever, givesUp, keepsAddresses, trustsEmptyList,
-            ignoresNodeAddress
+    /// The numbers are durations in seconds.
+    enum Misbehavior: Equatable {
+        case keepsDead(Double), avoidsFailed(Double), waits(Double), keepsAddresses(Double), pausesAtAnError(Double)
+        case callsOne, givesUp, trustsEmptyList, ignoresNodeAddress, probesDead
     }
 
     private let misbehavior: Misbehavior?
-    private let testbed: Testbed
+    private let program: ScriptedProgram
     private var random: SeededRandom
-    private var addresses: [String: String] = [:]
+    /// The addresses by ID in the latest response.
+    private var listed: [String: String] = [:]
+    private var lastListed: [String: Instant] = [:]
     private var firstAddresses: [String: String] = [:]
-    private var failed: Set<String> = []
+    private var failedAt: [String: Instant] = [:]
+    private var outageStart: Instant?
 
-    init(_ misbehavior: Misbehavior?, _ testbed: Testbed) {
+    init(_ misbehavior: Misbehavior?, in program: ScriptedProgram) {
         self.misbehavior = misbehavior
-        self.testbed = testbed
-        random = SeededRandom(seed: testbed.seed, name: "caller")
+        self.program = program
+        random = SeededRandom(seed: program.testbed.seed, name: "caller")
     }
 
     func begin() {
-        follow(from: 0)
-        testbed.after(.seconds(1)) { [self] in call() }
+        program.watch("/v1/health/service/web?passing", then: update)
+        program.after(1, call)
     }
 
-    private func follow(from index: UInt64) {
-        let target = "/v1/health/service/web?passing&wait=10s&index=\(index)"
-        let agent = testbed.agents(for: nil)[0]
-        testbed.send("GET", target, by: "caller", to: agent, within: .seconds(15)) { [self] response in
-            var found: [String: String] = [:]
-            for entry in response.json.elements {
-                let service = entry["Service"] ?? .null
-                let usesNode = service.text("Address").isEmpty && misbehavior != .ignoresNodeAddress
-                let address = "\((usesNode ? entry["Node"] ?? .null : service).text("Address")):\(service.text("Port"))"
-                firstAddresses[service.text("ID")] = firstAddresses[service.text("ID")] ?? address
-                found[service.text("ID")] =
-                    misbehavior == .keepsAddresses ? firstAddresses[service.text("ID")] : address
-            }
+    private func update(_ response: ConsulResponse) {
+        outageStart = response.status == 200 ? nil : outageStart ?? program.now
+        guard !response.json.elements.isEmpty || misbehavior == .trustsEmptyList else { return }
 
-            if misbehavior == .keepsDead {
-                found.merge(addresses) { new, _ in new }
-            }
-            if !found.isEmpty || misbehavior == .trustsEmptyList {
-                addresses = found
-            }
+        listed = [:]
+        for entry in response.json.elements {
+            let service = entry["Service"] ?? .null
+            let usesNode = service.text("Address").isEmpty && misbehavior != .ignoresNodeAddress
+            listed[service.text("ID")] =
+                "\((usesNode ? entry["Node"] ?? .null : service).text("Address")):\(service.text("Port"))"
+        }
+        firstAddresses.merge(listed) { first, _ in first }
+    }
 
-            testbed.after(.milliseconds(response.status == 200 ? 100 : 1_000)) { [self] in
-                follow(from: response.indexOrZero)
+    private func isRecent(_ time: Instant?, _ seconds: Double) -> Bool {
+        time.map { (program.now - $0) / .seconds(1) < seconds } ?? false
+    }
+
+    private var addresses: [String] {
+        switch misbehavior {
+        case .keepsDead(let time): lastListed.keys.filter { isRecent(lastListed[$0], time) }
+        case .probesDead: lastListed.keys.filter { isRecent(lastListed[$0], 1) || !isRecent(failedAt[$0], 60) }
+        case .avoidsFailed(let time): listed.values.filter { !isRecent(failedAt[$0], time) }
+        case .pausesAtAnError(let time) where isRecent(outageStart, time): []
+        case .keepsAddresses(let time):
+            listed.compactMap { id, address in
+                isRecent(firstAddresses[id].flatMap { lastListed[$0] }, time) ? firstAddresses[id] : address
             }
+        default: Array(listed.values)
         }
     }
 
     private func call() {
-        var known = addresses.values.filter { !failed.contains($0) }.sorted()
+        for address in listed.values {
+            lastListed[address] = program.now
+        }
+
+        var known = addresses.sorted()
         if misbehavior != .callsOne {
             random.shuffle(&known)
         }
@@ -146,23 +161,15 @@ final class ServiceCaller {
     }
 
     private func attempt(_ addresses: ArraySlice<String>) {
-        guard let address = addresses.first else {
-            return testbed.after(.milliseconds(200)) { [self] in call() }
-        }
+        guard let address = addresses.first else { return program.after(0.9, call) }
 
-        let limit = Duration.seconds(misbehavior == .waitsForever ? 600 : 2)
-        let end = { [self] (response: ConsulResponse) in
-            if response.status == 0, misbehavior == .neverReturns {
-                failed.insert(address)
-            }
+        let usualTimeout = program.timeout
+        defer { program.timeout = usualTimeout }
+
+        program.timeout = if case .waits(let time) = misbehavior { .seconds(time) } else { .seconds(2) }
+        program.send("GET /", to: address) { [self] response in
+            failedAt[address] = response.status == 0 ? program.now : nil
             attempt(response.status == 0 ? addresses.dropFirst() : [])
         }
-
-        if let instance = testbed.cluster.instances.instance(at: address), instance.location == address {
-            return testbed.send("GET", "/", by: "caller", to: instance.number, within: limit, completion: end)
-        }
-
-        testbed.driver.world.recordMissedCall(address, by: Request.inProcessAddress)
-        end(ConsulResponse(nil))
     }
 }

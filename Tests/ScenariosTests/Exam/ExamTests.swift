@@ -1,173 +1,178 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsulTestSupport
-import Foundation
 import Testing
 
 @testable import FakeConsul
 @testable import Scenarios
 
-/// Exams of simulated clients with known misbehaviors.
+/// The instances that a program gets, its exits, and its recovery.
 struct ExamTests {
-    private func findings(_ clients: Clients, _ misbehavior: Load.Misbehavior? = nil) throws -> [String] {
-        // Well-behaved simulated clients never trust an empty list, so they don't notice that a service is gone.
-        var testCases = Exam.testCases.filter { $0.requiredFeature != .state }
-        for number in testCases.indices {
-            testCases[number].given = [Given(.put("color", value: "blue"))]
-            // A blocking query gets the lower index only after its wait of five minutes.
-            if testCases[number].summary.contains("snapshot"), Effort.isHigh || misbehavior == .ignoresIndex {
-                testCases[number].duration = .seconds(700)
+    // MARK: Lookups
+
+    @Test(arguments: ["/v1/health/service/db?passing&stale", "/v1/catalog/service/db?tag=v2"])
+    func firstLookup_findsInstances(target: String) throws {
+        var counts: Set<Int> = []
+        _ = try examine("baseline") { program in
+            program.timeout = .milliseconds(300)
+            program.send("GET " + target) { counts.insert($0.json.elements.count) }
+        }
+        expectEqual(counts, [3])
+    }
+
+    @Test(arguments: ["db.service.consul", "primary.DB.service.consul"])
+    func firstDNSQuery_waitsForInstances_andIsJournaledOnce(name: String) throws {
+        var counts: Set<Int?> = []
+        var statuses: Set<[String?]> = []
+        _ = try examine("baseline") { program in
+            program.lookUp(name) { addresses in
+                counts.insert(addresses?.count)
+                statuses.insert(program.testbed.journal.requests(after: 0).map(\.dnsStatus))
             }
         }
-
-        let load = Load("client", clients, misbehavior: misbehavior)
-        let report = try ExamReport(examining: load, services: ["web", "api"], in: testCases)
-        return report.findings.map(\.rule.name)
+        expectEqual(counts, [3])
+        expectEqual(statuses, [["NOERROR"]])
     }
 
-    @Test func expectedDuration_dependsOnJobsAndSkippedTestCases() throws {
-        var exam = Exam(command: ["true"])
-        exam.testCases = try ["baseline", "frozen", "gone"].map { try Scenario(examCase: $0) }
-        expectEqual(exam.expectedDuration(), .seconds(127))
-        expectEqual(exam.expectedDuration(skipping: ["gone"]), .seconds(92))
-
-        exam.jobs = 1
-        expectEqual(exam.expectedDuration(), .seconds(52 + 92 + 127))
-    }
-
-    @Test func wellBehavedClients_haveNoFindings() throws {
-        try expectEqual(findings(.watchers(1, service: "web")), [])
-        try expectEqual(findings(.lockers(1, lock: "jobs/lock", holdTime: .seconds(600))), [])
-        try expectEqual(findings(.registrars(1, service: "web")), [])
-        try expectEqual(findings(.resolvers(1, service: "web")), [])
-    }
-
-    @Test func startsEmpty_findsAClientThatKeepsItsOldIndex() throws {
-        var testCase = try Scenario(examCase: "starts-empty")
-        testCase.given = [Given(.put("color", value: "blue"))]
-
-        for clients in [Clients.watchers(1, service: "web"), .keyWatchers(1, key: "color")] {
-            let careless = Load("client", clients, misbehavior: .ignoresIndex)
-            let report = try ExamReport(examining: careless, services: ["web"], in: [testCase])
-            expectEqual(report.findings.map(\.rule.name), ["ignores an index that goes back"], "\(report)")
+    @Test func serviceWithOnlyCriticalInstances_getsNoNewOnes() throws {
+        var counts: Set<Int> = []
+        var script = ScriptedExam(["baseline"]) { program in
+            program.send("GET /v1/health/service/db") { _ in counts.insert(program.testbed.state.instanceCount) }
         }
+        script.configuration = #"service { name = "db"  check { ttl = "1h" } }"#
+        script.prepare = { $0.advance(by: .seconds(5)) }
+        _ = try script.run()
+        expectEqual(counts, [0])
     }
 
-    @Test func startsEmpty_allowsCallsToInstancesThatConsulHasForgotten() throws {
-        let start = Instant(nanoseconds: 0)
-        var observed = CallRules(start: start, end: start + .seconds(90))
-        observed.faultWindow = start...(start + .seconds(30))
-        observed.health = [(start, ["web-1"]), (start + .seconds(1), [])]
-        expectEqual(observed.unhealthyPeriods.count, 1)
-
-        observed.losesData = true
-        expectEqual(observed.unhealthyPeriods.count, 0)
-    }
-
-    @Test func agentRestarts_findsAClientThatKeepsItsLostLock() throws {
-        let load = Load(
-            "client",
-            .lockers(1, lock: "jobs/lock", holdTime: .seconds(600)),
-            misbehavior: .keepsLostLock
-        )
-
-        let report = try ExamReport(examining: load, in: [Scenario(examCase: "agent-restart")])
-        expectEqual(
-            report.findings.map(\.rule.name),
-            ["does not reacquire its lock", "keeps a lost lock"],
-            "\(report)"
-        )
-    }
-
-    @Test func eachMisbehavior_isFound_andNothingElse() throws {
-        try expectEqual(findings(.watchers(1, service: "web"), .noBackOff), ["no back-off"])
-        try expectEqual(
-            findings(.keyWatchers(1, key: "color"), .ignoresIndex),
-            ["ignores an index that goes back"]
-        )
-        try expectEqual(findings(.watchers(1, service: "web"), .trustsEmptyList), [])
-        try expectEqual(
-            findings(.lockers(1, lock: "jobs/lock", holdTime: .seconds(600)), .keepsLostLock),
-            ["does not reacquire its lock", "keeps a lost lock"]
-        )
-        try expectEqual(findings(.registrars(1, service: "web"), .registersOnce), ["registers once"])
-    }
-}
-
-struct ExamDocTests {
-    @Test func examDoc_describesEveryRule() throws {
-        let path = #filePath.replacing("/Tests/ScenariosTests/Exam/ExamTests.swift", with: "/docs/reference/rules.md")
-        let page = try String(contentsOfFile: path, encoding: .utf8)
-        expectEqual(page.matches(of: /\n\| `([A-Za-z -]+)` \|/).map { String($0.1) }, ClientRule.all.map(\.name))
-    }
-
-    /// `docs/reference/exam.md` lists all test cases. With `UPDATE_DOCUMENTS=1` in the environment, this test
-    /// writes them.
-    @Test func examDoc_listsEveryTestCase() throws {
-        let path = #filePath.replacing(
-            "/Tests/ScenariosTests/Exam/ExamTests.swift",
-            with: "/docs/reference/exam.md"
-        )
-
-        let old = try String(contentsOfFile: path, encoding: .utf8)
-        var page = String(old[..<(try require(old.range(of: "\n## Test cases\n")).lowerBound)])
-        page += "\n## Test cases\n\n| Name | Description | Required feature |\n|---|---|---|\n"
-
-        for name in Scenario.examCaseNames {
-            let testCase = try Scenario(examCase: name)
-            page += "| `\(name)` | \(testCase.summary) | \(testCase.requiredFeature.map { $0.rawValue + " " } ?? "")|\n"
+    @Test func lookupOfTheOwnService_isNoDiscovery() throws {
+        let report = try examine("empty-list") { program in
+            program.send("GET /v1/catalog/service/own") { _ in program.register() }
         }
+        expectOutcome(report, "inconclusive", saying: "looks up no other services")
+    }
 
-        if ProcessInfo.processInfo.environment["UPDATE_DOCUMENTS"] == "1" {
-            try page.write(toFile: path, atomically: true, encoding: .utf8)
+    @Test func emptyList_hidesNoKeys() throws {
+        var values: Set<String> = []
+        let report = try examine("empty-list") { program in
+            program.watch("/v1/health/service/db?passing")
+            program.poll("GET /v1/kv/color?raw") { values.insert($0.text) }
         }
-
-        expectEqual(page, old, "docs/reference/exam.md is out of date: UPDATE_DOCUMENTS=1 swift test --filter examDoc")
-    }
-}
-
-struct ExamReportTests {
-    private func report(_ name: String) throws -> ExamReport {
-        let load = try Load(name, .like(ClientKind(named: name), service: "web"))
-        let testCases = try ["baseline", "frozen", "session-gone"].map { try Scenario(examCase: $0) }
-        return try ExamReport(examining: load, in: testCases)
+        expectOutcome(report, "passed")
+        expectEqual(values, ["blue"])
     }
 
-    @Test func baseline_showsOnlyWhatGotWorse() throws {
-        let (good, bad) = try (report("prometheus"), report("traefik"))
-        expectEqual(bad.testCases.map { $0.verdict?.name }, ["passed", "failed", nil], "\(bad)")
-        try expectEqual(bad.regressions(since: bad.json).map(\.name), [])
-        try expectEqual(bad.regressions(since: good.json).map(\.name), ["frozen"])
-        try expectEqual(bad.verdict(since: bad.json).description, "PASS: 2 test cases, no regressions")
+    // MARK: Recovery
 
-        let otherFailure = bad.json.replacing("no timeout", with: "another rule")
-        try expectEqual(bad.verdict(since: otherFailure), .failed("regressions in frozen"))
-        #expect(throws: FakeConsulError.self) { try bad.regressions(since: "[]") }
+    @Test(arguments: ["/v1/kv/settings", "/v1/catalog/service/own"])
+    func queriesOfASlowStartup_needNotRecur(path: String) throws {
+        let report = try examine("no-leader") { program in
+            program.register()
+            program.watchKey()
+            for seconds in [1.0, 2, 4, 9, 14] {
+                program.after(seconds) { program.send("GET " + path) }
+            }
+        }
+        expectOutcome(report, "passed")
     }
 
-    @Test func inconclusiveTestCase_passesInNoFormat() throws {
-        let testCase = try ExamReport.ExamCase(Scenario(examCase: "frozen"), .overloaded)
-        let report = ExamReport(program: "program", testCases: [testCase], duration: .zero)
-        expect(report.description, contains: "INCONCLUSIVE: 1 test case, 1 inconclusive")
-        expect(report.json, contains: #""verdict":"inconclusive""#)
-        expect(report.junit, contains: #"errors="1""#)
-        try expectEqual(report.regressions(since: report.json).map(\.name), ["frozen"])
+    @Test(arguments: [
+        ("2.2.0.192.in-addr.arpa", "passed"), ("db.example.com", "passed"), ("db.service.consul", "recovers slowly"),
+    ])
+    func failedLookup_mustBeRepeated_onlyForAService(name: String, outcome: String) throws {
+        let report = try examine("dns-silence") { program in
+            program.every(10) { program.lookUp("web.service.consul") }
+            var hasFailed = false
+            program.every(10) {
+                if !hasFailed {
+                    program.lookUp(name) { [start = program.now] _ in hasFailed = program.now - start > .seconds(1) }
+                }
+            }
+        }
+        expectOutcome(report, outcome)
     }
 
-    @Test func exam_isInconclusive_whenEveryTestCaseIsSkipped() throws {
-        let load = Load("client", .watchers(1, service: "web"))
-        var report = try ExamReport(examining: load, in: [Scenario(examCase: "session-gone")])
-        expectEqual(report.verdict.name, "inconclusive")
-        try expectEqual(report.verdict(since: report.json).name, "inconclusive")
-        expect(report.junit, contains: #"errors="1""#)
-
-        report.allowsInconclusive = true
-        expect(report.junit, contains: #"errors="0""#)
+    @Test func writerThatStopsAtAnError_fails() throws {
+        let report = try examine("one-rejection") { program in
+            program.poll("PUT /v1/kv/a") { program.setFrozen($0.status != 200) }
+        }
+        expectOutcome(report, "recovers slowly", saying: "has not repeated PUT /v1/kv/a since an error")
     }
 
-    @Test func junit_hasFailures_andSkippedTestCases() throws {
-        let junit = try report("traefik").junit
-        expect(junit, contains: #"tests="3" failures="1""#, junit)
-        expect(junit, contains: #"<skipped message="the program uses no locks"/>"#, junit)
+    @Test(arguments: [true, false])
+    func checkThatTheProgramFails_mustPassAgain(recovers: Bool) throws {
+        let report = try examine("no-leader") { program in
+            var isHealthy = true
+            program.send("PUT /v1/agent/service/register", #"{"Name": "own", "Check": {"TTL": "30s"}}"#)
+            program.poll("GET /v1/kv/color", every: 10) { response in
+                isHealthy = response.status == 200 && (isHealthy || recovers)
+                program.send(
+                    "PUT /v1/agent/check/update/service:own",
+                    #"{"Status": "\#(isHealthy ? "passing" : "critical")"}"#
+                )
+            }
+        }
+        expectOutcome(report, (recovers ? "passed" : "does not restore its checks") + ", warning: fails with Consul")
+    }
+
+    /// Each deregistration raises the index of plain reads for an empty service, but not that of blocking queries.
+    @Test func indexFromAPlainRead_isNotStale() throws {
+        let report = try examine("starts-empty") { program in
+            program.watch("/v1/health/service/web?passing")
+            program.every(20) {
+                program.send("PUT /v1/agent/service/register", #"{"Name": "job"}"#) { _ in
+                    program.send("PUT /v1/agent/service/deregister/job")
+                }
+            }
+        }
+        expectOutcome(report, "passed")
+    }
+
+    @Test(arguments: [(nil, "passed"), (120, "passed"), (30, "no timeout")])
+    func longTimeout_failsOnlyAboveALimit(limit: Int?, outcome: String) throws {
+        var script = ScriptedExam(["frozen"]) { program in
+            program.timeout = .seconds(100)
+            program.poll("GET /v1/kv/color")
+        }
+        script.exam.limits[.noTimeout] = limit.map { .seconds($0) }
+        try expectOutcome(script.run(), outcome, saying: "gives up after")
+    }
+
+    // MARK: Exits
+
+    @Test func exitThatARestartRepairs_isMeasured() throws {
+        let report = try examine("one-rejection") { program in
+            program.poll("GET /v1/kv/color") { response in
+                if response.status != 200 {
+                    program.exit(1, printing: "no color")
+                }
+            }
+        }
+        expectOutcome(report, "passed", saying: "exits with status 1 (no color), and works")
+    }
+
+    @Test func jobThatFinishes_passes() throws {
+        let report = try examine("baseline", "start-with-errors") { program in
+            program.send("PUT /v1/kv/a") { program.exit($0.status == 200 ? 0 : 1) }
+        }
+        expectOutcome(report, "passed")
+    }
+
+    @Test(arguments: [
+        ("program", "the program exits with status 3 (no such port)"),
+        ("setup", "the setup command exited with status 3: no such port"),
+        ("state", "the state command fails with status 7"),
+    ])
+    func exam_cannotRun_whenACommandFailsWithoutFaults(role: String, reason: String) throws {
+        var script = ScriptedExam(["baseline"], showsState: true) { program in
+            program.state = { nil }
+            role == "program" ? program.exit(3, printing: "no such port") : program.register()
+        }
+        script.exam.setupCommand = role == "setup" ? "setup" : ""
+        script.setup = { $0.exit(3, printing: "no such port") }
+
+        let report = try script.run()
+        expectOutcome(report, "inconclusive", saying: reason)
+        expect(report.couldNotRun)
     }
 }

@@ -7,17 +7,12 @@ import Testing
 
 /// An outage has one name as a named failure, a built-in scenario and an exam case.
 struct OutageNameTests {
-    private let names = FailureMode.all.map(\.name) + Scenario.names + Scenario.examCaseNames
-
-    private func builtInScenarios() throws -> [Scenario] {
-        try Scenario.names.map { try Scenario(named: $0) } + Scenario.examCaseNames.map { try Scenario(examCase: $0) }
-    }
+    private let names = FailureMode.all.map(\.name) + Scenario.names + TestCase.all.map(\.name)
 
     @Test func scenario_hasTheNameOfTheFailureThatItInjects() throws {
-        for scenario in try builtInScenarios() {
+        for scenario in try Scenario.names.map({ try Scenario(named: $0) }) {
             for step in scenario.steps {
-                // Exam cases use `watches-abandoned` only to make blocking queries notice their outage.
-                if case .fault(.fail(let failure, _)) = step.action, failure.name != FailureMode.watchesAbandoned.name {
+                if case .fault(.fail(let failure, _)) = step.action {
                     expectEqual(scenario.source.name, failure.name)
                 }
             }
@@ -50,11 +45,5 @@ struct OutageNameTests {
                 "stale-follower", "starts-empty", "unknown-service",
             ]
         )
-    }
-
-    @Test func exam_usesItsOwnTestCase_whenAScenarioHasTheSameName() throws {
-        let testCase = try require(Exam(command: ["true"]).testCases.first { $0.source.name == "quorum-loss" })
-        expect(testCase.summary, hasPrefix: "All servers but one")
-        try expect(Scenario(named: "quorum-loss").summary, hasPrefix: "Two of three servers")
     }
 }

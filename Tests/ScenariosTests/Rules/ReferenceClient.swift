@@ -3,7 +3,7 @@
 @testable import FakeConsul
 @testable import Scenarios
 
-/// One start of a client whose switches choose its role, its style, its endpoint, and at most one flaw.
+/// One start of a client whose switches choose its role, its style, its endpoint, its format, and at most one flaw.
 final class ReferenceClient {
     enum Role: CaseIterable {
         case keyWatcher, prefixWatcher, balancer, ttlService, httpService, leader, job, oneTimeReader
@@ -20,7 +20,7 @@ final class ReferenceClient {
     enum Style: CaseIterable {
         case pollsEachSecond, pollsEachMinute, waits10s, waits55s, waitsByDefault, startsSlowly, backsOffLong,
             exitsAtErrors
-        /// Cancels its watch, or deregisters.
+        /// Cancels its watch, or deregisters, and exits.
         case finishes
     }
 
@@ -28,6 +28,13 @@ final class ReferenceClient {
         case plain, transaction, preparedQuery, dns, otherDatacenter
 
         var canBlock: Bool { self == .plain || self == .otherDatacenter }
+    }
+
+    /// The form of the status page. Each also has a clock and counters.
+    enum Format: CaseIterable {
+        case json, csv, prometheus
+        /// It has only the number of keys or instances, or the length of a single value.
+        case count
     }
 
     enum Flaw: CaseIterable {
@@ -50,22 +57,21 @@ final class ReferenceClient {
         let role: Role
         let style: Style
         var endpoint = Endpoint.plain
+        var format = Format.json
         var flaw: Flaw?
 
-        var description: String { "\(role) \(style) \(endpoint)" + (flaw.map { " \($0)" } ?? "") }
+        var description: String { "\(role) \(style) \(endpoint) \(format)" + (flaw.map { " \($0)" } ?? "") }
     }
 
-    private let testbed: Testbed
-    private let agent: Int
-    private let sender: Request.Sender?
+    private let program: ScriptedProgram
     private let role: Role
     private let style: Style
     private let endpoint: Endpoint
     private let flaw: Flaw?
-    private let exit: () -> Void
+    private let format: Format
 
-    /// Nil while the process is running.
-    private var held: [() -> Void]?
+    private var isFinished = false
+    private var requestCount = 0
     private var pending: RoutedRequest?
     private var failures = 0
     private var hasFailed = false
@@ -75,14 +81,21 @@ final class ReferenceClient {
     private var leaseEnd: Instant
     private var isConsulDown = false
 
-    init(_ switches: Switches, on testbed: Testbed, agent: Int, sender: Request.Sender?, exit: @escaping () -> Void) {
+    private var testbed: Testbed { program.testbed }
+    private var agent: Int { program.launch.agent }
+
+    init(_ switches: Switches, in program: ScriptedProgram) {
         (role, style, flaw) = (switches.role, switches.style, switches.flaw)
-        endpoint = switches.endpoint
-        self.testbed = testbed
-        self.agent = agent
-        self.sender = sender
-        self.exit = exit
-        leaseEnd = testbed.now
+        (endpoint, format) = (switches.endpoint, switches.format)
+        self.program = program
+        leaseEnd = program.now
+    }
+
+    func begin() {
+        program.state = { [self, start = program.now] in statusPage(uptime: program.now.seconds - start.seconds) }
+        if style == .finishes {
+            after(40, finish)
+        }
 
         after(style == .startsSlowly ? 25 : 0) { [self] in
             switch role {
@@ -98,24 +111,38 @@ final class ReferenceClient {
         }
     }
 
-    var state: String {
-        role == .leader || role == .job ? "leader=\(testbed.now < leaseEnd)" : data.sorted().joined(separator: " ")
+    private func statusPage(uptime: Int64) -> String {
+        let roles = testbed.now < leaseEnd ? ["primary"] : []
+        let items = role == .leader || role == .job ? roles : data.sorted()
+        switch format {
+        case .json:
+            let list = items.map { #"{"name": "\#($0)", "age": \#(uptime % 7)}"# }.joined(separator: ", ")
+            return
+                #"{"time": \#(testbed.now.seconds), "items": [\#(list)], "requests": \#(requestCount), "errors": \#(failures)}"#
+        case .csv:
+            let rows = items.map { "pool,\($0),UP,\(uptime),\(requestCount)\n" }.joined()
+            return "# group,name,status,uptime,total\n\(rows)process,errors,OPEN,\(uptime / 60),\(failures)\n"
+        case .prometheus:
+            return items.map { "item_info{name=\"\($0)\"} 1\n" }.joined() + """
+                # TYPE requests_total counter
+                requests_total{result="any"} \(requestCount)
+                requests_total{result="error"} \(failures)
+                uptime_seconds \(uptime)
+                """
+        case .count:
+            let count = role == .keyWatcher || role == .oneTimeReader ? items.joined().count : items.count
+            return "\(count) in use, up \(uptime / 60) min, \(requestCount) requests, \(failures) errors"
+        }
     }
 
     // MARK: The process
 
-    func freeze() {
-        held = held ?? []
-    }
-
-    func resume() {
-        for work in held.take() ?? [] {
-            after(0, work)
-        }
-    }
-
     private func after(_ seconds: Double, _ work: @escaping () -> Void) {
-        testbed.after(.seconds(seconds)) { [self] in held == nil ? work() : held?.append(work) }
+        program.after(seconds) { [self] in
+            if !isFinished {
+                work()
+            }
+        }
     }
 
     private func send(
@@ -134,21 +161,9 @@ final class ReferenceClient {
             target += target.contains("?") ? "&dc=dc2" : "?dc=dc2"
         }
 
-        var request = Request(
-            method: method,
-            target: target,
-            headers: [("User-Agent", "client")],
-            body: Array(body.utf8)
-        )!
-        request.sender = sender
-        pending = RoutedRequest(request, on: testbed.network) { [self] outcome in
-            let response = ConsulResponse(try? outcome.get())
-            let length = response.header("Content-Length").flatMap { Int($0) } ?? 0
-            let isCut = length > response.body.count
-            after(0.002) { then(isCut ? ConsulResponse(nil) : response) }
-        }
-        let hasTimeout = flaw != .hasNoTimeout && flaw != .contendsWithoutATimeout
-        pending?.start(to: .receiver(agent), within: hasTimeout ? .seconds(timeout) : nil)
+        requestCount += 1
+        program.timeout = flaw == .hasNoTimeout || flaw == .contendsWithoutATimeout ? nil : .seconds(timeout)
+        pending = program.send(method + " " + target, body, then: then)
     }
 
     /// Returns the transaction that does the same as a request; nil unless that is for the KV store.
@@ -195,22 +210,19 @@ final class ReferenceClient {
         case .backsOffForAnHour: after(3_600, work)
         case .stopsAtAnError, .stopsItsJobs: break
         case .stopsAtABrokenConnection where response.status == 0: break
-        case _ where style == .exitsAtErrors || flaw == .exitsForGood: exit()
+        case _ where style == .exitsAtErrors || flaw == .exitsForGood: program.exit(1)
         default: after(style == .backsOffLong ? min(60, 15 * Double(failures)) : 2, work)
         }
     }
 
     /// Cancels the watch, or deregisters until that succeeds.
-    func finish() {
-        freeze()
-        pending?.cancel()
-        guard role == .ttlService || role == .httpService else { return }
+    private func finish() {
+        isFinished = true
+        program.closeConnections()
+        guard role == .ttlService || role == .httpService else { return program.exit(0) }
 
-        testbed.send("PUT", "/v1/agent/service/deregister/own", by: "client", to: agent, within: .seconds(5)) {
-            [self] in
-            if ![200, 404].contains($0.status) {
-                testbed.after(.seconds(2), finish)
-            }
+        send("PUT /v1/agent/service/deregister/own") { [self] in
+            $0.isResult ? program.exit(0) : program.after(2, finish)
         }
     }
 
@@ -248,7 +260,7 @@ final class ReferenceClient {
     }
 
     private func resolve(then: @escaping (ConsulResponse) -> Void) {
-        testbed.lookUp("web.service.consul", at: agent, within: .seconds(2)) { [self] addresses, _ in
+        program.lookUp("web.service.consul") { [self] addresses in
             let entries = addresses?.map { #"{"Service": {"ID": "\#($0)"}}"# }.joined(separator: ",")
             after(0.002) { then(entries.map { Self.response(.ok, "[\($0)]") } ?? ConsulResponse(nil)) }
         }

@@ -6,16 +6,18 @@ import Testing
 @testable import FakeConsul
 @testable import Scenarios
 
-/// Tests the rules by mutation. `swift test` gives each role and flaw one style for each of its endpoints. A higher
-/// effort adds all styles of the plain endpoint.
+/// Tests the rules by mutation, in simulation tests and in exams.
+///
+/// `swift test` tries one combination of switches for each role and flaw, and a higher effort more formats. From an
+/// effort of 10, it tries all of them.
 struct RuleMatrixTests {
     private typealias Style = ReferenceClient.Style
     private typealias Switches = ReferenceClient.Switches
 
-    /// - Returns: also the test case and the kind of fault that show the flaw. Each is nil if only the other does.
+    /// - Returns: also the test case and the kind of fault that show the flaw. The kind is nil if only an exam does.
     private func expectation(
         of flaw: ReferenceClient.Flaw
-    ) -> (ReferenceClient.Role, ClientRule, testCase: String?, RandomFault?) {
+    ) -> (ReferenceClient.Role, ClientRule, testCase: String, RandomFault?) {
         switch flaw {
         case .retriesAtOnce: (.keyWatcher, .noBackOff, "no-leader", .overload)
         case .retriesEvery25ms: (.balancer, .noBackOff, "rpc-limit", .overload)
@@ -40,17 +42,17 @@ struct RuleMatrixTests {
         case .omitsTheUnitOfItsWait: (.balancer, .sendsFailingRequests, "baseline", .error)
         case .watchesAnUncleanPath: (.prefixWatcher, .sendsFailingRequests, "baseline", .error)
         case .ignoresJitter: (.keyWatcher, .timesOutTooEarly, "baseline", .error)
-        case .stopsAtAShortList: (.balancer, .recoversSlowly, nil, .instance)
+        case .stopsAtAShortList: (.balancer, .recoversSlowly, "dead-instance", .instance)
         case .retriesWithNewNames: (.auditLog, .noBackOff, "rpc-limit", .overload)
         case .neverPasses: (.ttlService, .neverBecomesHealthy, "baseline", .error)
         case .failsWithConsul: (.ttlService, .failsWithConsul, "no-leader", .overload)
         case .contendsWithoutATimeout: (.job, .noTimeout, "frozen", .pause)
-        case .countsWithoutCAS: (.counter, .losesUpdates, nil, .error)
-        case .editsWithoutCAS: (.memberList, .losesUpdates, nil, .error)
-        case .deletesTheLock, .destroysTheHolder: (.leader, .breaksALock, nil, .error)
-        case .keepsDeadHolders: (.semaphore, .doesNotReacquireItsLock, nil, .sessionLoss)
-        case .evictsLiveHolders: (.semaphore, .breaksALock, nil, .processCrash)
-        case .waitsForADeadCreator: (.mutex, .doesNotReacquireItsLock, nil, .processCrash)
+        case .countsWithoutCAS: (.counter, .losesUpdates, "search", .error)
+        case .editsWithoutCAS: (.memberList, .losesUpdates, "search", .error)
+        case .deletesTheLock, .destroysTheHolder: (.leader, .breaksALock, "baseline", .error)
+        case .keepsDeadHolders: (.semaphore, .doesNotReacquireItsLock, "session-gone", .sessionLoss)
+        case .evictsLiveHolders: (.semaphore, .breaksALock, Self.crashes, .processCrash)
+        case .waitsForADeadCreator: (.mutex, .doesNotReacquireItsLock, "search", .processCrash)
         case .keepsAHigherIndex: (.keyWatcher, .ignoresAnIndexThatGoesBack, "starts-empty", nil)
         case .fallsBackToADefault: (.keyWatcher, .forgetsState, "rpc-limit", nil)
         case .clearsItsInstances: (.balancer, .forgetsState, "no-leader", nil)
@@ -63,6 +65,11 @@ struct RuleMatrixTests {
         case .neverStepsDown: (.leader, .keepsLostLock, "session-gone", nil)
         }
     }
+
+    private static let flawsOfReplicas: [ReferenceClient.Flaw?] = [
+        .countsWithoutCAS, .editsWithoutCAS, .deletesTheLock, .destroysTheHolder, .keepsDeadHolders, .evictsLiveHolders,
+        .waitsForADeadCreator,
+    ]
 
     private static let flawsOfWatches: [ReferenceClient.Flaw?] = [
         .timesOutTooEarly, .ignoresJitter, .keepsAHigherIndex, .omitsTheUnitOfItsWait, .watchesAnUncleanPath,
@@ -89,12 +96,50 @@ struct RuleMatrixTests {
         }
     }
 
-    private func combinations(of role: ReferenceClient.Role, _ flaw: ReferenceClient.Flaw?, sample: Int) -> [Switches] {
-        let styles = styles(of: role, flaw)
-        return endpoints(of: role, flaw).enumerated().flatMap { position, endpoint in
-            let chosen = Effort.isHigh && endpoint == .plain ? styles : [styles[(sample + position) % styles.count]]
-            return chosen.map { Switches(role: role, style: $0, endpoint: endpoint, flaw: flaw) }
+    private static let isExhaustive = Effort.rounds(1) >= 10
+
+    /// - Parameter sample: the number that selects the first combination.
+    private func combinations(
+        of role: ReferenceClient.Role,
+        _ flaw: ReferenceClient.Flaw?,
+        sample: Int,
+        hasFormats: Bool = false
+    ) -> [Switches] {
+        let (styles, endpoints) = (styles(of: role, flaw), endpoints(of: role, flaw))
+        let formats = hasFormats ? formats(of: role, flaw) : [.json]
+        guard !Self.isExhaustive else {
+            return styles.flatMap { style in
+                endpoints.flatMap { endpoint in
+                    formats.map { Switches(role: role, style: style, endpoint: endpoint, format: $0, flaw: flaw) }
+                }
+            }
         }
+
+        let maxCount = flaw == nil ? 4 : 2
+        let count = Effort.isHigh ? min(formats.count, maxCount) : 1
+        return (sample..<sample + count).map { number in
+            Switches(
+                role: role,
+                style: styles[number % styles.count],
+                endpoint: endpoints[number % endpoints.count],
+                format: formats[(number + sample / formats.count) % formats.count],
+                flaw: flaw
+            )
+        }
+    }
+
+    private static let rolesWithAState: [ReferenceClient.Role] = [
+        .keyWatcher, .prefixWatcher, .balancer, .oneTimeReader, .leader,
+    ]
+
+    /// Returns the formats that can matter for the verdict.
+    private func formats(of role: ReferenceClient.Role, _ flaw: ReferenceClient.Flaw?) -> [ReferenceClient.Format] {
+        let showsInRequests = flaw.flatMap { expectation(of: $0).3 } != nil
+        guard Self.rolesWithAState.contains(role), !showsInRequests else { return [.json] }
+
+        // A length that only a restart changes can't be told from a process ID.
+        let needsValue = role == .oneTimeReader || flaw == .keepsItsFirstValue
+        return ReferenceClient.Format.allCases.filter { $0 != .count || !needsValue }
     }
 
     /// Returns the styles in which a role differs, and in which the flaw does harm.
@@ -130,65 +175,102 @@ struct RuleMatrixTests {
         }
     }
 
-    /// Returns the number of runs for a correct client. An effort of 100 makes it 1,000.
-    private func runs(for switches: Switches) -> UInt64 {
-        let usual = switches.endpoint == .plain || Effort.isHigh ? 20 : 5
-        return UInt64(Effort.rounds(1) < 10 ? usual : Effort.rounds(10))
+    /// The number of runs for a correct client. An effort of 100 makes it 1,000.
+    private static let runs = UInt64(isExhaustive ? Effort.rounds(10) : 10)
+
+    /// Returns the test cases for a correct client: one that reaches any client, and a sample of the others.
+    private func testCases(sample: Int) -> [String] {
+        let step = Self.isExhaustive ? 4 : 8
+        return ["late-agent"]
+            + TestCase.all.enumerated().filter { $0.offset % step == sample % step }.map(\.element.name)
     }
 
-    /// Returns the test cases for a correct client. The others add little for further endpoints and for writers.
-    private func testCases(for switches: Switches) -> [String] {
-        switch (switches.role, switches.endpoint) {
-        case (_, .dns): ["dns-silence", "dns-nxdomain", "connection-refused", "dead-instance"]
-        case (.counter, _), (.memberList, _), (.heartbeat, _), (.cache, _), (.auditLog, _), (.mutex, _): ["no-leader"]
-        case (_, .plain): Scenario.examCaseNames.filter { !$0.hasPrefix("dns-") }
-        default: ["no-leader", "session-gone", "dead-instance"]
+    @Test(arguments: ReferenceClient.Role.allCases.indices)
+    func correctClient_passesASimulationTest(number: Int) throws {
+        for switches in combinations(of: ReferenceClient.Role.allCases[number], nil, sample: number)
+        where switches.endpoint != .dns {
+            let search = try search(switches, kinds: RandomFault.defaults, runs: Self.runs)
+            expectNil(search.diagnosis?.failureReport.text, "\(switches)")
+            expectEqual(search.tally.summary.warnings, [], "\(switches)")
         }
     }
 
     @Test(arguments: ReferenceClient.Role.allCases.indices)
-    func correctClient_passesWithoutAWarning(number: Int) throws {
-        let role = ReferenceClient.Role.allCases[number]
-        for switches in combinations(of: role, nil, sample: number) {
-            if switches.endpoint != .dns {
-                let search = try search(switches, kinds: RandomFault.defaults, runs: runs(for: switches))
-                expectNil(search.diagnosis?.failureReport.text, "\(switches)")
-                expectEqual(search.tally.summary.warnings, [], "\(switches)")
-            }
+    func correctClient_passesTheExam(number: Int) throws {
+        let all = combinations(of: ReferenceClient.Role.allCases[number], nil, sample: number, hasFormats: true)
+        for (position, switches) in all.enumerated() {
+            let report = try exam(of: switches, in: testCases(sample: number + position)).run()
+            expectEqual(report.outcome, "passed", "\(switches)\n\(report)")
+        }
+    }
 
-            let report = try examine(switches, in: testCases(for: switches))
-            expectEqual(report.findings.map { "\($0.message) \($0.testCases)" }, [], "\(switches)")
-            expectEqual(
-                report.testCases.filter { $0.verdict?.isPass == false }.map { "\($0.name): \($0.message)" },
-                [],
-                "\(switches)"
-            )
+    private static let replicatedRoles: [ReferenceClient.Role] =
+        isExhaustive
+        ? ReferenceClient.Role.allCases : [.balancer, .ttlService, .leader, .job, .counter, .semaphore, .mutex]
+
+    @Test(arguments: replicatedRoles)
+    func correctReplicas_passTheSearchOfTheExam(role: ReferenceClient.Role) throws {
+        let all = combinations(of: role, nil, sample: 2)
+        for switches in all.prefix(Self.isExhaustive ? all.count : 1) {
+            var script = exam(of: switches, in: ["late-agent"])
+            script.exam.replicas = 2
+            script.exam.searchSeeds = 1...UInt64(Self.isExhaustive ? 10 : 3)
+            let report = try script.run()
+            expectEqual(report.outcome, "passed", "\(switches)\n\(report)")
         }
     }
 
     @Test(arguments: ReferenceClient.Flaw.allCases.indices)
-    func flaw_violatesItsRule(number: Int) throws {
+    func flaw_violatesItsRule_inASimulationTest(number: Int) throws {
         let flaw = ReferenceClient.Flaw.allCases[number]
-        let (role, rule, testCase, kind) = expectation(of: flaw)
-        let severity: RuleFinding.Severity = rule == .failsWithConsul ? .warning : .violation
-        for switches in combinations(of: role, flaw, sample: number) {
-            if let testCase {
-                let failsLookups = switches.endpoint == .dns && ["no-leader", "rpc-limit"].contains(testCase)
-                let report = try examine(switches, in: [failsLookups ? "connection-refused" : testCase])
-                let found = report.findings.filter { $0.severity == severity }.map(\.rule.name)
-                expectEqual(found.first, rule.name, "\(switches): \(report.testCases[0].message)")
-            }
+        guard case (let role, let rule, _, let kind?) = expectation(of: flaw) else { return }
 
-            // A testbed's DNS queries belong to no process.
-            if let kind, switches.endpoint != .dns {
-                var found: [String] = []
-                _ = try search(switches, kinds: kind == .pause ? [kind, .halfOpen] : [kind], runs: 20) { outcome in
-                    found = (outcome.violations + outcome.warnings).filter { $0.severity == severity }.map(\.rule.name)
-                    return !found.isEmpty
-                }
-                expectEqual(found.unique, [rule.name], "\(switches)")
+        // Only an exam's network has a DNS server.
+        for switches in combinations(of: role, flaw, sample: number) where switches.endpoint != .dns {
+            var found: [String] = []
+            _ = try search(switches, kinds: kind == .pause ? [kind, .halfOpen] : [kind], runs: 20) { outcome in
+                found = (outcome.violations + outcome.warnings).filter { $0.severity == severity(of: rule) }.map(
+                    \.rule.name
+                )
+                return !found.isEmpty
             }
+            expectEqual(found.unique, [rule.name], "\(switches)")
         }
+    }
+
+    @Test(arguments: ReferenceClient.Flaw.allCases.indices)
+    func flaw_violatesItsRule_inTheExam(number: Int) throws {
+        let flaw = ReferenceClient.Flaw.allCases[number]
+        let (role, rule, testCase, _) = expectation(of: flaw)
+        for switches in combinations(of: role, flaw, sample: number, hasFormats: true) {
+            let report = try examineFlaw(switches, in: testCase)
+            let found = report.findings.filter { $0.severity == severity(of: rule) }.map(\.rule.name)
+            expectEqual(found.first, rule.name, "\(switches)\n\(report)")
+        }
+    }
+
+    /// Stands for a schedule that restarts a replica several times, for a flaw that has to win a race.
+    private static let crashes = "crashes"
+
+    private func examineFlaw(_ switches: Switches, in testCase: String) throws -> ExamReport {
+        var script = exam(of: switches, in: [])
+        switch testCase {
+        case TestCase.searchName:
+            return try script.searchForAFinding()
+        case Self.crashes:
+            let faults = (0..<4).map { round in
+                ScheduledFault(.crash(.named("replica-1")), at: .seconds(61 * round), for: .milliseconds(1_400))
+            }
+            script.exam.schedules = [(testCase, RunSchedule(faults, seed: 1))]
+        default:
+            let failsLookups = switches.endpoint == .dns && ["no-leader", "rpc-limit"].contains(testCase)
+            script.exam.testCases = [failsLookups ? "connection-refused" : testCase]
+        }
+        return try script.run()
+    }
+
+    private func severity(of rule: ClientRule) -> RuleFinding.Severity {
+        rule == .failsWithConsul ? .warning : .violation
     }
 
     /// Returns a server of the datacenter that the client reads.
@@ -214,37 +296,26 @@ struct RuleMatrixTests {
         testbed.advance(by: .seconds(1))
     }
 
-    private func examine(_ switches: Switches, in testCases: [String]) throws -> ExamReport {
-        let results = try testCases.map { name in
-            var testCase = try Scenario(examCase: name)
-            if switches.endpoint == .otherDatacenter {
-                testCase.datacenters = "dc1=\(testCase.servers)+\(testCase.clients),dc2=1"
+    private func exam(of switches: Switches, in testCases: [String]) -> ScriptedExam {
+        var hasStarted = false
+        let showsState = Self.rolesWithAState.contains(switches.role) && switches.style != .finishes
+        var script = ScriptedExam(testCases, showsState: showsState) { program in
+            guard switches.flaw != .exitsForGood || !hasStarted else {
+                return program.exit(1, printing: "app.pid exists")
             }
 
-            let program = try ScriptedProgram(testCase)
-            let testbed = program.testbed
-            try prepare(testbed, for: switches)
-
-            var client: ReferenceClient?
-            func start() {
-                client = ReferenceClient(switches, on: testbed, agent: program.agent, sender: nil) {
-                    client = nil
-                    switches.flaw == .exitsForGood ? program.exit(1, "") : testbed.after(.seconds(2), start)
-                }
-            }
-            defer { client = nil }
-
-            program.subject.queryState = { $0(client == nil ? 7 : 0, client?.state ?? "") }
-            program.subject.maxFreezeTime = .seconds(900)
-            program.subject.secondValues = switches.flaw == .keepsItsFirstValue ? ["app/color": "green"] : [:]
-            return try program.examine {
-                start()
-                if switches.style == .finishes {
-                    testbed.after(.seconds(name == "late-agent" ? 30 : 18)) { client?.finish() }
-                }
-            }
+            hasStarted = true
+            ReferenceClient(switches, in: program).begin()
         }
-        return ExamReport(program: "client", testCases: results, duration: .zero)
+        script.prepare = { testbed in
+            hasStarted = false
+            try prepare(testbed, for: switches)
+        }
+        // No flaw needs further servers.
+        let local = switches.flaw == nil ? "dc1=3+2" : "dc1=1+2"
+        script.datacenters = switches.endpoint == .otherDatacenter ? local + ",dc2=1" : local
+        script.exam.replicas = Self.flawsOfReplicas.contains(switches.flaw) ? 2 : 1
+        return script
     }
 
     private func search(
@@ -282,8 +353,9 @@ struct RuleMatrixTests {
         try testbed.perform(.addInstances(switches.role == .balancer ? 3 : 0, service: "web", tags: [], agent: host))
         let log = RunLog(on: testbed.driver, settings)
 
-        var clients: [Int: ReferenceClient] = [:]
+        var clients: [Int: ScriptedProgram] = [:]
         defer {
+            clients.values.forEach { $0.kill() }
             clients = [:]
             testbed.cancelTimers()
         }
@@ -292,24 +364,26 @@ struct RuleMatrixTests {
                 let process = cluster.applications[number]
             else { return }
 
-            if state != .running {
-                clients[number]?.freeze()
-                clients[number] = state == .dead ? nil : clients[number]
+            if state == .dead {
+                clients.removeValue(forKey: number)?.kill()
             } else if let client = clients[number] {
-                client.resume()
-            } else {
-                let client = ReferenceClient(switches, on: testbed, agent: process.agent, sender: process.sender) {
-                    _ = try? testbed.perform(.exitApplication(process.name, status: 1, reason: ""))
+                client.setFrozen(state != .running)
+            } else if state == .running {
+                // The process of a client that has finished stays idle.
+                var launch = ProgramLaunch([], as: .program, agent: process.agent) { status, _ in
+                    if status != 0 {
+                        _ = try? testbed.perform(.exitApplication(process.name, status: 1, reason: ""))
+                    }
                 }
-                clients[number] = client
-                if switches.style == .finishes {
-                    testbed.after(.seconds(40), client.finish)
-                }
+                launch.sender = process.sender
+                let program = ScriptedProgram(launch, on: testbed, testbed.network)
+                clients[number] = program
+                ReferenceClient(switches, in: program).begin()
             }
         }
 
         let restart = RestartPolicy(condition: switches.flaw == .exitsForGood ? .never : .always)
-        let showsAlone = switches.flaw.flatMap { expectation(of: $0).testCase } != nil
+        let showsAlone = switches.flaw != nil && !Self.flawsOfReplicas.contains(switches.flaw)
         for agent in testbed.agents(for: nil).prefix(showsAlone ? 1 : 2) {
             try testbed.perform(.addApplication("app\(agent)", agent: agent, restart: restart))
         }

@@ -27,6 +27,12 @@ struct Fixtures: Sendable {
         }
     }
 
+    mutating func add(key: String) {
+        if keys.count < Self.maxKeys, !keys.contains(key) {
+            keys.append(key)
+        }
+    }
+
     mutating func record(_ request: Request, at agent: Int) {
         if request.method == .get {
             if request.query.has("recurse") || request.query.has("keys"), !request.isOwn,
@@ -39,8 +45,8 @@ struct Fixtures: Sendable {
 
         guard request.method == .put, request.userAgent == Request.helperUserAgent else { return }
 
-        if keys.count < Self.maxKeys, let key = Self.key(of: request), !keys.contains(key) {
-            keys.append(key)
+        if let key = Self.key(of: request) {
+            add(key: key)
         } else if request.rawPath == "/v1/agent/maintenance" {
             agentsWithMaintenance.insert(agent)
         } else if services.count < Self.maxServices, request.rawPath == "/v1/agent/service/register",

@@ -18,7 +18,7 @@ package final class RequestAccess: Hashable, @unchecked Sendable {
 
     package internal(set) var isRead: Bool
     /// The longest time for which it blocks, with Consul's jitter; zero unless it is a blocking query.
-    var wait = Duration.zero
+    package internal(set) var wait = Duration.zero
     /// False if the agent responds by itself. With ACLs, it may still ask a server for the token.
     package internal(set) var usesServers = false
     /// True if the client accepts the data of a follower or a cache.
@@ -38,6 +38,9 @@ package final class RequestAccess: Hashable, @unchecked Sendable {
         isRead = method == .get || method == .dns
         self.datacenter = datacenter
     }
+
+    /// Equal for the repetitions of a request, even if each writes a new key.
+    package var series: String { isRead ? target : requestClass.text }
 
     package var isBlocking: Bool { wait > .zero }
     /// True if its writes take effect only if a condition holds or a lock is free.

@@ -119,7 +119,7 @@ extension String {
     }
 
     /// Like `shortened`, but also keeps the end, where a wrapped error has its reason.
-    func shortenedInTheMiddle(to length: Int) -> String {
+    package func shortenedInTheMiddle(to length: Int) -> String {
         guard unicodeScalars.count > length else { return shortened(to: length) }
 
         // A cut word could be the end of a secret.
@@ -128,7 +128,7 @@ extension String {
     }
 
     /// Returns the start of the text on one line, without control characters.
-    func shortened(to length: Int) -> String {
+    package func shortened(to length: Int) -> String {
         let start = unicodeScalars.prefix(length).map { $0.properties.generalCategory == .control ? " " : $0 }
         return String(UnicodeScalarView(start)) + (unicodeScalars.dropFirst(length).isEmpty ? "" : "...")
     }

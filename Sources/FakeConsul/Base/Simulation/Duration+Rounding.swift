@@ -2,7 +2,7 @@
 
 extension Duration {
     /// Rounds a duration that is not negative down to a multiple of the unit.
-    func roundedDown(to unit: Duration) -> Duration {
+    package func roundedDown(to unit: Duration) -> Duration {
         .nanoseconds(nanoseconds / unit.nanoseconds * unit.nanoseconds)
     }
 

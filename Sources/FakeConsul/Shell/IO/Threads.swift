@@ -117,7 +117,7 @@ package final class Locked<Value>: @unchecked Sendable {
     }
 
     /// Blocks until `body` returns true. It is called at once, and after each broadcast of the condition.
-    func wait(on condition: ConditionVariable, until body: (inout Value) -> Bool) {
+    package func wait(on condition: ConditionVariable, until body: (inout Value) -> Bool) {
         pthread_mutex_lock(mutex)
         defer { pthread_mutex_unlock(mutex) }
         while !body(&value) {
@@ -127,10 +127,10 @@ package final class Locked<Value>: @unchecked Sendable {
 }
 
 /// Wakes the threads that wait for a change of a `Locked` value.
-final class ConditionVariable: @unchecked Sendable {
+package final class ConditionVariable: @unchecked Sendable {
     fileprivate let handle = UnsafeMutablePointer<pthread_cond_t>.allocate(capacity: 1)
 
-    init() {
+    package init() {
         handle.initialize(to: pthread_cond_t())
         pthread_cond_init(handle, nil)
     }
@@ -140,7 +140,7 @@ final class ConditionVariable: @unchecked Sendable {
         handle.deallocate()
     }
 
-    func broadcast() {
+    package func broadcast() {
         pthread_cond_broadcast(handle)
     }
 }

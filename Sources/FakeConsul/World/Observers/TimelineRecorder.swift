@@ -12,7 +12,7 @@ package final class TimelineRecorder {
 
     /// The newest rows of one sort. Each sort has its own limit, so that requests can't displace faults.
     private struct Buffer {
-        private(set) var rows: [RunTimeline.Row] = []
+        var rows: [RunTimeline.Row] = []
         var droppedCount = 0
 
         mutating func append(_ row: RunTimeline.Row) {
@@ -39,6 +39,7 @@ package final class TimelineRecorder {
     private let log = DetailLog()
     private var events = Buffer()
     private var notes = Buffer()
+    private var evidence = Buffer()
     /// The requests from before the journal was cleared or replaced.
     private var earlierRequests = Buffer()
     /// The number of the journal's requests up to that point.
@@ -131,6 +132,13 @@ package final class TimelineRecorder {
             noteRows[position].relevance = .anomaly
         }
 
+        var laterCounts: [String: Int] = [:]
+        for var row in evidence.rows.reversed() where row.time <= end - start {
+            row.relevance = laterCounts[row.source, default: 0] < 2 ? .fault : .routine
+            laterCounts[row.source, default: 0] += 1
+            noteRows.append(row)
+        }
+
         let requests = allRequests(until: end, marking: mark)
         return RunTimeline(
             rows: (events.rows + noteRows + requests.rows).sorted { ($0.time, $0.order) < ($1.time, $1.order) },
@@ -183,6 +191,16 @@ package final class TimelineRecorder {
     /// Adds an event of the test or of its code.
     package func note(_ text: String, from source: String) {
         notes.append(makeRow(text, from: source, kind: nil, .change))
+    }
+
+    func addEvidence(_ text: String, from source: String) {
+        evidence.append(makeRow(text, from: source, kind: "\(evidence.rows.count)", .routine))
+    }
+
+    func removeEventsOfInstances() {
+        events.rows.removeAll { row in
+            row.text.split { $0 == " " || $0 == ":" }.contains { cluster.instances.named(String($0)) != nil }
+        }
     }
 
     /// Adds the output of the HTTP and TCP checks that are critical now. A check that has never passed has no commit

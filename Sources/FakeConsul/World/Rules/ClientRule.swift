@@ -62,7 +62,7 @@ package struct RuleFinding: Hashable, Sendable {
     }
 
     /// Returns the finding with its place in the run.
-    func at(_ time: Instant, request: UInt64?) -> Self {
+    package func at(_ time: Instant, request: UInt64?) -> Self {
         var finding = self
         finding.time = time
         finding.request = request
@@ -120,7 +120,10 @@ extension ClientRule {
     public static let lacksAPermission = Self(
         name: "lacks a permission",
         reason: "Consul rejects the request, or leaves results out of a list and reports success.",
-        advice: "Add the permission to the rules of the program's token, unless the program can do without it."
+        advice: """
+            Send the token with every request. The exam passes it in CONSUL_HTTP_TOKEN. If the request has the token, \
+            add the permission to its rules, unless the program can do without it.
+            """
     )
     /// A process's idle connections to its agent grow with its requests.
     public static let leaksConnections = Self(
@@ -133,8 +136,8 @@ extension ClientRule {
         name: "exits",
         reason: "A Consul outage becomes an outage of the program, and all its replicas restart at the same time.",
         advice: """
-            Keep running with the last known data, and retry. If a supervisor restarts the program, give the process \
-            a restart policy, or run the exam with: sh -c 'while :; do ./my-service; sleep 1; done'
+            Retry after an error. If the program exits on purpose, let a supervisor restart it, and make sure that it \
+            can start with whatever its last run has left behind.
             """
     )
     /// The code retries a failed request without an increasing delay.
@@ -291,7 +294,7 @@ extension ClientRule {
         reason: "The program uses outdated data until it is restarted.",
         advice: """
             Replace your data with every successful response, including the first one after an error. Accept \
-            repeated tags, and use the address of the node if an instance has none.
+            null values, repeated tags and 64-bit indexes. If an instance has no address, use that of its node.
             """
     )
     package static let stopsAtOneFailure = Self(
@@ -307,7 +310,10 @@ extension ClientRule {
     package static let ignoresHealthChecks = Self(
         name: "ignores health checks",
         reason: "The program treats a crashed instance as usable for as long as it is registered.",
-        advice: "Query /v1/health/service with ?passing, or filter the response by the status of its checks."
+        advice: """
+            Query /v1/health/service with ?passing, or filter the response by all checks, including those of the \
+            node. If the program needs unhealthy instances too, pass -disable-rule "ignores health checks".
+            """
     )
     package static let callsDeadInstances = Self(
         name: "calls dead instances",

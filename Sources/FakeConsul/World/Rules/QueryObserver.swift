@@ -180,8 +180,6 @@ final class QueryObserver {
     /// The queries that the client is still sending.
     var continuing: [ObservedQuery] { all.filter { $0.continues(at: now) } }
 
-    var longestInterval: Duration? { continuing.map { $0.isWatch ? .zero : $0.rhythm.interval }.max() }
-
     var ongoing: [ClientActivity] {
         continuing.flatMap { query -> [ClientActivity] in
             let isEarly = checker.hasBegunEarly(query.rhythm)
@@ -267,7 +265,7 @@ final class QueryObserver {
             .recoversSlowly,
             activity(of: query),
             "has not repeated \(query.name) since an error",
-            isRead || checker.isExam ? .silence : .suspicion,
+            isRead || checker.hasConstantLoad ? .silence : .suspicion,
             since: interruptedAt,
             ownTime: isRead ? max(interval, roundTime(for: query)) : interval
         )
@@ -276,11 +274,9 @@ final class QueryObserver {
     /// Covers a poll or a watch that has stopped after a fault, although its last request has not failed.
     private func obligation(toContinue query: ObservedQuery) -> Obligation? {
         guard isExpectedPoll(query), let last = query.last, let end = last.endedAt else { return nil }
-        // The baseline of a test case is too short to show that a program would not have finished by now.
-        guard !checker.isExam || last.isAffected else { return nil }
 
         // A test may stop its load with its faults, so the client must have been late by then.
-        let loadEnd = min(now, checker.randomFaultsEnd ?? now)
+        let loadEnd = min(now, checker.loadEnd ?? now)
         let interval = query.rhythm.interval > .zero ? query.rhythm.interval : (loadEnd - checker.start) / 2
         let ownTime = max(interval, roundTime(for: query))
         guard max(end, client.unhinderedSince) < loadEnd - ownTime * 3 / 2 - Self.reactionTime else { return nil }
@@ -304,9 +300,9 @@ final class QueryObserver {
     }
 
     private func isExpectedPoll(_ query: ObservedQuery) -> Bool {
-        guard checker.hasHadFaults || checker.hasHadInstanceFaults, query.access.isRead, !query.isCancelled else {
-            return false
-        }
+        let hasCause = checker.hasHadFaults || checker.hasHadInstanceFaults || checker.hasHadUnusualData
+        guard hasCause, query.access.isRead, !query.isCancelled else { return false }
+
         return checker.isOngoing(client.activity(.poll, query.name)) == true
     }
 

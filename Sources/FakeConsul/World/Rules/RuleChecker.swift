@@ -6,10 +6,14 @@
 /// which a client has until the end of the recovery to meet. The checker only observes, so it never changes a run.
 package final class RuleChecker {
     /// The time for a client's back-off, in addition to its own intervals. Kubernetes has the longest, five minutes.
-    package var retryTime = Duration.seconds(330)
-    package var maxRecoveryTime = Duration.seconds(1_200)
+    package let retryTime = Duration.seconds(330)
+    package let maxRecoveryTime = Duration.seconds(1_200)
     /// The longest blocking query whose end a run without faults waits for. A test decides its own duration.
     package var maxAwaitedWait = Duration.zero
+    /// True if any timeout is acceptable, however long.
+    package var acceptsLongTimeouts = false
+    /// True if the clients work for as long as the run lasts. A test, in contrast, may start and stop its load.
+    package var hasConstantLoad = false
     package var disabledRules: Set<ClientRule> = []
     /// The result of `activities` without faults; nil if there was no such run.
     package var activitiesWithoutFaults: Set<ClientActivity>?
@@ -28,14 +32,14 @@ package final class RuleChecker {
     /// True once any fault may have affected a client.
     package private(set) var hasHadFaults = false
     package private(set) var hasHadInstanceFaults = false
-    private var hasHadProcessFaults = false
-    /// True if the agent of an exam's program has refused connections at some time.
-    package private(set) var wasPortClosed = false
+    package private(set) var hasHadProcessFaults = false
+    /// True once a fault has targeted more than instances. `hasHadFaults` also counts a failed call to an instance.
+    package private(set) var hasHadOtherFaults = false
+    /// True once the data has taken a form at which a client may give up, such as an empty value.
+    private(set) var hasHadUnusualData = false
 
     private let driver: any WorldDriver
     private let journal: Journal
-    /// The only client of an exam.
-    private var program: ObservedClient?
     private var clientsByName: [String: ObservedClient] = [:]
     private var inFlight: [UInt64: ObservedRequest] = [:]
     private var reported: [RuleFinding] = []
@@ -50,7 +54,6 @@ package final class RuleChecker {
 
     var cluster: Cluster { driver.world.cluster }
     var now: Instant { cluster.now }
-    var isExam: Bool { program != nil }
 
     init(on driver: any WorldDriver, commits: CommitTracker) {
         self.driver = driver
@@ -68,20 +71,8 @@ package final class RuleChecker {
         journal.outcomeObservers.append { [weak self] in self?.ended($0) }
         cluster.addObserver { [weak self] in self?.observe($1) }
         driver.world.onConnectionUse = { [weak self] process, address, idleCount in
-            if let self, let client = program ?? process.map(client(ofProcess:)) {
+            if let self, let client = process.map(client(ofProcess:)) {
                 client.connections.record(from: address, idleCount: idleCount, at: now)
-            }
-        }
-    }
-
-    /// Creates a checker that takes all requests under test for those of one program, which uses this agent.
-    package convenience init(ofProgramAt agent: Int, on testbed: Testbed) {
-        self.init(on: testbed.driver, commits: CommitTracker(testbed.cluster))
-        program = client(named: "the program", isProcess: true)
-        journal.onPortChange = { [weak self] port in
-            if port == agent {
-                self?.wasPortClosed = true
-                self?.program?.lostConnection()
             }
         }
     }
@@ -104,7 +95,7 @@ package final class RuleChecker {
     }
 
     private func started(_ record: JournalRecord) {
-        let process = program ?? record.process.map(client(ofProcess:))
+        let process = record.process.map(client(ofProcess:))
         process?.usesNetwork = true
 
         guard let access = record.access else { return }
@@ -152,6 +143,7 @@ package final class RuleChecker {
             hasHadInstanceFaults = true
         case .fault(let fault, _) where !fault.fault.isSchedule && !fault.isArmed:
             hasHadFaults = true
+            hasHadOtherFaults = true
             hasHadProcessFaults = hasHadProcessFaults || fault.agents.contains { !isAgent($0) }
             if !fault.fault.isVariation {
                 lastOutage = now
@@ -187,7 +179,7 @@ package final class RuleChecker {
     }
 
     /// Records a finding, unless its rule already has one of that severity.
-    func report(_ finding: RuleFinding) {
+    package func report(_ finding: RuleFinding) {
         for observer in reportObservers {
             observer(finding)
         }
@@ -200,13 +192,16 @@ package final class RuleChecker {
 
     /// Returns a client's requests that have not ended, in order. The journal may have dropped some of them since.
     func openRequests(of client: ObservedClient) -> [ObservedRequest] {
-        inFlight.values.filter { $0.client === client }.sorted { $0.record.number < $1.record.number }
+        inFlight.keys.sorted().compactMap { inFlight[$0] }.filter { $0.client === client }
     }
+
+    /// The time at which the test may stop its load.
+    var loadEnd: Instant? { hasConstantLoad ? nil : randomFaultsEnd }
 
     /// Returns true if an attempt was close to the end of the random faults, or later. Many tests stop their load
     /// then, so the client may be idle.
     func mayLackWork(after attempt: Instant, interval: Duration) -> Bool {
-        randomFaultsEnd.map { attempt > $0 - min(interval * 2, .seconds(20)) } ?? false
+        loadEnd.map { attempt > $0 - min(interval * 2, .seconds(20)) } ?? false
     }
 
     /// Everything that the clients are doing continuously.
@@ -224,22 +219,29 @@ package final class RuleChecker {
 
     /// Returns false for something that has begun in the second half of a test, and so may be only one of its steps.
     func hasBegunEarly(_ rhythm: Rhythm) -> Bool {
-        isExam || rhythm.first - start <= now - rhythm.first
+        hasConstantLoad || rhythm.first - start <= now - rhythm.first
     }
 
     /// True if there were faults, but none of a service instance or a process.
     var hasOnlyConsulFailed: Bool { hasHadFaults && !hasHadInstanceFaults && !hasHadProcessFaults }
 
-    /// The longest time between two requests that a client repeats; nil if none repeats any.
-    package var longestInterval: Duration? { clients.compactMap(\.queries.longestInterval).max() }
+    /// The longest time for which a client has waited for a late response.
+    package var slowestWait: (start: Instant, time: Duration, request: String, hasGivenUp: Bool)? {
+        clients.compactMap(\.timeouts.slowestWait).max { $0.time < $1.time }
+    }
 
-    /// The time after which every request without a response must have timed out.
-    package var timeoutLimit: Duration { clients.map(\.timeouts.limit).max() ?? .zero }
+    /// Returns true if a process is waiting for a late response.
+    package func isWaiting(process name: String) -> Bool {
+        client(ofProcess: name).timeouts.waitedUntil == now
+    }
+
+    /// The time at which the faults of the current outage end; nil if that is unknown.
+    package var outageEnd: Instant? { cluster.faults.active.filter(isOutage).compactMap(\.until).max() }
 
     /// The time since which Consul has been healthy. During an outage, that is now.
     package var healthySince: Instant { isInOutage ? now : lastOutage }
 
-    private var isInOutage: Bool {
+    package var isInOutage: Bool {
         let state = ClusterInspector(driver: driver)
         return cluster.faults.active.contains(where: isOutage)
             || cluster.faults.restarts.keys.contains(where: isAgent)
@@ -321,6 +323,13 @@ package final class RuleChecker {
         guard !hasPermanentFault, let next = deadlines.min() else { return nil }
 
         return max(.seconds(1), min(next - now, (now - began) / 4).roundedDown(to: .seconds(1)))
+    }
+
+    /// Records that the data has been unusual, so that the clients need another recovery.
+    package func recordUnusualData() {
+        hasHadUnusualData = true
+        recoveryStart = nil
+        maxAwaitedWait = .zero
     }
 
     /// Returns the findings so far, in the order of the rules.

@@ -27,7 +27,14 @@ final class TimeoutObserver {
     }
 
     /// The longest acceptable timeout. Many clients have one for all requests, which must suit their longest wait.
-    var limit: Duration { min(Self.maxLimit, max(Self.minLimit, longestWait * 2 + .seconds(10))) }
+    private var limit: Duration {
+        guard !client.checker.acceptsLongTimeouts else { return Self.maxLimit }
+        return min(Self.maxLimit, max(Self.minLimit, longestWait * 2 + .seconds(10)))
+    }
+
+    var slowestWait: (start: Instant, time: Duration, request: String, hasGivenUp: Bool)? {
+        slowest.map { ($0.start, $0.time, $0.record.summary, $0.record.wakeReason == .hangUp) }
+    }
 
     func started(_ request: ObservedRequest) {
         if request.access.isBlocking {

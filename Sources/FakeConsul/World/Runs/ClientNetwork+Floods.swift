@@ -2,7 +2,7 @@
 
 extension ClientRule {
     /// The rules whose violations make a run expensive.
-    static let floods: [Self] = [.noBackOff, .sendsTooManyRequests]
+    package static let floods: [Self] = [.noBackOff, .sendsTooManyRequests]
 }
 
 extension RuleFinding {

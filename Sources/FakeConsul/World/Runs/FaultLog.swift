@@ -227,6 +227,10 @@ package final class FaultLog {
         faults.injected.append(.init(source: source, fixed: fixed, report: report))
     }
 
+    /// The longest time that Consul needs to hand over a client's locks or to remove its services, if the run records
+    /// a profile.
+    package var expiryTime: Duration { profiler?.profile.clients.map(\.expiryTime).max() ?? .zero }
+
     // MARK: Ending
 
     /// The reasons why the run has not tested the schedule that the user has supplied.

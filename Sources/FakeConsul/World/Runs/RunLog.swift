@@ -49,6 +49,9 @@ package final class RunLog {
         self.init(on: testbed.driver, settings)
 
         cluster.journal.hasAllRefusals = hasAllRefusals
+        for (key, _) in testbed.state.plainKeys(in: testbed.agents[0].datacenter) {
+            cluster.faults.fixtures.add(key: key)
+        }
         cluster.journal.onPortChange = { [weak self] agent in
             if !hasAllRefusals, let name = self?.driver.world.socketClients[agent] {
                 self?.rules.client(ofProcess: name).lostConnection()
@@ -80,15 +83,11 @@ package final class RunLog {
 
     /// Ends a run of programs. It has no trace, because the kernel orders their threads.
     ///
-    /// - Parameter findings: those of the rules that the caller has checked.
-    package func finishExam(adding findings: [RuleFinding]) -> SimulationOutcome {
-        findings.forEach(rules.report)
-
+    /// - Parameter evidence: passed if the programs have received the faults.
+    package func finishExam(evidence: Verdict, isInRealTime: Bool) -> SimulationOutcome {
         var outcome = finish(hasTrace: false)
-        // The caller ends a run at a violation of its own. In the recovery, little is left to hide.
-        if activities == nil, outcome.violations.contains(where: findings.contains) {
-            outcome.isCutShort = true
-        }
+        outcome.evidence = evidence
+        outcome.isInRealTime = isInRealTime
         return outcome.focused(on: outcome.violations.first.map { .rule($0.rule) })
     }
 

@@ -43,8 +43,12 @@ package struct RunSchedule: Hashable, Sendable {
 }
 
 extension RunSchedule {
+    package init(_ faults: [ScheduledFault], seed: UInt64) {
+        self.init(seed: seed, faults: faults)
+    }
+
     /// - Parameter path: the origin of the text, for error messages.
-    init(parsing text: String, at path: String) throws(FakeConsulError) {
+    package init(parsing text: String, at path: String) throws(FakeConsulError) {
         guard let json = JSONValue.reading(Array(text.utf8)) else {
             throw FakeConsulError(#"must be a schedule from a report, such as {"seed":7,"faults":[]}"#, field: path)
         }
@@ -79,11 +83,11 @@ package struct ScheduledFault: Hashable, Sendable {
     /// The index of the `FaultPeriod`.
     var period: Int
     /// The time since the start of the period.
-    var at: Duration
-    var injection: Injection
+    package var at: Duration
+    package var injection: Injection
 
     /// How long the effect lasts; nil if it takes no time, or has no end of its own.
-    var length: Duration? {
+    package var length: Duration? {
         switch injection.fault {
         case .restart(_, _, _, _, let down, _): down
         case .trigger(let action, _, _, let lasting, _, _): action.takesTime ? lasting : nil
@@ -118,6 +122,11 @@ package struct ScheduledFault: Hashable, Sendable {
 }
 
 extension ScheduledFault {
+    /// Creates a fault of the first period.
+    package init(_ fault: Fault, at start: Duration = .zero, for lifetime: Duration? = nil) {
+        self.init(period: 0, at: start, injection: Injection(fault, lifetime: lifetime))
+    }
+
     init(_ entry: FaultSchedule.Entry, in period: Int) {
         self.init(period: period, at: entry.at, injection: entry.injection)
     }

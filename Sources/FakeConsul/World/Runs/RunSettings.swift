@@ -9,9 +9,9 @@ package struct RunSettings: Sendable {
     /// True if the user has supplied the schedule. The run is then inconclusive if that doesn't fit the test.
     var isSupplied = false
     /// True to collect a `ProgramProfile`.
-    var recordsProfile = false
+    package var recordsProfile = false
     /// The clients' activities at the end of the run without faults; nil if there was none.
-    var activities: Set<ClientActivity>?
+    package var activities: Set<ClientActivity>?
     /// The rules whose violations must not end the run, because the search looks for other failures.
     package var knownRules: Set<ClientRule> = []
     /// True for a rerun after a failure.
@@ -23,7 +23,7 @@ package struct RunSettings: Sendable {
         self.schedule = schedule
     }
 
-    init(supplied schedule: RunSchedule) {
+    package init(supplied schedule: RunSchedule) {
         self.init(schedule)
         isSupplied = !schedule.isOnlySeed
         recordsTimeline = isSupplied

@@ -5,13 +5,13 @@ package struct SimulationOutcome: Sendable {
     var report: SimulationReport
     var summary: RunSummary
     /// Passed if the run has tested the code. Otherwise, other seeds can make up for it.
-    let evidence: Verdict
+    package internal(set) var evidence: Verdict
     /// The reasons why the run could have missed a violation.
-    var gaps: [String]
+    package internal(set) var gaps: [String]
     /// Nil unless the run has recorded its timeline.
     var details: TimelineRecorder.Details?
     var faults: RunFaults
-    var violations: [RuleFinding] = []
+    package internal(set) var violations: [RuleFinding] = []
     /// The findings that don't change the verdict.
     package internal(set) var warnings: [RuleFinding] = []
     /// The clients' activities at the end of a run without faults.
@@ -75,6 +75,16 @@ extension SimulationOutcome {
             outcome.details?.timeline = timeline
         }
         return outcome
+    }
+
+    /// The data of the run's diagram; null unless it has recorded its timeline.
+    package var history: JSONValue { details?.history ?? .null }
+
+    /// Returns the faults and the timeline of a violation, and the schedule that reproduces it.
+    package func cause(of rule: ClientRule) -> (lines: [String], schedule: RunSchedule) {
+        let run = focused(on: .rule(rule))
+        let report = FailureReport(name: "", run: run.report, time: run.failureTime, details: run.details)
+        return (report.cause, run.faults.schedule)
     }
 
     /// True if the run has failed for another reason than a rule.

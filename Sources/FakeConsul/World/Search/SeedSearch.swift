@@ -2,9 +2,9 @@
 
 /// Decides which runs a test needs, and what their result is. Swift, lockstep and scenarios only perform the runs.
 ///
-/// The regression cases and a remembered failure come first. Then each seed pays for one run: the first has no faults,
-/// and a `FaultPlanner` chooses those of the others. A `FailureTable` collects the violations of rules, until the test
-/// itself fails or no run is left. Then the main failure gets a `Diagnosis`.
+/// The named schedules, the regression cases and a remembered failure come first. Then each seed pays for one run: the
+/// first has no faults, and a `FaultPlanner` chooses those of the others. A `FailureTable` collects the violations of
+/// rules, until the test itself fails or no run is left. Then the main failure gets a `Diagnosis`.
 ///
 /// Runs may overlap. Their outcomes count in order, so the result doesn't depend on which ends first.
 package struct SeedSearch {
@@ -15,6 +15,10 @@ package struct SeedSearch {
         var reproduction: RunSchedule?
         var remembered: RememberedFailure?
         var regressions: [RunSchedule] = []
+        /// The schedules that run first, side by side. The caller judges their evidence one by one.
+        package var named: [(name: String, settings: RunSettings)] = []
+        /// True to end before the first seed.
+        package var skipsSeeds = false
         /// True to continue after the highest seed, until `stop`.
         var isOpenEnded = false
         /// True if there are fewer seeds than the test asks for.
@@ -57,6 +61,7 @@ package struct SeedSearch {
         enum Kind: Equatable {
             /// The only run of the search, which the user has selected.
             case reproduction
+            case named
             case regression
             case remembered
             /// The first run of several seeds, which has no faults.
@@ -78,8 +83,8 @@ package struct SeedSearch {
         /// False if no rerun has failed in the same way.
         package let isRepeatable: Bool
         package let schedule: RunSchedule
-        /// The rules that were not allowed to end its run.
-        package let knownRules: Set<ClientRule>
+        /// The ID of the run that has found it.
+        package let run: Int
         /// The faults and the timeline.
         package let lines: [String]
     }
@@ -102,7 +107,7 @@ package struct SeedSearch {
     private var planner: FaultPlanner?
     /// Nil until the run without faults has ended, and for a test without random faults.
     private var baseline: (schedule: RunSchedule, activities: Set<ClientActivity>)?
-    private(set) var tally = RunTally()
+    package private(set) var tally = RunTally()
     private var failures = FailureTable()
     private var notices: [String] = []
     /// A run that a violation has cut short, and that has to start again to show what else it finds.
@@ -126,6 +131,9 @@ package struct SeedSearch {
         if let schedule = options.reproduction {
             limit = 1
             tally.hasAllRuns = schedule.isOnlySeed && options.seeds == [schedule.seed]
+        } else if options.skipsSeeds {
+            limit = examples.count
+            endReason = examples.isEmpty ? .noRunLeft : nil
         } else {
             limit = examples.count + (options.isOpenEnded ? Self.maxRuns : options.seeds.count)
             tally.hasAllRuns = !options.isPartial
@@ -138,8 +146,10 @@ package struct SeedSearch {
             return [Run(id: 0, kind: .reproduction, name: name, settings: RunSettings(supplied: schedule))]
         }
 
-        var runs = options.regressions.enumerated().map { id, schedule in
-            Run(id: id, kind: .regression, name: "Regression case \(id + 1)", settings: RunSettings(supplied: schedule))
+        var runs = options.named.enumerated().map { Run(id: $0, kind: .named, name: $1.name, settings: $1.settings) }
+        for (index, schedule) in options.regressions.enumerated() {
+            let name = "Regression case \(index + 1)"
+            runs.append(Run(id: runs.count, kind: .regression, name: name, settings: RunSettings(supplied: schedule)))
         }
         // A test with one seed may rely on the effect of its faults, and then fails without them even after a fix.
         if let failure = options.remembered, options.seeds.count > 1 || failure.schedule.faults != [] {
@@ -172,7 +182,7 @@ package struct SeedSearch {
     /// Returns the number of runs that must have been counted before this one starts.
     private func prerequisiteCount(of id: Int) -> Int {
         let position = id - examples.count
-        guard position > 0 else { return id }
+        guard position > 0 else { return id < options.named.count ? 0 : id }
         guard planner != nil else { return examples.count + max(1, position - Self.maxUncounted) }
 
         // The first fault is the most likely to fail the test, which would waste all runs beside it.
@@ -265,16 +275,14 @@ package struct SeedSearch {
         while isSearching, let (run, outcome) = uncounted.removeValue(forKey: countedCount) {
             addFailures(of: outcome, in: run)
 
-            // The exam reproduces one finding at a time.
-            let seeksOthers = run.kind != .reproduction || !options.diagnosesEachFailure
             if outcome.hasOwnFailure {
                 end(because: .ownFailure)
-            } else if outcome.isCutShort, seeksOthers {
+            } else if outcome.isCutShort {
                 let rules = failures.knownRules.union(outcome.violations.map(\.rule))
                 assert(!rules.isSubset(of: run.settings.knownRules), "a known rule doesn't end a run")
                 restart = run
                 restart?.settings.knownRules.formUnion(rules)
-            } else if options.stopsAtGap, !outcome.gaps.isEmpty, outcome.failure == nil {
+            } else if options.stopsAtGap, run.kind != .named, !outcome.gaps.isEmpty, outcome.failure == nil {
                 end(because: .gap(outcome.gaps.joined(separator: "; "), run: run.name))
             } else {
                 count(outcome, of: run)
@@ -310,7 +318,7 @@ package struct SeedSearch {
         }
 
         // The summary must not depend on what an earlier search has left behind.
-        guard run.kind != .remembered else { return }
+        guard run.kind != .remembered, run.kind != .named else { return }
 
         let listed = hasPeriods && run.kind != .reproduction ? run.settings.schedule.faults : nil
         let hasFaults = listed?.contains { !$0.injection.fault.isVariation } ?? true
@@ -334,10 +342,15 @@ package struct SeedSearch {
         }
 
         let seedCount = options.isOpenEnded ? Self.maxRuns : options.seeds.count
-        let otherSeeds = (1..<seedCount).prefix(hasBaseline ? ScheduleShrinker.maxOtherSeeds : 0).map(seed(at:))
+        let triesOthers = hasBaseline && run.kind != .named
+        let otherSeeds = (1..<seedCount).prefix(triesOthers ? ScheduleShrinker.maxOtherSeeds : 0).map(seed(at:))
         var passed: Set<RunSchedule> = []
         if run.kind == .seed, let baseline {
             passed = [baseline.schedule]
+        } else if run.kind == .named,
+            options.named.prefix(run.id).contains(where: { $0.settings.schedule.faults == [] })
+        {
+            passed = [outcome.faults.schedule(with: [])]
         }
 
         var diagnosis = Diagnosis(
@@ -380,12 +393,13 @@ package struct SeedSearch {
 
     package var findings: [Finding] {
         failures.entries.compactMap { entry in
-            guard let diagnosis = entry.diagnosis, let violation = diagnosis.violation else { return nil }
+            guard let diagnosis = entry.diagnosis, diagnosis.nextRun == nil, let violation = diagnosis.violation
+            else { return nil }
             return Finding(
                 violation: violation,
                 isRepeatable: diagnosis.isRepeatable,
                 schedule: diagnosis.schedule,
-                knownRules: entry.run.settings.knownRules,
+                run: entry.run.id,
                 lines: diagnosis.failureReport.cause
             )
         }

@@ -7,6 +7,20 @@ extension ClusterInspector {
         package let key: String
         package let session: String
         package let lockDelay: Duration
+        package let node: String
+        package let flags: UInt64
+    }
+
+    /// An instance of a service in the catalog.
+    package struct CatalogInstance: Hashable, Sendable {
+        /// The name of the simulated instance, or else the service ID.
+        package let name: String
+        package let isSimulated: Bool
+        package let id: String
+        /// Its own, or else its node's.
+        package let address: String
+        package let isPassing: Bool
+        package let isCritical: Bool
     }
 
     /// The names of the agents' nodes, by the number of the agent.
@@ -42,7 +56,9 @@ extension ClusterInspector {
             return HeldLock(
                 key: pair.key.text,
                 session: session.id,
-                lockDelay: max(.zero, min(session.lockDelay, Session.maxLockDelay))
+                lockDelay: max(.zero, min(session.lockDelay, Session.maxLockDelay)),
+                node: session.node,
+                flags: pair.value.flags
             )
         }
     }
@@ -74,29 +90,24 @@ extension ClusterInspector {
     }
 
     /// Returns the instances of a service in the catalog.
-    package func health(
-        of service: String,
-        in datacenter: String
-    ) -> [(id: String, address: String, isPassing: Bool, isCritical: Bool)] {
+    package func health(of service: String, in datacenter: String) -> [CatalogInstance] {
         guard let catalog = cluster.newestStore(of: datacenter)?.catalog else { return [] }
-        return catalog.health(of: catalog.instances(of: service)).map { instance in
-            let address = instance.service.address.isEmpty ? instance.node.value.address : instance.service.address
-            return (
-                instance.service.id, address, instance.isPassing,
-                instance.checks.contains { $0.value.status == .critical }
+
+        let local = cluster.agents.filter { $0.identity.datacenter == datacenter }
+        let agents = Dictionary(local.map { ($0.identity.nodeName, $0.number) }) { first, _ in first }
+        return catalog.health(of: catalog.instances(of: service)).map { entry in
+            let (id, node) = (entry.service.id, entry.node.value)
+            let simulated =
+                agents[node.name].flatMap { cluster.instances.instance(withServiceID: id, at: $0) }
+                ?? cluster.instances.of(entry.service.name).first { $0.serviceID == id && $0.externalNode == node.name }
+            return CatalogInstance(
+                name: simulated?.name ?? id,
+                isSimulated: simulated != nil,
+                id: id,
+                address: entry.service.address.isEmpty ? node.address : entry.service.address,
+                isPassing: entry.isPassing,
+                isCritical: entry.checks.contains { $0.value.status == .critical }
             )
         }
-    }
-
-    /// Returns the names of a service's simulated instances whose checks all pass.
-    package func passingInstances(of service: String, in datacenter: String) -> [String] {
-        let passing = cluster.newestStore(of: datacenter)?.health(ofService: service).filter { $0.isPassing } ?? []
-        let nodes = Dictionary(grouping: passing) { $0.service.id }
-        return cluster.members(of: Instances.Group(service: service, datacenter: datacenter))
-            .filter { instance in
-                let node = instance.externalNode ?? cluster.agents[instance.agent].identity.nodeName
-                return nodes[instance.serviceID]?.contains { $0.node.value.name.isSameName(as: node) } == true
-            }
-            .map(\.name)
     }
 }

@@ -181,10 +181,25 @@ package struct ClusterInspector {
     /// The number of faults that anyone has injected since the last reset.
     package var injectionCount: Int { cluster.faults.lastNumber }
 
-    /// True if a variation changes the form of the data, and not only an instance's health.
-    package var hasVariations: Bool {
-        cluster.faults.active.contains {
-            if case .vary(let variation, _) = $0.fault { variation.span != .fault } else { false }
+    /// The active variations that change the form of the data, and not only an instance's health.
+    package var variations: [DataVariation] {
+        let ofFaults: [DataVariation] = cluster.faults.active.compactMap {
+            if case .vary(let variation, _) = $0.fault { variation } else { nil }
+        }
+        // Those that last for the rest of a run have no active fault.
+        return (ofFaults + cluster.instances.all.flatMap(\.variations)).filter { $0.span != .fault }
+    }
+
+    /// Returns true if a fault may keep the programs on these agents' machines from using an instance.
+    package func isImpaired(instance name: String, from agents: [Int]) -> Bool {
+        let instance = cluster.instances.named(name)
+        return cluster.faults.active.contains { fault in
+            switch fault.fault.effect {
+            case .onLinks, .partition(only: nil, _):
+                (agents + [instance?.number, instance?.agent].compactMap { $0 }).contains(where: fault.agents.contains)
+            default:
+                !fault.fault.isVariation && fault.agents.contains { $0 == instance?.number }
+            }
         }
     }
 

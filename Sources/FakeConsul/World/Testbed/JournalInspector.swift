@@ -27,11 +27,6 @@ package final class JournalInspector {
         cluster.journal.hasAllRefusals = true
     }
 
-    /// Declares that a program is about to connect to an agent, whose real port may refuse even its first attempt.
-    package func expectSocketClient(of agent: Int) {
-        cluster.journal.expectSocketClient(of: agent)
-    }
-
     /// The counts of the requests of the code under test, since the last reset.
     package var exposure: Exposure { cluster.journal.exposure.total }
 

@@ -71,12 +71,24 @@ package class Testbed {
     /// Starts an application process that receives signals. It is the sender of its agent's requests over real sockets.
     package func addProgram(_ name: String, at agent: Int, restart: RestartPolicy) throws(FakeConsulError) {
         driver.world.socketClients[agent] = name
+        cluster.journal.expectSocketClient(of: agent)
         try perform(.addApplication(name, agent: agent, restart: restart))
     }
 
     /// Adds an event of a program to the timeline, if there is one.
-    package func note(_ text: String, from source: String) {
-        driver.world.timeline?.note(text, from: source)
+    ///
+    /// - Parameter isEvidence: true for a state or a write. A timeline always shows the last two of each source.
+    package func note(_ text: String, from source: String, isEvidence: Bool = false) {
+        if isEvidence {
+            driver.world.timeline?.addEvidence(text, from: source)
+        } else {
+            driver.world.timeline?.note(text, from: source)
+        }
+    }
+
+    /// Removes the starts of the simulated instances so far from the timeline.
+    package func omitSetupFromTimeline() {
+        driver.world.timeline?.removeEventsOfInstances()
     }
 
     /// Returns a fault's state. An ended fault only has a state if it needs evidence.
@@ -162,6 +174,53 @@ extension Testbed {
     /// - Parameter count: the number of schedules before this one, which determines its default seed.
     package func drawSchedule(of injection: Injection, after count: Int) -> FaultSchedule? {
         cluster.drawSchedule(of: injection, after: count)
+    }
+}
+
+/// Changes of Consul's data that are no faults. Like `write`, they are not recorded.
+extension Testbed {
+    /// Registers or deregisters a simulated instance, which keeps running.
+    package func setRegistered(_ isRegistered: Bool, instance name: String) {
+        guard let instance = cluster.instances.named(name), instance.isRegistered != isRegistered else { return }
+
+        if isRegistered {
+            cluster.register(instance, status: "passing")
+        } else {
+            cluster.deregister(instance)
+        }
+        driver.perform()
+    }
+
+    package func setMaintenance(_ isOn: Bool, instance name: String) {
+        guard let instance = cluster.instances.named(name) else { return }
+
+        let id = PercentEncoding.encodePath(instance.serviceID)
+        write("PUT", "/v1/agent/service/maintenance/\(id)?enable=\(isOn)", at: instance.agent)
+    }
+
+    /// Starts an instance like the service's first one. Returns its name, or nil if there is no capacity or leader.
+    package func addInstance(of service: String, in datacenter: String) -> String? {
+        let model = cluster.members(of: Instances.Group(service: service, datacenter: datacenter)).first
+        let settings = model?.settings ?? InstanceSettings(service)
+        guard cluster.instances.shortage(adding: 1, like: settings) == nil,
+            let agent = model?.agent ?? state.leader(of: datacenter)
+        else { return nil }
+
+        let instance = cluster.addInstance(of: settings, at: agent, like: model, isRunning: true)
+        instance.tags = model?.tags
+        cluster.register(instance, status: "passing")
+        driver.perform()
+        return instance.name
+    }
+
+    /// Makes the log of each datacenter continue after an index, as in a cluster that has run for some time.
+    package func raiseIndexes(to index: UInt64) {
+        for leader in datacenters.compactMap(cluster.runningLeader) {
+            if let server = leader.server, server.lastApplied < index, server.lastApplied == server.raft.log.lastIndex {
+                cluster.raiseIndex(to: index, on: leader, server)
+            }
+        }
+        driver.perform()
     }
 }
 

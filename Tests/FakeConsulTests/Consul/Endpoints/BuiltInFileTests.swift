@@ -37,7 +37,7 @@ struct BuiltInFileTests {
         }
     }
 
-    @Test(arguments: ["Library", "ExamCases", "Clients"])
+    @Test(arguments: ["Library", "Clients"])
     func everyScenario_isInTheBinary(_ folder: String) throws {
         let files = try FileManager.default.contentsOfDirectory(
             atPath: SourceFile.root + "/Sources/Scenarios/" + folder

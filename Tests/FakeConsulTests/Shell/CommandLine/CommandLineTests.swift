@@ -91,12 +91,9 @@ struct CommandLineTests {
         )
     }
 
-    @Test func scenarioShow_printsTheExamCase_onlyWithTheFlag() async throws {
+    @Test func scenarioShow_printsTheScenario() async throws {
         let scenario = try await run(["scenario", "show", "quorum-loss"])
         expect(scenario.output, contains: "Two of three servers")
-
-        let testCase = try await run(["scenario", "show", "-exam", "quorum-loss"])
-        expect(testCase.output, contains: "All servers but one")
     }
 
     // MARK: Running

@@ -16,12 +16,12 @@ import Testing
 struct VirtualExamTests {
     private let folder = TemporaryDirectory()
 
-    private static let poller = "while :; do curl -sm5 localhost:8500/v1/kv/a; sleep 10; done"
+    private static let poller = "while :; do curl -sm5 localhost:8500/v1/kv/a; sleep 30; done"
     /// It registers only once, and has no timeout.
     private static let serviceWithTwoBugs = """
         put() { curl -sXPUT localhost:8500/v1/agent/"$@"; }
-        until put service/register -fd '{"Name":"web","Check":{"TTL":"60s"}}'; do sleep 5; done
-        while :; do put check/pass/service:web -f || echo heartbeat failed; sleep 20; done
+        until put service/register -fd '{"Name":"web","Check":{"TTL":"120s"}}'; do sleep 5; done
+        while :; do put check/pass/service:web -f || echo heartbeat failed; sleep 40; done
         """
 
     private func exam(
@@ -44,8 +44,8 @@ struct VirtualExamTests {
         report.list("test_cases").map { $0.text("reason") }.joined(separator: "\n")
     }
 
-    @Test func search_reportsEachBug_withItsOutputAndACommandThatRepeatsIt() async throws {
-        let (status, report) = try await exam("-only search -seeds 20", Self.serviceWithTwoBugs)
+    @Test func exam_reportsEachBug_withItsOutputAndACommandThatRepeatsIt() async throws {
+        let (status, report) = try await exam("-only frozen,search -seeds 12", Self.serviceWithTwoBugs)
         expectEqual(status, 2)
         expectEqual(report.list("findings").map { $0.text("rule") }, ["no timeout", "registers once"])
 
@@ -57,13 +57,17 @@ struct VirtualExamTests {
             ["/bin/sh", "-c", finding.text("command")],
             environment: ["PATH": path, "no_proxy": "*"]
         ).wait()
-        expect(again.output, contains: "FAIL: registers once (search)")
+        expect(again.output, contains: "FAIL: registers once (schedule)")
         expect(again.output, contains: "1 test case")
     }
 
     @Test func violationWithoutFaults_hidesNoOtherBug() async throws {
-        let script = "while :; do curl -sm5 localhost:8500/v1/kv/a || sleep 9999; sleep 10; done"
-        let (_, report) = try await exam("-only search -seeds 3 -replicas 2", state: "echo leader=true", script)
+        let script = "while :; do curl -sm5 localhost:8500/v1/kv/a || sleep 9999; sleep 30; done"
+        let (_, report) = try await exam(
+            "-only baseline,connection-refused -replicas 2 -claim leader=true",
+            state: "echo leader=true",
+            script
+        )
         expectEqual(report.list("findings").map { $0.text("rule") }, ["recovers slowly", "two leaders"])
     }
 
@@ -78,10 +82,10 @@ struct VirtualExamTests {
 
     @Test(arguments: ["a", "b"])
     func tokenRules_limitTheProgram(key: String) async throws {
-        let flags = #"-only baseline,search -seeds 3 -token-rules key"a"{policy="read"}"#
+        let flags = #"-only baseline,late-agent -token-rules key"a"{policy="read"}"#
         let script = """
             get() { curl -sm5 "localhost:8500/v1/kv/$1?token=$CONSUL_HTTP_TOKEN"; }
-            get \(key); while :; do get a; sleep 5; done
+            get \(key); while :; do get a; sleep 30; done
             """
         let (status, report) = try await exam(flags, script)
         expectEqual(status, 0, reasons(in: report))
@@ -89,8 +93,8 @@ struct VirtualExamTests {
     }
 
     @Test(arguments: [("echo leader=true", 2), ("[ $EXAM_REPLICA = 1 ] && echo leader=true || echo leader=false", 0)])
-    func search_allowsOneLeader(state: String, status: Int) async throws {
-        let result = try await exam("-only search -seeds 3 -replicas 2", state: state, Self.poller)
+    func exam_allowsOneLeader(state: String, status: Int) async throws {
+        let result = try await exam("-only baseline -replicas 2 -claim leader=true", state: state, Self.poller)
         expectEqual(Int(result.status), status, reasons(in: result.report))
         expectEqual(result.report.list("findings").map { $0.text("rule") }, status == 0 ? [] : ["two leaders"])
     }
@@ -101,10 +105,13 @@ struct VirtualExamTests {
             """
         let schedule = #"{"seed":1,"faults":[{"at":"5s","kind":"crash","selector":"replica-2","for":"5s"}]}"#
         let outcome = try await BuiltCommand.run(
-            ["exam", "-virtual-time", "-json", "-replicas", "2", "-state", "cat $TMPDIR/s", "--", "sh", "-c", script],
+            [
+                "exam", "-virtual-time", "-json", "-replicas", "2", "-claim", "leader", "-state", "cat $TMPDIR/s", "--",
+                "sh", "-c", script,
+            ],
             environment: ["FAKE_CONSUL_SCHEDULE": schedule, "no_proxy": "*"]
         )
-        expect(outcome.output, contains: "replica-2 ever since its restart")
+        expect(outcome.output, contains: "each say that it leads")
     }
 
     @Test(arguments: [("", 0), (#","Check":{"TTL":"10m"}"#, 2)])
@@ -127,44 +134,6 @@ struct VirtualExamTests {
         expectEqual(Int(outcome.status), status, outcome.output)
     }
 
-    /// Returns a program whose state has the instances of web, without those whose entries match a pattern.
-    private static func balancer(dropping pattern: String) -> String {
-        """
-        while :; do
-            list=$(curl -fsm5 localhost:8500/v1/health/service/web) &&
-                echo "$list" | tr -d ' \\n' | sed 's/{"Node":{/\\n/g' | grep -v '\(pattern)' |
-                grep -o '"ID":"web-[0-9]*"' > $TMPDIR/s
-            sleep 10
-        done
-        """
-    }
-
-    @Test(arguments: [1, 2], [true, false])
-    func search_findsAnIgnoredCheckOfANode(clients: Int, isBuggy: Bool) async throws {
-        let (status, report) = try await exam(
-            "-only search -seeds 4 -instances web=3 -clients \(clients)",
-            state: "cat $TMPDIR/s",
-            Self.balancer(dropping: isBuggy ? #""CheckID":"service:[^}]*critical"# : "critical")
-        )
-        expectEqual(status, isBuggy ? 2 : 0, reasons(in: report))
-        expectEqual(report.list("findings").map { $0.text("rule") }, isBuggy ? ["ignores health checks"] : [])
-    }
-
-    @Test(arguments: [true, false])
-    func untidyData_namesEachVariationThatMatters(isBuggy: Bool) async throws {
-        let steps = ["external_node", "weights", "odd_tags"].map {
-            #"step { at = "5s"  for = "60s"  vary = "\#($0)" }"#
-        }
-        folder.write(Array((["servers = 1"] + steps).joined(separator: "\n").utf8), to: "untidy.hcl")
-        let (status, report) = try await exam(
-            "-only untidy.hcl",
-            state: "cat $TMPDIR/s",
-            Self.balancer(dropping: isBuggy ? #""legacy","legacy"\|"Address":"""# : "critical")
-        )
-        expectEqual(status, isBuggy ? 2 : 0, reasons(in: report))
-        expectEqual(report.compact.contains("variations is enough: external_node, odd_tags"), isBuggy)
-    }
-
     @Test(arguments: [("{socket}", "$socket", ["leaks connections"]), ("3", "3", [])])
     func connectionsThatPileUp_getAWarning(new: String, current: String, rules: [String]) async throws {
         let script = """
@@ -184,6 +153,14 @@ struct VirtualExamTests {
         expectEqual(report.list("test_cases").map { $0.text("name") }, ["baseline", "frozen"])
     }
 
+    @Test func also_addsASchedule() async throws {
+        let schedule = #"{"seed":1,"faults":[{"at":"5s","kind":"crash","selector":"c1","for":"45s"}]}"#
+        folder.write(Array(schedule.utf8), to: "own.json")
+        let (status, report) = try await exam("-only baseline -also own.json", Self.poller)
+        expectEqual(status, 0, reasons(in: report))
+        expectEqual(report.list("test_cases").map { $0.text("name") }, ["baseline", "own.json"])
+    }
+
     @Test func leftoverSchedule_isNamedInTheReport() async throws {
         let outcome = try await BuiltCommand.run(
             ["exam", "-virtual-time", "--", "sh", "-c", Self.poller],
@@ -195,23 +172,23 @@ struct VirtualExamTests {
     @Test func leaderWhoseStateCommandFails_isNotChecked() async throws {
         let state = "case $EXAM_REPLICA$(ls $TMPDIR) in 1|2late) echo leader;; 2) echo standby;; *) exit 1; esac"
         let (_, report) = try await exam(
-            "-only search -seeds 2 -replicas 2",
+            "-only search -seeds 2 -replicas 2 -claim leader",
             state: state,
-            "(sleep 60; touch $TMPDIR/late) & " + Self.poller
+            "(sleep 60; [ $EXAM_CASE = calibration ] || touch $TMPDIR/late) & " + Self.poller
         )
-        expect(report.compact, contains: "the state command of the former leader replica-1 has failed")
+        expect(report.compact, contains: "the state command of the leader replica-1 has failed")
     }
 
     @Test func replicaThatFinishesEarly_isNamed() async throws {
-        let (_, report) = try await exam("-only search -seeds 2 -replicas 2", "[ $EXAM_REPLICA = 1 ] || " + Self.poller)
-        expect(report.compact, contains: "replica-1 had finished before the first fault")
+        let (_, report) = try await exam("-only search -seeds 2 -replicas 2", "[ $EXAM_REPLICA = 2 ] || " + Self.poller)
+        expect(report.compact, contains: "replica-2 exits with status 0, but sends no request")
     }
 
     @Test(.enabled(if: TestSystem.hasOpenSSL))
     func productionSettings_work() async throws {
         let script = """
             while curl -fsS --cacert $CONSUL_CACERT -H "X-Consul-Token: $CONSUL_HTTP_TOKEN" https://localhost:8501/v1/acl/tokens \
-            && curl -fsS consul.service.consul:8500/v1/status/leader; do sleep 10; done; exit 1
+            && curl -fsS consul.service.consul:8500/v1/status/leader; do sleep 30; done; exit 1
             """
         let acl =
             #"{"acl":{"enabled":true,"default_policy":"deny","tokens":{"initial_management":"secret","dns":"secret"}}}"#
@@ -229,8 +206,7 @@ struct VirtualExamTests {
 
     @Test func failure_isInconclusive_unlessItRepeats() async throws {
         let script =
-            "mkdir once && while :; do curl -fsm5 localhost:8500/v1/catalog/nodes || exit 1; sleep 5; done; "
-            + Self.poller
+            "while :; do curl -fsm5 localhost:8500/v1/catalog/nodes || { mkdir once && sleep 9999; }; sleep 20; done"
         let (status, report) = try await exam("-only rpc-limit", script)
         expectEqual(status, 3)
         expect(reasons(in: report), contains: "did not repeat")
@@ -239,9 +215,9 @@ struct VirtualExamTests {
     @Test(arguments: [("state", 3), ("$TMPDIR/state", 0)])
     func stateFile_mustNotBeShared(file: String, status: Int) async throws {
         let result = try await exam(
-            "-only search -seeds 3 -replicas 2",
+            "-only baseline -replicas 2 -claim number-1",
             state: "cat \(file)",
-            "echo up > \(file); " + Self.poller
+            "echo number-$EXAM_REPLICA > \(file); " + Self.poller
         )
         expectEqual(Int(result.status), status, reasons(in: result.report))
     }
@@ -268,7 +244,8 @@ struct VirtualExamTests {
     }
 
     @Test(arguments: [
-        ("-replicas 2", "requires -virtual-time"), ("-only search", "requires -virtual-time"),
+        ("-limit exits", "must be RULE=DURATION"), ("-claim leader", "that the command of -state prints"),
+        ("-only froze", "did you mean frozen"), ("-only search", "requires -virtual-time"),
         ("-virtual-time -replicas 0", "must be from 1 to 10"),
     ])
     func invalidFlags_areRejected(flags: String, message: String) async throws {

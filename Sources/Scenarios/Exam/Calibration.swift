@@ -1,0 +1,474 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// Watches one replica without faults, and then learns what its state means: it switches one thing in Consul on and off
+/// twice, and keeps the features that follow. It judges nothing.
+final class Calibration: ReplicaObserver {
+    struct Result: Sendable {
+        /// Nil if the program can't be examined.
+        var usage: ProgramUsage?
+        var model = StateModel()
+        /// The reason why there is no usage.
+        var problem = ""
+        /// True if the program or one of its commands has failed.
+        var isError = false
+        var output: [String] = []
+    }
+
+    private typealias Step = (_ next: @escaping () -> Void) -> Void
+    private typealias Switch = (_ isOn: Bool, _ next: @escaping () -> Void) -> Void
+
+    private let replicas: ReplicaSet
+    private let finish: (Result) -> Void
+    private var result = Result(isError: true)
+    private var model = StateModel()
+    private lazy var usage = ProgramUsage(of: replicas, values: exam.secondValues)
+    private lazy var data = DataSwitch(on: testbed, for: usage)
+    /// The outputs of the state command since the start or the latest change; nil where it has failed.
+    private var samples: [String?] = []
+    /// Several states with the user's data.
+    private var original: [ProgramState] = []
+    private var unread: DataSource?
+    private var hasLostLock = false
+
+    private static let samplesPerPhase = 3
+    /// Covers two rounds of five minutes, which is the longest common cache time and Consul's default wait.
+    private static let observationTime = Duration.seconds(660)
+    private static let maxObservedRequests = 1_500
+    /// The limit for a start, a lock-delay, or a first repeated request in real time.
+    private static let timeout = Duration.seconds(90)
+
+    private var exam: Exam { replicas.exam }
+    private var testbed: Testbed { replicas.testbed }
+    private var replica: Replica { replicas.all[0] }
+    /// The times to try between the program's read and the samples. The longest is only worth it for a first result.
+    private var settlingTimes: [Duration] {
+        let seconds = exam.isVirtual ? [1, 12, 75] : [1, 12]
+        let isFirst = exam.isVirtual && model.indicators.isEmpty && model.notShown.isEmpty
+        let longer = (seconds + (isFirst ? [310] : [])).map(Duration.seconds).filter { $0 > model.settlingTime }
+        return model.settlingTime > .zero ? [model.settlingTime] + longer : longer
+    }
+
+    init(_ replicas: ReplicaSet, finish: @escaping (Result) -> Void) {
+        self.replicas = replicas
+        self.finish = finish
+        replicas.start(for: self, restart: .onFailure, then: observe)
+    }
+
+    var needsStates: Bool { !exam.stateCommand.isEmpty }
+
+    func tick() {}
+
+    func sampled() {
+        samples.append(replica.state)
+    }
+
+    func record(_ request: JournalEntry, of replica: Replica) {
+        if !request.hasFailed, unread?.isRead(by: request) == true {
+            unread = nil
+        }
+    }
+
+    func lost(_ locks: [ClusterInspector.HeldLock]) {
+        hasLostLock = hasLostLock || !locks.isEmpty
+    }
+
+    func stopped(because gap: String?) {
+        result.usage = gap == nil ? usage : nil
+        result.model = model
+        result.problem = gap ?? ""
+        finish(result)
+    }
+
+    // MARK: Observing
+
+    private var hasFinished: Bool { replica.lastExit?.status == 0 && replica.runningSince == nil }
+
+    private func observe() {
+        let earliestEnd = replicas.now + exam.baselineDuration
+        let hasSeenEnough = { [self] in
+            guard !hasFinished, replica.quickExits < 2, replicas.exposure.requests > 0 else { return true }
+            guard replicas.now >= earliestEnd, !needsStates || replica.state != nil else { return false }
+            guard !exam.isVirtual else { return replicas.exposure.requests > Self.maxObservedRequests }
+            return !replicas.log.rules.activities.isEmpty
+        }
+        replicas.wait(
+            exam.baselineDuration + (exam.isVirtual ? Self.observationTime : Self.timeout),
+            orUntil: hasSeenEnough
+        ) { [self] in
+            result.output = replica.output
+            guard let (reason, isError) = problem else { return learn() }
+
+            result.isError = isError
+            replicas.stop(because: reason)
+        }
+    }
+
+    private var problem: (reason: String, isError: Bool)? {
+        if hasFinished, replica.hasLeftChildren {
+            return ("the program has exited, and left a process behind: keep it in the foreground", false)
+        }
+        if let exit = replica.lastExit, exit.status != 0, replica.quickExits > 1 {
+            return ("without any fault, the program " + exit.summary, true)
+        }
+        if replicas.requests.isEmpty {
+            let advice = "make it use CONSUL_HTTP_ADDR or CONSUL_DNS_ADDR. Some clients need http:// before the address"
+            return ("the program sent no request: " + advice, false)
+        }
+        if needsStates, !hasFinished, samples.suffix(Self.samplesPerPhase).allSatisfy({ $0 == nil }) {
+            return ("without any fault, the state command fails with " + replica.stateError, true)
+        }
+        return nil
+    }
+
+    private func learn() {
+        usage.lockCount = hasLostLock ? 0 : replica.locks.count
+        if hasFinished, let exit = replica.lastExit {
+            usage.lifetime = exit.at - (replica.firstRequest ?? exit.at)
+            model.gap = needsStates ? "the program finishes by itself, so its state follows nothing: omit -state" : nil
+        }
+        guard needsStates, !hasFinished else { return replicas.stop() }
+
+        if let claim = exam.claim, !samples.contains(where: { $0?.contains(claim) == true }) {
+            model.gap = "the state never contains the text of -claim, \(GoQuote.quote(claim))"
+        }
+        // Samples that are far apart rule out the features that change slowly, such as an uptime in minutes.
+        let earlier = parse(samples.suffix(min(6, samples.count / 4)).compactMap { $0 })
+        readStates { [self] states in
+            original = earlier + states
+            perform((original.isEmpty ? [] : steps)[...], then: conclude)
+        }
+    }
+
+    private func conclude() {
+        let hasData = !usage.services.isEmpty || !usage.keys.isEmpty || !usage.folders.isEmpty
+        if model.indicators.isEmpty, model.claim == nil, exam.claim == nil, hasData || usage.has(\.isOnSessions) {
+            model.gap = "the state follows nothing that the exam has changed: see the advice above, or omit -state"
+        }
+        replicas.stop()
+    }
+
+    // MARK: Trials
+
+    private func perform(
+        _ steps: ArraySlice<Step>,
+        until isDone: @escaping () -> Bool = { false },
+        then resume: @escaping () -> Void
+    ) {
+        guard let step = steps.first, !isDone() else { return resume() }
+        step { [self] in perform(steps.dropFirst(), until: isDone, then: resume) }
+    }
+
+    private func parse(_ texts: [String]) -> [ProgramState] {
+        data.update()
+        let states = texts.map { ProgramState($0, aliases: data.aliases) }
+        model.places.formUnion(states.flatMap(\.places))
+        return states
+    }
+
+    private func readStates(then resume: @escaping ([ProgramState]) -> Void) {
+        samples = []
+        replicas.recordEvent()
+        replicas.wait(Self.timeout, orUntil: { [self] in samples.count >= Self.samplesPerPhase }) { [self] in
+            resume(parse(samples.compactMap { $0 }))
+        }
+    }
+
+    /// Switches something on and off, and passes on what has followed in all cycles; nil if nothing has.
+    private func trial(
+        _ set: @escaping Switch,
+        cycles: Int = 2,
+        mustReturn: Bool = true,
+        after earlier: (off: [ProgramState], on: [ProgramState])? = nil,
+        then resume: @escaping (Signature?) -> Void
+    ) {
+        var (off, on) = earlier ?? (original, [])
+        let cycle: [Step] = [true, false].map { isOn in
+            { [self] next in
+                set(isOn) { [self] in
+                    readStates { states in
+                        isOn ? on.append(contentsOf: states) : off.append(contentsOf: states)
+                        next()
+                    }
+                }
+            }
+        }
+        perform(cycle[...]) { [self] in
+            let signature = Signature(off: mustReturn ? off : original, on: on)
+            guard !signature.counts.isEmpty else { return resume(nil) }
+            cycles > 1 ? trial(set, cycles: cycles - 1, after: (off, on), then: resume) : resume(signature)
+        }
+    }
+
+    private func restart(then resume: @escaping () -> Void) {
+        destroySessions()
+        _ = try? testbed.perform(.inject(Injection(.restart(.named(replica.name), down: .seconds(1)))))
+        replicas.wait(exam.baselineDuration + usage.startupTime + model.settlingTime) { [self] in
+            let isReady = { [self] in
+                replica.state != nil && replica.firstSuccess != nil
+                    && (holdsLocks || replicas.rivals.contains(where: \.isActive))
+            }
+            replicas.wait(Self.timeout, orUntil: isReady) { [self] in replicas.wait(.seconds(2), then: resume) }
+        }
+    }
+
+    // MARK: Data
+
+    private var steps: [Step] {
+        let (maxServices, maxKeys) = exam.isVirtual ? (6, 12) : (2, 3)
+        let values = usage.keys.filter { !$0.source.name.hasSuffix("/") }.map { key in
+            (key: key, all: Experiment.values(of: key, named: exam.secondValues[key.source.name], shownIn: original[0]))
+        }
+        let isPromising = { [self] (key: ProgramUsage.Key, all: [Experiment]) in
+            exam.secondValues[key.source.name] != nil || all.contains { $0.isVisible(in: original[0]) }
+        }
+        let keys = values.filter(isPromising) + values.filter { !isPromising($0.key, $0.all) }
+
+        let untried = usage.services.dropFirst(maxServices).map(\.source) + keys.dropFirst(maxKeys).map(\.key.source)
+        if !untried.isEmpty {
+            model.notShown.append(abbreviated(untried, name: \.name) + ": not tried, because there are too many")
+        }
+        for name in exam.secondValues.keys.sorted() where !usage.keys.contains(where: { $0.source.name == name }) {
+            model.notShown.append("\(name): -value has no effect, because the program writes it, or doesn't read it")
+        }
+
+        var steps = usage.services.prefix(maxServices).flatMap(steps(for:))
+        for (key, experiments) in keys.prefix(maxKeys) {
+            let name = key.source.name
+            let advice =
+                key.value == nil ? "create it with -setup" : "print it, or name a valid one with -value \(name)=VALUE"
+            steps.append(step(experiments, orList: "the value of \(name): \(advice)"))
+        }
+        for folder in usage.folders.unique.prefix(maxKeys) {
+            let experiments = [Experiment.newKey(in: folder, among: usage.keys)].compactMap { $0 }
+            steps.append(step(experiments, orList: "new keys below \(folder.name): name a valid one with -value"))
+        }
+        return steps + [learnClaim]
+    }
+
+    private func steps(for service: ProgramUsage.Service) -> [Step] {
+        let source = service.source
+        let healthy = healthyInstances(of: source)
+        let addition = Experiment.instances(.addition, of: source, healthy: healthy)
+        let advice = """
+            the instances of \(source.name): print those in use. If the program needs other services, start them with \
+            -instances. If it needs tags or metadata, pass \
+            -hcl 'simulation { instances "\(source.name)" { count = 3  meta { NAME = "VALUE" } } }'
+            """
+        guard healthy.count > 1, let target = service.instances.first(where: shows) ?? service.instances.first else {
+            model.notShown.append("the health of \(source.name): not tried, because it lacks two simulated instances")
+            return [step([addition], orList: advice)]
+        }
+
+        let removal = Experiment.instances(.removal(instance: target), of: source, healthy: healthy)
+        let failure = Experiment.instances(.failure(instance: target), of: source, healthy: healthy)
+        let others: Step = { [self] next in
+            guard let known = model.indicators.first(where: { $0.change == removal.change }) else { return next() }
+
+            trial(switching(failure.change, settlingFor: model.settlingTime)) { [self] signature in
+                // A state that doesn't react in another way must treat a critical instance like a removed one.
+                add(signature ?? known.signature, of: failure, as: signature == nil ? nil : "follows")
+                let usesAll = known.signature.alternatives.isEmpty
+                exam.isVirtual && usesAll
+                    ? step([addition], orList: "further instances of \(source.name)")(next) : next()
+            }
+        }
+        return [step([removal], orList: advice), others]
+    }
+
+    /// Returns a step that tries experiments until the state follows one: first quickly, and last with restarts.
+    private func step(_ experiments: [Experiment], orList advice: String) -> Step {
+        { [self] next in
+            let watched = experiments.filter { isWatched($0.change.source) }
+            let live = settlingTimes.flatMap { time in watched.map { attempt($0, settlingFor: time) } }
+            let knownCount = model.indicators.count
+            let hasFollowed = { [self] in model.indicators.count > knownCount }
+            perform(ArraySlice(live + experiments.map { attemptWithRestarts($0) }), until: hasFollowed) { [self] in
+                model.notShown += hasFollowed() ? [] : [advice]
+                next()
+            }
+        }
+    }
+
+    /// A program may read its configuration only once, but not its instances.
+    private func isWatched(_ source: DataSource) -> Bool {
+        usage.keys.first { $0.source == source }?.isReadAgain ?? true
+    }
+
+    private func switching(_ change: DataChange, settlingFor time: Duration) -> Switch {
+        { [self] isOn, next in
+            unread = change.source
+            data.set(change, isOn: isOn)
+            replicas.wait(usage.round + .seconds(5), orUntil: { [self] in unread == nil }) { [self] in
+                replicas.wait(time, then: next)
+            }
+        }
+    }
+
+    private func attempt(_ experiment: Experiment, settlingFor time: Duration) -> Step {
+        { [self] next in
+            trial(switching(experiment.change, settlingFor: time)) { [self] signature in
+                guard let signature else { return next() }
+
+                model.settlingTime = time
+                add(signature, of: experiment, as: "follows")
+                // A statistic can follow while the list beside it doesn't.
+                let isStatistic = signature.counts.allSatisfy { Int($0.word) != nil && max($1.off, $1.on) == 1 }
+                var list = experiment
+                list.count = nil
+                isStatistic && experiment.count != nil ? attemptWithRestarts(list)(next) : next()
+            }
+        }
+    }
+
+    /// A state that shows the data, but only as it was at the start, means the same as one that follows it.
+    private func attemptWithRestarts(_ experiment: Experiment) -> Step {
+        { [self] next in
+            // A counter of calls keeps the name of an instance that is gone. The calls show which are in use.
+            let source = experiment.change.source
+            let mayBeCounters =
+                experiment.change.instance != nil && showsAll(of: source)
+                && usage.services.contains { $0.source == source && $0.isCalled }
+            guard experiment.isVisible(in: original[0]), !mayBeCounters else { return next() }
+
+            let set: Switch = { [self] isOn, next in
+                data.set(experiment.change, isOn: isOn)
+                restart(then: next)
+            }
+            // A program that uses only some of the instances need not pick the same ones again.
+            let picks = experiment.change.instance.map(shows) == true && !showsAll(of: source)
+            trial(set, cycles: 1, mustReturn: !picks) { [self] signature in
+                if let shown = signature.flatMap({ completed(experiment).replacements(in: $0, of: original[0]) }) {
+                    add(shown, of: experiment, as: picks ? "shows some of" : "shows, after a restart,")
+                }
+                next()
+            }
+        }
+    }
+
+    private func healthyInstances(of service: DataSource) -> [String] {
+        data.instances[service]?.filter(\.isPassing).map(\.name) ?? []
+    }
+
+    private func shows(instance: String) -> Bool {
+        original.allSatisfy { !$0.features(of: DataSwitch.markers(of: instance)).isEmpty }
+    }
+
+    private func showsAll(of service: DataSource) -> Bool {
+        healthyInstances(of: service).allSatisfy(shows)
+    }
+
+    /// Adds the markers of a new instance, which are unknown until it has started.
+    private func completed(_ experiment: Experiment) -> Experiment {
+        var experiment = experiment
+        if experiment.change.kind == .addition, let name = data.addedInstances[experiment.change.source] {
+            experiment.newWords = DataSwitch.markers(of: name)
+        }
+        return experiment
+    }
+
+    /// - Parameter verb: for the report; nil if the state has not shown this itself.
+    private func add(_ found: Signature, of experiment: Experiment, as verb: String?) {
+        let change = experiment.change
+        var signature = completed(experiment).markers(in: found) ?? found
+        if change.instance != nil, signature.hasMarkers, !showsAll(of: change.source) {
+            signature.alternatives = healthyInstances(of: change.source).flatMap(DataSwitch.markers)
+        }
+        model.indicators.append(
+            Indicator(change: change, signature: signature, isExercised: verb != nil && isWatched(change.source))
+        )
+        if let verb {
+            model.learned.append("\(signature.name) \(verb) \(change.subject)")
+        }
+
+        // The state shows the other instances in the same way. A run ignores those that it doesn't find.
+        guard signature.hasMarkers, let target = change.instance ?? data.addedInstances[change.source] else { return }
+
+        let isFailure = change.kind == .failure(instance: target)
+        for name in healthyInstances(of: change.source) {
+            var other = Indicator(
+                change: change,
+                signature: signature,
+                isExercised: !isFailure && !signature.alternatives.isEmpty
+            )
+            other.change.kind = isFailure ? .failure(instance: name) : .removal(instance: name)
+            other.signature.counts = [:]
+            for (var feature, count) in signature.counts {
+                feature.word = feature.word.replacing(target, with: name)
+                other.signature.counts[feature] = change.kind == .addition ? (count.on, count.off) : count
+            }
+            if !model.indicators.contains(where: { $0.change == other.change }) {
+                model.indicators.append(other)
+            }
+        }
+    }
+
+    // MARK: Locks
+
+    private var holdsLocks: Bool { replica.locks.count >= usage.lockCount }
+
+    private func destroySessions() {
+        for session in replica.locks.map(\.session).unique {
+            testbed.write("PUT", "/v1/session/destroy/" + session, at: replica.agent)
+        }
+    }
+
+    private func learnClaim(then resume: @escaping () -> Void) {
+        guard exam.claim == nil, usage.has(\.isOnSessions) else { return resume() }
+
+        let locks = replica.locks.filter { !$0.key.contains($0.session) }
+        let values = locks.flatMap {
+            ProgramState(testbed.state.value(of: $0.key, in: replicas.datacenter) ?? "").values
+        }
+        let conclude = { [self] (signature: Signature?) in
+            setClaim(from: signature, lockValues: values)
+            if let claim = model.claim {
+                model.learned.append("\(claim.name) follows the lock " + abbreviated(locks, name: \.key))
+            } else {
+                model.notShown.append(
+                    "its locks: print whether it leads, and if it already does, name that text with -claim"
+                )
+            }
+            resume()
+        }
+        guard usage.lockCount > 0, !locks.isEmpty else { return conclude(nil) }
+
+        trial(switchingRivals(restarts: false)) { [self] signature in
+            // A program that never steps down still starts as a follower.
+            signature == nil ? trial(switchingRivals(restarts: true), then: conclude) : conclude(signature)
+        }
+    }
+
+    private func setClaim(from signature: Signature?, lockValues: [String]) {
+        guard let signature else { return }
+
+        let ofData = model.indicators.flatMap(\.signature.counts.keys)
+        let vanishing = signature.vanishing?.filter { !ofData.contains($0) }
+        // The leader's name differs between replicas.
+        let general = vanishing?.filter {
+            !lockValues.contains($0.word) && !Token(word: $0.word, separator: "").isIdentifier
+        }
+        model.claim = general ?? vanishing
+        model.claimsByName = general == nil
+        model.mayDropDataWithLock = signature.counts.keys.contains(where: ofData.contains)
+    }
+
+    private func switchingRivals(restarts: Bool) -> Switch {
+        { [self] isOn, next in
+            if isOn {
+                replicas.startRivals(for: replica.locks)
+                destroySessions()
+            } else {
+                replicas.rivals.forEach { $0.release() }
+            }
+
+            let hasChangedHands = { [self] in isOn ? replicas.rivals.allSatisfy(\.hasLock) : holdsLocks }
+            replicas.wait(Self.timeout + usage.round, orUntil: hasChangedHands) { [self] in
+                let needsRestart = hasFinished || (isOn ? restarts : !holdsLocks)
+                needsRestart
+                    ? restart(then: next) : replicas.wait(usage.round + model.settlingTime + .seconds(5), then: next)
+            }
+        }
+    }
+}

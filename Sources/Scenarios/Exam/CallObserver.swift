@@ -1,0 +1,241 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// Checks the first replica's calls to service instances, in a run with at most one outage.
+final class CallObserver {
+    private typealias Period = (instance: String, from: Instant, to: Instant?)
+
+    private unowned let run: ExamRun
+    /// The times during which Consul has reported a previously healthy instance as unhealthy.
+    private var unhealthyPeriods: [Period] = []
+    private var healthy: Set<String> = []
+
+    /// Random selection practically never misses one of three instances this many times.
+    private static let minSampleSize = 25
+
+    private var replicas: ReplicaSet { run.replicas }
+    private var now: Instant { replicas.now }
+
+    init(in run: ExamRun) {
+        self.run = run
+    }
+
+    func tick() {
+        let current = Set(run.data.instances.values.joined().filter(\.isPassing).map(\.name))
+        unhealthyPeriods += healthy.subtracting(current).sorted().map { ($0, now, nil) }
+        for (index, period) in unhealthyPeriods.enumerated() where period.to == nil && current.contains(period.instance)
+        {
+            unhealthyPeriods[index].to = now
+        }
+        healthy = current
+    }
+
+    /// Continues at once, or after the time that the program has to return to its instances.
+    func check(_ faults: [Fault], during window: ClosedRange<Instant>, then resume: @escaping () -> Void) {
+        let services = run.usage.services.filter(\.isCalled)
+        let outages = faults.filter { !$0.isVariation && $0 != .fail(.watchesAbandoned) }
+        let rules = replicas.log.rules
+        guard !services.isEmpty, replicas.settings.schedule.faults != nil,
+            outages.count <= (rules.hasHadOtherFaults ? 1 : 2),
+            replicas.all[0].process?.incarnation == 1, replicas.all[0].lastExit == nil, !rules.hasHadProcessFaults
+        else { return resume() }
+
+        let deadline = now + run.reactionTimeout
+        func awaitCalls() {
+            let called = Set(replicas.calls.filter { !$0.hasFailed && $0.at > window.upperBound }.map(\.agent))
+            if now < deadline, unhealthyPeriods.contains(where: { $0.to != nil && !called.contains($0.instance) }) {
+                return replicas.wait(.seconds(15), then: awaitCalls)
+            }
+            for service in services {
+                check(service, under: faults, during: window)
+            }
+            resume()
+        }
+        awaitCalls()
+    }
+
+    private func check(_ service: ProgramUsage.Service, under faults: [Fault], during window: ClosedRange<Instant>) {
+        let names = service.instances + (run.data.instances[service.source]?.map(\.name) ?? [])
+        let calls = replicas.calls.filter {
+            names.contains($0.agent) && [nil, replicas.all[0].name].contains($0.process)
+        }
+        let periods = unhealthyPeriods.filter { service.instances.contains($0.instance) }
+
+        // Only a new connection selects an instance. Simulated callers have no ports, and never reuse one.
+        var known: Set<String> = []
+        let connections = calls.filter {
+            $0.client.hasSuffix(":0") || known.insert($0.client + " " + $0.agent).inserted
+        }
+
+        if faults.isEmpty {
+            checkBalance(of: connections, to: service)
+        } else if case .deploy? = faults.first {
+            checkDeployment(calls, to: service.source.name, during: window)
+        } else if !replicas.log.rules.hasHadOtherFaults {
+            checkWaits(calls)
+            checkRetries(calls, during: window, isHealthSteady: periods.isEmpty)
+            for period in periods {
+                checkCalls(calls.filter { $0.agent == period.instance }, in: period)
+                checkReturn(of: period, among: connections, instanceCount: service.instances.count)
+            }
+        } else if !replicas.log.rules.hasHadInstanceFaults, !run.hasImpairedInstances, !run.usage.has(\.isOnSessions),
+            faults.first != .fail(.startsEmpty)
+        {
+            checkOutage(calls, to: service, during: window)
+        }
+    }
+
+    private func record(_ rule: ClientRule, _ time: Duration, isNever: Bool, _ behavior: String) {
+        isNever ? run.report(rule, .violation, "the program " + behavior) : run.measure(rule, time, behavior)
+    }
+
+    private func checkBalance(of connections: [JournalEntry], to service: ProgramUsage.Service) {
+        if connections.count >= Self.minSampleSize, service.instances.count > 1,
+            Set(connections.map(\.agent)).count == 1
+        {
+            run.report(
+                .callsOneInstance,
+                .violation,
+                "the program calls 1 of \(service.instances.count) instances of \(service.source.name)"
+            )
+        }
+    }
+
+    /// A call that is rare, or of another kind than those to the healthy instance, probes whether it is back.
+    private func checkCalls(_ calls: [JournalEntry], in period: Period) {
+        let end = (period.to ?? now) - .seconds(1)
+        let before = calls.filter { $0.at < period.from - .seconds(1) }
+        let late = calls.filter { $0.at > period.from && $0.at < end }
+        guard let first = before.first, let last = late.last else { return }
+
+        let time = last.at - period.from
+        let usualCount = Double(before.count) * (time / (period.from - first.at))
+        let isTraffic = Set(late.map(\.path)).count > 1 || before.contains { $0.path == last.path }
+        guard isTraffic, Double(late.count) >= usualCount / 5 else { return }
+
+        let isNever = end - period.from >= run.reactionTimeout && time > (end - period.from) * 0.9
+        let behavior = "keeps calling \(period.instance) for \(time.roughText) after Consul has marked it unhealthy"
+        record(.callsDeadInstances, time, isNever: isNever, behavior)
+    }
+
+    private func checkReturn(of period: Period, among connections: [JournalEntry], instanceCount: Int) {
+        guard let end = period.to, connections.contains(where: { $0.agent == period.instance && $0.at < period.from })
+        else { return }
+
+        // The more instances there are, the longer random selection can miss one.
+        let later = connections.filter { $0.at > end }
+        let first = later.firstIndex { $0.agent == period.instance }
+        guard (first ?? later.count) >= Self.minSampleSize * max(3, instanceCount) / 3 else { return }
+
+        let time = (first.map { later[$0].at } ?? now) - end
+        let behavior = "doesn't call \(period.instance) for \(time.roughText) after it has recovered"
+        record(.forgetsReturnedInstances, time, isNever: first == nil && time >= run.reactionTimeout, behavior)
+    }
+
+    private func checkWaits(_ calls: [JournalEntry]) {
+        let waits = calls.map { (time: ($0.endedAt ?? now) - $0.at, hasGivenUp: $0.wakeReason == .hangUp) }
+        guard let (time, hasGivenUp) = waits.max(by: { $0.time < $1.time }), time > .seconds(1) else { return }
+
+        if !hasGivenUp, !run.usage.isVirtual, time > .seconds(30) {
+            run.report(.waitsForSilentInstance, .notChecked, ExamRun.lackOfTime)
+        }
+        let behavior = "\(hasGivenUp ? "gives up" : "still waits") after \(time.roughText) on a call to an instance"
+        record(.waitsForSilentInstance, time, isNever: !hasGivenUp && time > replicas.log.rules.retryTime, behavior)
+    }
+
+    /// A retry looks the same as the program's next regular call. It counts as a retry if the delay differs from that
+    /// after successful calls, or if as many calls succeed as before the fault.
+    private func checkRetries(_ calls: [JournalEntry], during window: ClosedRange<Instant>, isHealthSteady: Bool) {
+        func next(after index: Int) -> (instance: String, pause: Duration)? {
+            guard let end = calls[index].endedAt else { return nil }
+            return calls[(index + 1)...].first { $0.at >= end }.map { ($0.agent, $0.at - end) }
+        }
+
+        let refused = calls.indices.filter {
+            calls[$0].hasFailed && calls[$0].status == nil && calls[$0].wakeReason != .hangUp
+        }
+        guard isHealthSteady, refused.count >= 5 else { return }
+
+        let before = calls.indices.filter { !calls[$0].hasFailed && calls[$0].at < window.lowerBound }
+        let pauses = before.compactMap { next(after: $0)?.pause }.sorted()
+        guard pauses.count >= 10, pauses[pauses.count / 2] > .milliseconds(2) else {
+            return run.report(
+                .triesNoOtherInstance,
+                .notChecked,
+                "retries look like regular calls: make a call every 10ms to 1s"
+            )
+        }
+
+        let usual = pauses[pauses.count / 2]
+        let expected =
+            Double(before.count) * ((window.upperBound - window.lowerBound) / (window.lowerBound - calls[0].at))
+        let share = Double(calls.count { !$0.hasFailed && window.contains($0.at) }) / expected
+        let unretried = refused.count { index in
+            guard let next = next(after: index), next.instance != calls[index].agent else { return true }
+            return next.pause > usual / 2 && next.pause < usual * 3 / 2
+        }
+        if share <= 0.9, Double(unretried) > Double(refused.count) * 0.6 {
+            let message = "the program does not retry \(unretried) of \(counted(refused.count, "failed call")), "
+            run.report(.triesNoOtherInstance, .violation, message + "so \(Int(100 - share * 100))% fewer calls succeed")
+        }
+    }
+
+    private func checkDeployment(_ calls: [JournalEntry], to service: String, during window: ClosedRange<Instant>) {
+        if let (start, time) = longestGap(in: calls, since: window.lowerBound) {
+            record(
+                .failsInDeployments,
+                time,
+                isNever: start + time == now,
+                "makes no successful call to \(service) for \(time.roughText)"
+            )
+        }
+    }
+
+    /// While only Consul fails, the calls would have succeeded.
+    private func checkOutage(
+        _ calls: [JournalEntry],
+        to service: ProgramUsage.Service,
+        during window: ClosedRange<Instant>
+    ) {
+        guard let (start, time) = longestGap(in: calls, since: window.lowerBound) else { return }
+
+        // If the instances' own agent fails, Consul rightly tells the program not to call them.
+        let lookups = replicas.requests.filter {
+            service.source.isRead(by: $0) && !$0.hasFailed && ($0.endedAt ?? now) < start + time / 2
+        }
+        let lastLookup = lookups.compactMap(\.endedAt).max() ?? start
+        let unhealthy = unhealthyPeriods.filter { $0.from <= lastLookup + .seconds(1) && ($0.to ?? now) > start }.map(
+            \.instance
+        )
+        guard !service.instances.allSatisfy(unhealthy.contains) else { return }
+
+        let behavior = "makes no successful call to \(service.source.name) for \(time.roughText)"
+        let isNever = start - window.lowerBound < .seconds(240) && start + time >= window.upperBound - .seconds(3)
+        // A program may believe an empty list.
+        if isNever, lookups.contains(where: \.isEmptyResult) {
+            run.report(.stopsCalling, .warning, "the program " + behavior)
+        } else {
+            record(.stopsCalling, time, isNever: isNever, behavior)
+        }
+    }
+
+    /// Returns the longest time without a successful call; nil if the program's usual pauses explain it.
+    private func longestGap(in calls: [JournalEntry], since start: Instant) -> (start: Instant, time: Duration)? {
+        func longestGap(_ times: [Instant]) -> (start: Instant, time: Duration)? {
+            zip(times, times.dropFirst()).map { ($0, $1 - $0) }.max { $0.1 < $1.1 }
+        }
+
+        let times = calls.filter { !$0.hasFailed && $0.endedAt != nil }.map(\.at)
+        let before = times.filter { $0 < start }
+        // A busy machine can delay the first calls, so only recent pauses count as usual.
+        let recentCount = max(3, before.count { $0 > start - .seconds(10) } + 1)
+        guard before.count >= 3, let usual = longestGap(before.suffix(recentCount))?.time,
+            // Ignore calls that the program only makes at startup.
+            start - before[before.count - 1] < usual * 2 + .seconds(5),
+            let gap = longestGap(times.dropFirst(before.count - 1) + [now])
+        else { return nil }
+
+        return gap.time > usual * 2 + .seconds(15) ? gap : nil
+    }
+}

@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// A key or a service.
+struct DataSource: Hashable, Sendable {
+    let name: String
+    let datacenter: String
+    var isService = false
+
+    func isRead(by request: JournalEntry) -> Bool {
+        guard let access = request.access, access.datacenter == datacenter else { return false }
+        guard isService else { return access.has { $0.readsKeys && $0.covers(KVKey(name)) } }
+        return access.has { $0.service?.lowercased() == name.lowercased() }
+    }
+}
+
+/// A reversible change of the data that a program reads. While all are off, Consul has the user's data.
+struct DataChange: Hashable, Sendable {
+    enum Kind: Hashable {
+        /// Nil stands for a missing key.
+        case value(from: String?, to: String?)
+        case addition
+        case removal(instance: String)
+        /// The instance is critical.
+        case failure(instance: String)
+    }
+
+    let source: DataSource
+    var kind: Kind
+
+    var instance: String? {
+        switch kind {
+        case .removal(let name), .failure(let name): name
+        case .value, .addition: nil
+        }
+    }
+
+    /// The data that a state follows if it follows this change.
+    var subject: String {
+        switch kind {
+        case .value(nil, _): "a new key, \(source.name)"
+        case .value: "the value of \(source.name)"
+        case .addition, .removal: "the instances of \(source.name)"
+        case .failure: "the health of \(source.name)"
+        }
+    }
+
+    /// Returns a clause about Consul's data, such as `web-1 is critical`.
+    func fact(isOn: Bool) -> String {
+        switch kind {
+        case .value(let original, let other):
+            guard let value = isOn ? other : original else { return "\(source.name) is deleted" }
+            guard !value.isEmpty else { return "\(source.name) is empty" }
+            // The values of a real datacenter don't belong in a report.
+            return "\(source.name) has " + (isOn ? "a new value" : "its original value")
+        case .addition: return "\(source.name) has " + (isOn ? "a further instance" : "its original instances")
+        case .removal(let name): return name + (isOn ? " is deregistered" : " is registered and healthy")
+        case .failure(let name): return name + (isOn ? " is critical" : " is healthy")
+        }
+    }
+}
+
+/// Switches changes on and off in one cluster, and knows which are on. Faults can have the same effects.
+final class DataSwitch {
+    typealias Instance = ClusterInspector.CatalogInstance
+
+    /// For the ID and the address of each instance, a marker that is the same in all runs.
+    private(set) var aliases: [String: String] = [:]
+    /// The change that the exam itself has switched on.
+    private(set) var current: DataChange?
+    private(set) var instances: [DataSource: [Instance]] = [:]
+    private(set) var addedInstances: [DataSource: String] = [:]
+
+    private let testbed: Testbed
+    private let usage: ProgramUsage
+    private var original: [DataSource: [Instance]] = [:]
+    /// The latest form of each instance, even if it is gone.
+    private var known: [String: Instance] = [:]
+    private var indexes: [UInt64] = []
+
+    init(on testbed: Testbed, for usage: ProgramUsage) {
+        self.testbed = testbed
+        self.usage = usage
+        update()
+        original = instances
+    }
+
+    static func markers(of instance: String) -> [String] {
+        [instance, "address of " + instance]
+    }
+
+    func set(_ change: DataChange, isOn: Bool) {
+        let source = change.source
+        current = isOn ? change : nil
+        testbed.note(change.fact(isOn: isOn), from: "exam", isEvidence: true)
+
+        switch change.kind {
+        case .value(let original, let other):
+            guard let leader = testbed.state.leader(of: source.datacenter) else { return }
+            let value = isOn ? other : original
+            let target = Client.path(of: source.name) + "?flags=\(usage.keys.first { $0.source == source }?.flags ?? 0)"
+            testbed.write(value == nil ? "DELETE" : "PUT", target, value ?? "", at: leader)
+        case .addition:
+            if let name = addedInstances[source] {
+                testbed.setRegistered(isOn, instance: name)
+            } else if isOn {
+                addedInstances[source] = testbed.addInstance(of: source.name, in: source.datacenter)
+            }
+        case .removal(let name):
+            testbed.setRegistered(!isOn, instance: name)
+        case .failure(let name):
+            testbed.setMaintenance(isOn, instance: name)
+        }
+    }
+
+    /// Reads the catalog again.
+    func update() {
+        let latest = testbed.datacenters.map(testbed.state.index)
+        guard latest != indexes else { return }
+
+        indexes = latest
+        for service in usage.services.map(\.source) {
+            let found = testbed.state.health(of: service.name, in: service.datacenter)
+            instances[service] = found.sorted { $0.name < $1.name }
+            known.merge(found.map { ($0.name, $0) }) { $1 }
+        }
+
+        // Only a single word that belongs to a single instance can be recognized.
+        let pairs = known.values.flatMap { zip([$0.id, $0.address], Self.markers(of: $0.name)) }
+        aliases = Dictionary(grouping: pairs, by: \.0)
+            .filter { $1.count == 1 && Token.all(in: $0.utf8).count == 1 }
+            .mapValues { $0[0].1 }
+    }
+
+    /// The sources that differ from the user's data.
+    var changedSources: [DataSource] {
+        let keys = usage.keys.filter { testbed.state.value(of: $0.source.name, in: $0.source.datacenter) != $0.value }
+        let services = usage.services.map(\.source).filter { instances[$0] != original[$0] }
+        return (keys.map(\.source) + services + [current?.source].compactMap { $0 }).unique
+    }
+
+    /// Returns nil if the data is in a third form, or in one that a program may treat either way.
+    func isOn(_ change: DataChange) -> Bool? {
+        let all = instances[change.source] ?? []
+        let instance = all.first { $0.name == change.instance ?? addedInstances[change.source] }
+        switch change.kind {
+        case .value(let original, let other):
+            let value = testbed.state.value(of: change.source.name, in: change.source.datacenter)
+            return [original, other].contains(value) ? value == other : nil
+        case .addition:
+            return instance?.isPassing == false ? nil : instance != nil
+        case .removal:
+            return instance?.isPassing == false ? nil : instance == nil
+        case .failure:
+            // A load balancer may use unhealthy instances if there are no others.
+            guard let instance, instance.isPassing || instance.isCritical, all.contains(where: \.isPassing) else {
+                return nil
+            }
+            return instance.isCritical
+        }
+    }
+}

@@ -1,0 +1,423 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// Performs one schedule on the replicas of a program, and checks all rules. It doesn't matter who has chosen it.
+///
+/// After the faults and the recovery, the data changes, which the state must still follow.
+final class ExamRun: ReplicaObserver {
+    struct Result: Sendable {
+        var outcome: SimulationOutcome
+        let measurements: [ExamReport.Measurement]
+        /// The changes of the first replica's state, as `[seconds, text]`.
+        let states: [JSONValue]
+    }
+
+    let replicas: ReplicaSet
+    let usage: ProgramUsage
+    let model: StateModel
+    private(set) lazy var data = DataSwitch(on: testbed, for: usage)
+    private(set) lazy var claims = ClaimObserver(in: self)
+    private var hasBegunFaults = false
+    /// The instances that a fault keeps from working, whatever Consul says about them.
+    private(set) var impairedInstances: [String] = []
+    /// The reason why the run can't pass, although it has violated no rule.
+    var doubt: String?
+    private(set) var hasImpairedInstances = false
+
+    private let finish: (Result) -> Void
+    private let faults: [Fault]
+    private lazy var calls = CallObserver(in: self)
+    private lazy var features = (model.indicators.map(\.signature) + [model.claim].compactMap { $0 }).flatMap(
+        \.counts.keys
+    )
+    private var observers: [String: StateObserver] = [:]
+    private var measurements: [ClientRule: ExamReport.Measurement] = [:]
+    private var states: [JSONValue] = []
+    /// For each replica, the counts of the learned features in its latest state.
+    private var featureCounts: [String: [Int]] = [:]
+    private var isWarm = false
+    /// True once a fault has left the program something to restore, or it has read the data of one.
+    private var hasHadEffect = false
+    /// The latest index of each target, and whether one has gone back.
+    private var indexes: [String: UInt64] = [:]
+    private var hasGotLowerIndex = false
+
+    static let lackOfTime = #"real time is too short to tell "never" from "late": use -virtual-time, or -limit"#
+    private static let minFaultPeriod = Duration.seconds(120)
+    /// Covers Consul's default wait of five minutes, or in real time one of a minute, with the jitter.
+    private static let maxAwaitedWait = (virtual: Duration.seconds(320), real: Duration.seconds(65))
+    private static let rivalTime = Duration.seconds(15)
+    private static let maxChangesAfterFaults = 6
+    private static let maxStates = 100
+
+    private var testbed: Testbed { replicas.testbed }
+    private var rules: RuleChecker { replicas.log.rules }
+    private var schedule: RunSchedule { replicas.settings.schedule }
+    private var now: Instant { testbed.now }
+    var reactionTimeout: Duration { usage.reactionTimeout + model.settlingTime }
+
+    init(_ replicas: ReplicaSet, _ usage: ProgramUsage, _ model: StateModel, finish: @escaping (Result) -> Void) {
+        self.replicas = replicas
+        self.usage = usage
+        self.model = model
+        self.finish = finish
+        faults = replicas.settings.schedule.faults?.map(\.injection.fault) ?? []
+        replicas.start(for: self, restart: usage.lifetime == nil ? .always : .onFailure, then: warmUp)
+    }
+
+    func holdsLocks(_ replica: Replica) -> Bool {
+        replica.locks.count >= usage.lockCount
+    }
+
+    func report(_ rule: ClientRule, _ severity: RuleFinding.Severity, _ message: String) {
+        rules.report(RuleFinding(rule, severity, message).at(now, request: nil))
+    }
+
+    /// Records how slow the program is. That only violates the rule if the user has set a limit.
+    ///
+    /// - Parameter start: the beginning of that time, if it doesn't end now.
+    func measure(_ rule: ClientRule, _ time: Duration, since start: Instant? = nil, _ behavior: String) {
+        if let limit = replicas.exam.limits[rule], time > limit, rule != .forgetsState {
+            let message = "the program \(behavior), but the limit is \(GoDuration.format(limit))"
+            rules.report(RuleFinding(rule, .violation, message).at(start.map { $0 + time } ?? now, request: nil))
+        }
+        if measurements[rule].map({ time > $0.time }) ?? true {
+            measurements[rule] = ExamReport.Measurement(rule: rule, time: time, message: behavior)
+        }
+    }
+
+    func recordLackOfState(of replica: Replica) {
+        doubt =
+            "although Consul is healthy, the state command of \(replica.name) fails with " + replica.stateError
+    }
+
+    // MARK: Observing
+
+    var needsStates: Bool { isWarm && (!model.indicators.isEmpty || model.claim != nil || replicas.exam.claim != nil) }
+
+    func tick() {
+        guard replicas.log.flood == nil else { return replicas.stop() }
+
+        claims.tick()
+        guard hasBegunFaults else { return }
+
+        data.update()
+        impairedInstances = data.instances.values.joined().map(\.name).filter {
+            testbed.state.isImpaired(instance: $0, from: replicas.all.map(\.agent))
+        }
+        hasImpairedInstances = hasImpairedInstances || !impairedInstances.isEmpty
+        calls.tick()
+        for replica in replicas.all {
+            observers[replica.name]?.tick()
+        }
+        replicas.expectsChange = isStatePending && !rules.isInOutage
+        // A real port doesn't count the connections that it refuses, but a virtual one does.
+        if !hasHadEffect, rules.hasHadFaults, !usage.isVirtual || !rules.isInOutage,
+            replicas.exposure.affected == 0
+        {
+            hasHadEffect = !rules.unmet.isEmpty
+        }
+    }
+
+    private func state(of replica: Replica) -> ProgramState? {
+        replica.state.map { ProgramState($0, aliases: data.aliases) }
+    }
+
+    func sampled() {
+        let states = replicas.all.map(state)
+        for case (let replica, let state?) in zip(replicas.all, states) {
+            let hasClaim = replicas.exam.claim.flatMap { replica.state?.contains($0) } == true
+            let counts = features.map { state[$0] } + [hasClaim ? 1 : 0]
+            if featureCounts.updateValue(counts, forKey: replica.name) != counts {
+                noteState(of: replica)
+            }
+        }
+        claims.compare(states)
+        for (replica, state) in zip(replicas.all, states) {
+            observers[replica.name]?.compare(state)
+        }
+    }
+
+    /// Adds the latest state to the timeline. Of a long one, it shows only the learned places.
+    func noteState(of replica: Replica) {
+        var text = replica.state?.split(whereSeparator: \.isWhitespace).joined(separator: " ") ?? ""
+        if text.count > 240, !features.isEmpty, let state = state(of: replica) {
+            text = state.excerpt(around: features)
+        }
+        testbed.note("has the state " + text, from: replica.name, isEvidence: true)
+        if replica === replicas.all[0], states.count < Self.maxStates {
+            states.append(.array([.seconds(now - replicas.log.faults.start), .string(text.shortened(to: 500))]))
+        }
+    }
+
+    func record(_ request: JournalEntry, of replica: Replica) {
+        observers[replica.name]?.record(request)
+        guard !request.hasFailed, let access = request.access, access.isRead else { return }
+
+        if let index = request.responseIndex, access.usesServers {
+            hasGotLowerIndex = hasGotLowerIndex || index < indexes[access.target, default: 0]
+            indexes[access.target] = index
+        }
+        if rules.hasHadInstanceFaults && request.service != nil || !testbed.state.variations.isEmpty {
+            hasHadEffect = true
+        }
+    }
+
+    /// Without a rival, a single replica gets its lock back after the lock-delay, and never has to stop working.
+    func lost(_ locks: [ClusterInspector.HeldLock]) {
+        guard hasBegunFaults, has(.sessionGone), faults.count == 1, replicas.all.count == 1, replicas.rivals.isEmpty
+        else { return }
+
+        replicas.startRivals(for: locks)
+        for rival in replicas.rivals {
+            testbed.after(rival.lock.lockDelay + Self.rivalTime, rival.release)
+        }
+    }
+
+    private func has(_ failure: FailureMode) -> Bool {
+        faults.contains { if case .fail(failure, _) = $0 { true } else { false } }
+    }
+
+    // MARK: Faults
+
+    private func warmUp() {
+        let usual = max(replicas.exam.baselineDuration, max(usage.round, usage.startupTime) + .seconds(5))
+        replicas.wait(min(usual, (usage.lifetime ?? usual * 3) / 3)) { [self] in
+            isWarm = true
+            replicas.recordEvent()
+            replicas.wait(
+                usage.lifetime == nil ? usage.round + model.settlingTime + .seconds(30) : .zero,
+                orUntil: isReady,
+                then: playFaults
+            )
+        }
+    }
+
+    private func isReady() -> Bool {
+        // A job may hold its lock only now and then.
+        if usage.has(\.isAcquire), replicas.all.allSatisfy(\.locks.isEmpty) {
+            return false
+        }
+        return !needsStates
+            || replicas.all.filter(holdsLocks).map(state).allSatisfy { state in
+                guard let state else { return false }
+                return !model.indicators.contains {
+                    $0.isExercised && $0.signature.isLost(in: state, knownPlaces: model.places)
+                }
+            }
+    }
+
+    private func playFaults() {
+        if let idle = replicas.all.first(where: {
+            $0.firstRequest == nil && ($0.lastExit != nil || replicas.requests.isEmpty)
+        }) {
+            let advice =
+                "if copies of the program conflict over a port or a file, use $EXAM_PORT and $TMPDIR, or -jobs 1"
+            return replicas.stop(
+                because: "\(idle.name) \(idle.lastExit?.summary ?? "runs"), but sends no request: \(advice)"
+            )
+        }
+
+        hasBegunFaults = true
+        rules.activitiesWithoutFaults = usage.activities.union(rules.activitiesWithoutFaults ?? [])
+        rules.maxAwaitedWait = usage.isVirtual ? Self.maxAwaitedWait.virtual : Self.maxAwaitedWait.real
+        testbed.omitSetupFromTimeline()
+        calls.tick()
+        for replica in replicas.all {
+            observers[replica.name] = state(of: replica).map { StateObserver(of: replica, startingWith: $0, in: self) }
+            if needsStates, replica.state == nil, holdsLocks(replica) {
+                recordLackOfState(of: replica)
+            }
+        }
+
+        let period = usage.isVirtual ? max(Self.minFaultPeriod, usage.outage + .seconds(45)) : usage.outage
+        let ends = schedule.faults?.map { fault in
+            (fault.injection.lifetime ?? fault.length).map { fault.at + $0 } ?? max(period, fault.at + .seconds(1))
+        }
+        let length = ends?.max() ?? period
+        replicas.stopOnError { try replicas.log.playDefaultFaults(for: max(period, length)) }
+
+        // A poll that has stopped is only late after more than a round.
+        let (start, end) = (now, now + length + usage.round * 2 + .seconds(10))
+        let canChange = { [self] in now - start >= .seconds(10) && !changesDuringFaults.isEmpty }
+        replicas.wait(length, orUntil: canChange) { [self] in
+            exercise(changesDuringFaults[...]) { [self] in
+                replicas.wait(end - now) { [self] in
+                    calls.check(faults, during: start...(start + length)) { [self] in recover(then: changeData) }
+                }
+            }
+        }
+    }
+
+    /// The changes that the state has followed. Each seed starts with another one.
+    private var changes: [DataChange] {
+        let all = model.indicators.filter(\.isExercised).map(\.change)
+        let first = Int(schedule.seed / 2 % UInt64(max(1, all.count)))
+        return (all[first...] + all[..<first]).filter { data.isOn($0) == false }
+    }
+
+    private var changesDuringFaults: [DataChange] {
+        // A change could repair a state that has been wrong since a start.
+        guard let observer = observers[replicas.all[0].name], !rules.hasHadProcessFaults else { return [] }
+
+        // The program misses a change at the end of an outage, and has to catch up.
+        guard !rules.isInOutage else {
+            return rules.outageEnd.map { $0 - now <= .seconds(3) } == true ? Array(changes.prefix(1)) : []
+        }
+        let isUntidy = !testbed.state.variations.isEmpty
+        return Array(changes.filter { isUntidy || observer.isSpared($0.source) }.prefix(Self.maxChangesAfterFaults))
+    }
+
+    // MARK: Recovery
+
+    private var isStatePending: Bool { observers.values.contains(where: \.isPending) }
+
+    /// Switches each change on and off, and waits for the state after each step.
+    private func exercise(
+        _ changes: ArraySlice<DataChange>,
+        for time: Duration = .seconds(2),
+        then resume: @escaping () -> Void
+    ) {
+        guard let change = changes.first, !observers.values.contains(where: \.hasReported) else { return resume() }
+
+        func set(_ isOn: Bool, then resume: @escaping () -> Void) {
+            data.set(change, isOn: isOn)
+            replicas.wait(time) { [self] in
+                replicas.wait(rules.maxRecoveryTime, orUntil: { [self] in !isStatePending }, then: resume)
+            }
+        }
+        set(true) { set(false) { [self] in exercise(changes.dropFirst(), for: time, then: resume) } }
+    }
+
+    /// The replica that its supervisor has not repaired yet. A standby may exit for as long as another one leads.
+    private var crashingReplica: Replica? {
+        replicas.all.first { replica in
+            guard let exit = replica.lastExit, exit.status != 0 || usage.lifetime == nil,
+                !replicas.all.contains(where: { $0 !== replica && !$0.locks.isEmpty })
+            else { return false }
+            return replica.runningSince.map { now - $0 < Replica.minUptime } ?? true
+        }
+    }
+
+    /// Waits until each obligation is met or overdue.
+    private func recover(then resume: @escaping () -> Void) {
+        for key in usage.keys where data.changedSources.contains(key.source) && has(.startsEmpty) {
+            data.set(DataChange(source: key.source, kind: .value(from: key.value, to: nil)), isOn: false)
+        }
+
+        var nextCheck = now + .seconds(2)
+        let exitDeadline = now + rules.retryTime
+        let hasRecovered = { [self] in
+            guard now >= nextCheck else { return false }
+            if let time = replicas.log.continueRecovery() {
+                nextCheck = now + time
+                return false
+            }
+            guard crashingReplica == nil else { return now > exitDeadline }
+            return !isStatePending && !claims.isPending && !replicas.rivals.contains(where: \.isActive)
+        }
+        replicas.wait(rules.maxRecoveryTime, orUntil: hasRecovered) { [self] in
+            if let replica = crashingReplica, replica.quickExits > 1, let exit = replica.lastExit {
+                report(
+                    .exits,
+                    .violation,
+                    "although Consul is healthy, \(replica.name) \(exit.summary) after each restart"
+                )
+                return replicas.stop()
+            }
+            rules.hasStalledClient ? replicas.stop() : resume()
+        }
+    }
+
+    /// Without faults, each key first goes through the rest of its life: it is empty, deleted, and created again.
+    private func changeData() {
+        let keys = usage.keys.filter { $0.isReadAgain && $0.value?.isEmpty == false && usage.lifetime == nil }
+        guard schedule.faults == [] else {
+            return exercise(changes.prefix(Self.maxChangesAfterFaults)) { [self] in replicas.stop() }
+        }
+
+        let lives = keys.prefix(usage.isVirtual ? 12 : 2).flatMap { key in
+            ["", nil].map { DataChange(source: key.source, kind: .value(from: key.value, to: $0)) }
+        }
+        exercise(changes[...]) { [self] in
+            guard !lives.isEmpty else { return replicas.stop() }
+
+            rules.recordUnusualData()
+            exercise(lives[...], for: usage.round + .seconds(12)) { [self] in
+                replicas.wait(usage.round * 2 + min(usage.longestWait * 2, usage.reactionTimeout * 2)) { [self] in
+                    recover { [self] in exercise(changes[...]) { [self] in replicas.stop() } }
+                }
+            }
+        }
+    }
+
+    // MARK: The outcome
+
+    /// Passed if the program has received the faults.
+    private var evidence: Verdict {
+        let exposure = replicas.exposure
+        let hasEffect = hasHadEffect || exposure.affected > 0
+        var gaps: [String] = []
+        if has(.indexGoesBack) || has(.startsEmpty), !hasGotLowerIndex {
+            gaps = ["the program never received the lower index"]
+        } else if !hasEffect, schedule.faults != [] {
+            gaps = ["the fault affected none of the program's requests"]
+        }
+
+        let detail = exposure.affected > 0 ? "\(exposure.affected) affected by a fault" : ""
+        let evidence = Verdict.Evidence(exposure.requests, "request", detail: detail)
+        return Verdict(violation: nil, gaps: gaps, evidence: evidence, otherwise: Exposure.noRequest)
+    }
+
+    private func addFinalFindings() {
+        if let (start, time, request, hasGivenUp) = rules.slowestWait {
+            measure(
+                .noTimeout,
+                time,
+                since: start,
+                "\(hasGivenUp ? "gives up" : "still waits") after \(time.roughText) on \(request)"
+            )
+            if !hasGivenUp, !usage.isVirtual, time > .seconds(70) {
+                report(
+                    .noTimeout,
+                    .notChecked,
+                    Self.lackOfTime
+                )
+            }
+        }
+        for replica in replicas.all {
+            if let exit = replica.lastExit, let success = replica.firstSuccess, success > exit.at,
+                !rules.hasHadProcessFaults
+            {
+                measure(.exits, success - exit.at, "\(exit.summary), and works \((success - exit.at).roughText) later")
+            }
+        }
+        if usage.has(\.isAcquire), !claims.hasSeenClaim, usage.lifetime == nil {
+            report(
+                .keepsLostLock,
+                .notChecked,
+                "print with -state whether the program leads, and name that text with -claim if it isn't learned"
+            )
+        }
+        if rules.hasHadOtherFaults, testbed.journal.mayLackRefusals {
+            report(.noBackOff, .notChecked, "a real port can't count the connections that it refuses")
+        }
+        if !usage.services.isEmpty, rules.hasHadInstanceFaults, !usage.services[0].isCalled,
+            !model.indicators.contains(where: \.change.source.isService)
+        {
+            report(.ignoresHealthChecks, .notChecked, "print the instances in use with -state")
+        }
+    }
+
+    func stopped(because gap: String?) {
+        if gap == nil, replicas.log.flood == nil {
+            addFinalFindings()
+        }
+
+        var outcome = replicas.log.finishExam(evidence: evidence, isInRealTime: !usage.isVirtual)
+        let lackOfData = outcome.violations.isEmpty ? replicas.exposure.lackOfSuccess ?? doubt : nil
+        outcome.add(gaps: [gap ?? lackOfData].compactMap { $0 })
+        finish(Result(outcome: outcome, measurements: ClientRule.all.compactMap { measurements[$0] }, states: states))
+    }
+}

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// A program's use of Consul without faults. It decides which test cases apply, and how long everything lasts.
+struct ProgramUsage: Sendable {
+    struct Service {
+        let source: DataSource
+        /// The names of its healthy simulated instances.
+        let instances: [String]
+        let isCalled: Bool
+    }
+
+    /// A key that the program reads, and never writes.
+    struct Key {
+        let source: DataSource
+        let value: String?
+        let flags: UInt64
+        let isReadAgain: Bool
+    }
+
+    let agent: String
+    let serverCount: Int
+    let isVirtual: Bool
+    /// The meaning of each different HTTP request.
+    let accesses: [RequestAccess]
+    let usesDNS: Bool
+    /// The services that it looks up, except its own. Those that it calls come first.
+    private(set) var services: [Service] = []
+    private(set) var keys: [Key] = []
+    /// The prefixes that it lists, and below which it never writes.
+    private(set) var folders: [DataSource] = []
+    let activities: Set<ClientActivity>
+    /// The requests and calls per second.
+    let rate: Double
+    /// The longest pause before it repeats a request, because of a timer, a cache or its other watches.
+    let round: Duration
+    /// True if it has closed a blocking query by itself.
+    let leavesWaits: Bool
+    /// The time from its first request until it has looked up each service.
+    private(set) var startupTime = Duration.zero
+    private let expiryTime: Duration
+    /// The time from its first request to its successful exit; nil unless it is a job.
+    var lifetime: Duration?
+    /// The number of locks that it holds all the time.
+    var lockCount = 0
+
+    private static let maxKeys = 100
+    private static let maxValueSize = 16_384
+
+    init(of replicas: ReplicaSet, values: [String: String]) {
+        let (testbed, requests, calls) = (replicas.testbed, replicas.requests, replicas.calls)
+        let start = requests.first?.at ?? testbed.now
+        agent = testbed.agents[replicas.all[0].agent].name
+        serverCount = testbed.agents.count { $0.isServer && $0.datacenter == replicas.datacenter }
+        isVirtual = replicas.exam.isVirtual
+        accesses = requests.filter { $0.method != "DNS" }.compactMap(\.access).unique
+        usesDNS = requests.contains { $0.method == "DNS" && $0.service != nil }
+        activities = replicas.log.rules.activities
+        rate = Double(requests.count + calls.count) * 1_000 / Double(max(1_000, (testbed.now - start).milliseconds))
+        round = Self.round(of: requests, until: testbed.now)
+        leavesWaits = requests.contains { $0.wakeReason == .hangUp }
+        expiryTime = replicas.log.faults.expiryTime
+
+        let called = Set(calls.map(\.agent))
+        let own = replicas.services.registered
+        for source in replicas.services.lookedUp {
+            let health = testbed.state.health(of: source.name, in: source.datacenter)
+            let names = health.filter { $0.isSimulated && $0.isPassing }.map(\.name).sorted()
+            let service = Service(source: source, instances: names, isCalled: names.contains(where: called.contains))
+            if service.isCalled || !own.contains(source.name) && source.name != "consul" {
+                services.append(service)
+                startupTime = max(startupTime, (requests.first(where: source.isRead)?.at ?? start) - start)
+            }
+        }
+        services = services.filter(\.isCalled) + services.filter { !$0.isCalled }
+
+        for datacenter in accesses.map(\.datacenter).unique {
+            addKeys(in: datacenter, readBy: requests, named: values.keys.sorted(), testbed.state)
+        }
+    }
+
+    private static func round(of requests: [JournalEntry], until end: Instant) -> Duration {
+        let pauses = Dictionary(grouping: requests) { $0.access?.series }.values.compactMap { series -> Duration? in
+            let pause = zip(series, series.dropFirst()).map { $1.at - ($0.endedAt ?? $1.at) }.max() ?? .zero
+            let continues = end - (series.last?.endedAt ?? end) <= pause * 2
+            return continues ? pause : nil
+        }
+        return (pauses.max() ?? .zero).roundedDown(to: .seconds(1)) + .seconds(1)
+    }
+
+    private mutating func addKeys(
+        in datacenter: String,
+        readBy requests: [JournalEntry],
+        named: [String],
+        _ state: ClusterInspector
+    ) {
+        let operations = accesses.filter { $0.datacenter == datacenter }.flatMap(\.operations).unique
+        let (reads, writes) = (operations.filter(\.readsKeys), operations.filter(\.writesKeys))
+        let stored = state.plainKeys(in: datacenter)
+        var names = named + stored.map(\.key)
+        for case .readKey(let key) in reads {
+            names.append(key.text)
+        }
+
+        for name in names.unique where keys.count < Self.maxKeys {
+            let (key, value) = (KVKey(name), state.value(of: name, in: datacenter))
+            let isText = value.map { $0.utf8.count <= Self.maxValueSize && !$0.contains("\u{FFFD}") } ?? true
+            guard isText, reads.contains(where: { $0.covers(key) }), !writes.contains(where: { $0.covers(key) })
+            else { continue }
+
+            let source = DataSource(name: name, datacenter: datacenter)
+            let own = requests.filter(source.isRead)
+            let isReadAgain = own.contains { $0.access?.isBlocking == true || $0.at > own[0].at + .seconds(5) }
+            let flags = stored.first { $0.key == name }?.flags ?? 0
+            keys.append(Key(source: source, value: value, flags: flags, isReadAgain: isReadAgain))
+        }
+
+        for read in reads where !writes.compactMap(\.key).contains(where: read.covers) {
+            if case .readKeys(let prefix, _) = read {
+                folders.append(DataSource(name: prefix.text, datacenter: datacenter))
+            }
+        }
+    }
+
+    func has(_ condition: (DataOperation) -> Bool) -> Bool {
+        accesses.contains { $0.has(condition) }
+    }
+
+    // MARK: Durations
+
+    var longestWait: Duration { (accesses.map(\.wait).max() ?? .zero).roundedDown(to: .seconds(1)) }
+
+    /// The length of an outage in which each repeated request fails, and the program's TTLs and waits end.
+    var outage: Duration {
+        let needed = max(round * 2, expiryTime, isVirtual ? longestWait : .zero) + .seconds(15)
+        return isVirtual
+            ? min(max(needed, .seconds(75)), .seconds(1_200)) : min(max(needed, .seconds(40)), .seconds(300))
+    }
+
+    /// The time after which a program that has not reacted to new data is assumed never to do so.
+    var reactionTimeout: Duration { round + .seconds(isVirtual && rate < 5 ? 330 : 75) }
+}
+
+extension JournalEntry {
+    /// The time at which the request completed or was abandoned; nil if it is still pending.
+    var endedAt: Instant? { duration.map { at + $0 } }
+    /// The service that it looks up.
+    var service: String? { access?.operations.last?.service }
+    /// True if the request got no successful response. A client that disconnects is assumed to have timed out.
+    var hasFailed: Bool { isError || status == nil && dnsStatus == nil && duration != nil }
+    /// True for a successful read that has found nothing.
+    var isEmptyResult: Bool {
+        !hasFailed
+            && (status == 404 || dnsStatus == "NXDOMAIN"
+                || status == 200 && access?.has(\.readsKeys) == false && bytes < 5 && method == "GET")
+    }
+}

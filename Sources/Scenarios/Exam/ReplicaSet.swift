@@ -1,0 +1,239 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// The replicas of a program in one cluster. It starts them, and samples their states and locks for a `Calibration` or
+/// an `ExamRun`. It is confined to the simulation's thread.
+final class ReplicaSet {
+    let exam: Exam
+    let settings: RunSettings
+    let testbed: Testbed
+    let all: [Replica]
+    let datacenter: String
+    // These are created after the setup, whose services and requests are not the program's.
+    private(set) lazy var log = RunLog(testbed, settings)
+    private(set) lazy var services = ServiceTracker(on: testbed, agent: all[0].agent)
+    var rivals: [Rival] = []
+    /// The start of the latest state commands.
+    private(set) var sampledAt: Instant
+    /// True while the state is about to change, so that it is worth more samples.
+    var expectsChange = false
+
+    private let host: any ProgramHost
+    private var observer: (any ReplicaObserver)?
+    private var waiter: (deadline: Instant, condition: () -> Bool, resume: () -> Void)?
+    private var lastRequestOfSetup: UInt64 = 0
+    private var exposureOfSetup = Exposure()
+    private var sessionsOfSetup: [String] = []
+    private var pendingQueries = 0
+    private var lastEvent: Instant
+
+    private static let setupTimeout = Duration.seconds(60)
+    private static let maxHeadStart = Duration.seconds(10)
+    /// High enough that a cluster that has lost its data doesn't reach it again within a run.
+    private static let firstIndex: UInt64 = 10_000
+
+    var now: Instant { testbed.now }
+    var requests: [JournalEntry] { testbed.journal.requests(after: lastRequestOfSetup) }
+    var exposure: Exposure { testbed.journal.exposure.since(exposureOfSetup) }
+    var calls: [JournalEntry] { testbed.journal.calls(after: lastRequestOfSetup) }
+
+    /// - Parameter variables: those of each replica. The cluster must have an agent for each.
+    init(of exam: Exam, _ settings: RunSettings, on host: any ProgramHost, variables: [[String]]) {
+        self.exam = exam
+        self.settings = settings
+        self.host = host
+        testbed = host.testbed
+        all = variables.enumerated().map { Replica($0 + 1, of: exam, on: host, variables: $1) }
+        datacenter = testbed.agents[all[0].agent].datacenter
+        sampledAt = testbed.now
+        lastEvent = testbed.now
+    }
+
+    // MARK: Starting and stopping
+
+    /// Runs the setup, and starts the replicas. Continues when each has sent a request, or has had the time to.
+    func start(for observer: any ReplicaObserver, restart: RestartPolicy, then resume: @escaping () -> Void) {
+        self.observer = observer
+        testbed.journal.setCapacity(RunningScenario.journalCapacity)
+        testbed.raiseIndexes(to: Self.firstIndex)
+        testbed.after(.seconds(1), tick)
+        wait(.seconds(1)) { [self] in
+            setUp { [self] in
+                observeCluster()
+                start(all[...], restart: restart.after(.seconds(5)), then: resume)
+            }
+        }
+    }
+
+    private func setUp(then resume: @escaping () -> Void) {
+        if let rules = exam.tokenRules {
+            stopOnError { try testbed.perform(.addToken(rules: rules)) }
+        }
+        guard !exam.setupCommand.isEmpty else { return resume() }
+
+        all[0].run(exam.setupCommand, as: .setup, within: Self.setupTimeout) { [self] status, output in
+            status == 0 ? resume() : stop(because: "the setup command exited with status \(status): \(output)")
+        }
+    }
+
+    private func observeCluster() {
+        lastRequestOfSetup = testbed.journal.newestRequest
+        exposureOfSetup = testbed.journal.exposure
+        sessionsOfSetup = testbed.state.locks(in: datacenter).map(\.session)
+        log.rules.hasConstantLoad = true
+        log.rules.acceptsLongTimeouts = true
+        // The calibration has shown that the program starts, so a crash loop violates `exits`.
+        log.rules.disabledRules = exam.disabledRules.union([.neverStarts])
+        (testbed as? EmbeddedTestbed)?.socketNetwork.throttleFloods(provenBy: log.rules)
+
+        testbed.holdRequests { [weak self, weak services] access in
+            guard let self, let services else { return true }
+            // A program that has lost its lock often acquires it again at once, and the rival must be first.
+            if access.has(\.isAcquire) {
+                updateLocks()
+            }
+            return !rivals.contains { $0.delays(access) } && (log.rules.hasHadFaults || services.prepare(for: access))
+        }
+        testbed.journal.observeRequests { [weak self] in self?.record($0) }
+        testbed.onApplicationChange = { [weak self] process in
+            self?.all.first { $0.name == process.name }?.follow(process)
+            self?.recordEvent()
+        }
+    }
+
+    private func start(_ waiting: ArraySlice<Replica>, restart: RestartPolicy, then resume: @escaping () -> Void) {
+        guard observer != nil else { return }
+        guard let replica = waiting.first else {
+            let hasStarted = { [self] in all.allSatisfy { $0.firstRequest != nil || $0.quickExits > 1 } }
+            return wait(max(Self.setupTimeout, exam.baselineDuration), orUntil: hasStarted, then: resume)
+        }
+
+        stopOnError { try testbed.addProgram(replica.name, at: replica.agent, restart: restart) }
+        let startNext = { [self] in start(waiting.dropFirst(), restart: restart, then: resume) }
+        // With a head start, the first replica wins the election in real time too. Some seeds try the race instead.
+        guard waiting.count > 1, settings.schedule.seed % 4 != 0 else { return startNext() }
+
+        wait(Self.maxHeadStart, orUntil: { replica.firstRequest != nil }) { [self] in wait(.seconds(1), then: startNext)
+        }
+    }
+
+    func stopOnError(_ work: () throws -> Void) {
+        do {
+            try work()
+        } catch {
+            stop(because: "\(error)")
+        }
+    }
+
+    /// Ends the run, unless it has ended.
+    ///
+    /// - Parameter gap: the reason why it ends early.
+    func stop(because gap: String? = nil) {
+        guard let observer = observer.take() else { return }
+
+        waiter = nil
+        testbed.onApplicationChange = nil
+        observer.stopped(because: gap)
+        for replica in all {
+            replica.detach()
+        }
+    }
+
+    // MARK: Observing
+
+    /// Continues after a time, or at the first second at which a condition holds. There is one wait at a time.
+    func wait(_ limit: Duration, orUntil condition: @escaping () -> Bool = { false }, then resume: @escaping () -> Void)
+    {
+        assert(waiter == nil)
+        waiter = observer == nil ? nil : (now + limit, condition, resume)
+    }
+
+    /// The state command is expensive, so it runs every second only right after an event.
+    func recordEvent() {
+        lastEvent = now
+    }
+
+    private func tick() {
+        guard let observer else { return }
+
+        if all[0].process != nil {
+            updateLocks()
+            observer.tick()
+        }
+        if let (deadline, condition, resume) = waiter, now >= deadline || condition() {
+            waiter = nil
+            resume()
+        }
+        testbed.after(.milliseconds(500), sampleIfDue)
+        testbed.after(.seconds(1), tick)
+    }
+
+    private func sampleIfDue() {
+        let interval = min(.seconds(30), (now - lastEvent) / (expectsChange ? 12 : 3))
+        guard observer?.needsStates == true, pendingQueries == 0, now - sampledAt >= interval else { return }
+
+        let running = all.filter { $0.runningSince != nil }
+        sampledAt = now
+        pendingQueries = running.count
+        if running.isEmpty {
+            observer?.sampled()
+        }
+        for replica in running {
+            replica.queryState { [weak self] in
+                self?.pendingQueries -= 1
+                if self?.pendingQueries == 0 {
+                    self?.observer?.sampled()
+                }
+            }
+        }
+    }
+
+    private func updateLocks() {
+        let foreign = sessionsOfSetup + rivals.compactMap(\.session)
+        let locks = testbed.state.locks(in: datacenter).filter { !foreign.contains($0.session) }
+        for replica in all {
+            let own = locks.filter { all.count == 1 || $0.node == testbed.state.nodeNames[replica.agent] }
+            guard own != replica.locks else { continue }
+
+            observer?.lost(replica.locks.filter { !own.contains($0) })
+            replica.locks = own
+            recordEvent()
+        }
+    }
+
+    /// Lets other sessions take the locks over. None contends for a key that is named after a session.
+    func startRivals(for locks: [ClusterInspector.HeldLock]) {
+        let agent = testbed.state.leader(of: datacenter) ?? all[0].agent
+        rivals = locks.filter { !$0.key.contains($0.session) }.map { Rival(for: $0, on: testbed, agent: agent) }
+    }
+
+    private func record(_ request: JournalEntry) {
+        let sender =
+            all.first { $0.name == request.process } ?? all.first { testbed.agents[$0.agent].name == request.agent }
+        guard let replica = sender else { return }
+
+        replica.firstRequest = replica.firstRequest ?? now
+        if !request.hasFailed {
+            replica.firstSuccess = replica.firstSuccess ?? now
+        } else if request.isAffected {
+            if replica.lastFailure.map({ now - $0 > .seconds(60) }) ?? true {
+                recordEvent()
+            }
+            replica.lastFailure = now
+        }
+        observer?.record(request, of: replica)
+    }
+}
+
+protocol ReplicaObserver: AnyObject {
+    var needsStates: Bool { get }
+    /// Called every second.
+    func tick()
+    /// Called when the state commands of all running replicas have ended.
+    func sampled()
+    func record(_ request: JournalEntry, of replica: Replica)
+    /// Called when a replica no longer holds these locks.
+    func lost(_ locks: [ClusterInspector.HeldLock])
+    func stopped(because gap: String?)
+}

@@ -1,0 +1,279 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// Compares the state of one replica with Consul's data, as far as the calibration has learned its meaning.
+final class StateObserver {
+    /// One indicator in this run.
+    private final class Item {
+        let change: DataChange
+        let signature: Signature
+        /// Nil while the state may be either way.
+        var isOn: Bool?
+        /// The latest change of `isOn`.
+        var changedAt: Instant
+        /// The latest time at which a fault has kept the program from following.
+        var hinderedAt: Instant?
+        /// True if the state has agreed with the data in its latest sample since the change.
+        var agrees = true
+        var isReported = false
+        /// The latest successful read, whether it is new since the last tick, and whether it had the original data.
+        var read: (at: Instant, isNew: Bool, isOriginal: Bool)?
+        /// The time since which all reads have returned the original data.
+        var readsOriginalSince: Instant?
+        /// True if the state has shown the original data since then.
+        var hasShownOriginal = true
+
+        init(_ change: DataChange, _ signature: Signature, at now: Instant) {
+            self.change = change
+            self.signature = signature
+            changedAt = now
+            isOn = false
+            readsOriginalSince = now - .seconds(3_600)
+        }
+    }
+
+    private unowned let run: ExamRun
+    private let replica: Replica
+    private var items: [Item] = []
+    private var incarnation: Int?
+    private var aliases: [String: String]
+    /// The latest failure of a lookup of each service, by its lowercased name, and under nil of any other request.
+    private var failures: [String?: Instant] = [:]
+    private var outage: ClosedRange<Instant>?
+
+    private static let minRetention = Duration.seconds(300)
+    /// A program may reject a key that it doesn't know, and may resolve a host name.
+    private static let ambiguousVariations: [DataVariation] = [.emptyKeys, .siblingKeys, .hostName]
+
+    private var now: Instant { run.replicas.now }
+    private var rules: RuleChecker { run.replicas.log.rules }
+
+    /// - Parameter state: the state before the faults. Features can differ between starts, so only its own count.
+    init(of replica: Replica, startingWith state: ProgramState, in run: ExamRun) {
+        self.run = run
+        self.replica = replica
+        incarnation = replica.process?.incarnation
+        aliases = run.data.aliases
+        for indicator in run.model.indicators {
+            let signature = indicator.signature
+            if !signature.isLost(in: state, knownPlaces: run.model.places),
+                let own = signature.filter({ signature.isOff($0, count: state[$0]) })
+            {
+                items.append(Item(indicator.change, own, at: now))
+            } else if indicator.isExercised, signature.alternatives.isEmpty, run.holdsLocks(replica) {
+                run.report(
+                    .missesUpdates,
+                    .notChecked,
+                    "after another start, the state didn't show \(indicator.change.subject)"
+                )
+            }
+        }
+    }
+
+    /// A standby need not follow the data.
+    private var mustFollow: Bool { replica.runningSince != nil && run.holdsLocks(replica) }
+
+    /// True until the state agrees with the data, or has had the time to.
+    var isPending: Bool { run.holdsLocks(replica) && items.contains { $0.isOn != nil && !$0.agrees && !$0.isReported } }
+    var hasReported: Bool { items.contains(where: \.isReported) }
+
+    /// Returns true if the lookups of another service have failed recently, and nothing else has.
+    func isSpared(_ source: DataSource) -> Bool {
+        let failing = failures.filter { now - $0.value < run.usage.round + .seconds(65) }.keys
+        return source.isService && !failing.isEmpty
+            && failing.allSatisfy { $0 != nil && $0 != source.name.lowercased() }
+    }
+
+    func record(_ request: JournalEntry) {
+        guard !request.hasFailed else {
+            if request.isAffected {
+                failures[request.service?.lowercased()] = now
+                outage = (currentOutageStart ?? now)...now
+            }
+            return
+        }
+
+        // An injected answer to a DNS query can be empty without an error.
+        let isFalse = request.isAffected && (request.isEmptyResult || request.method == "DNS" && rules.isInOutage)
+        let listsServices = isFalse && request.access?.operations == [.readServices]
+        for item in items where item.change.source.isRead(by: request) || listsServices {
+            let wasOriginal = item.read?.isNew != true || item.read?.isOriginal == true
+            item.read = (now, true, wasOriginal && !isFalse && hasOriginalData(request, of: item))
+        }
+    }
+
+    /// The data can change and change back between two ticks, or while a response is on its way.
+    private func hasOriginalData(_ read: JournalEntry, of item: Item) -> Bool {
+        run.data.update()
+        let readAt = read.at + (read.blockedFor ?? .zero)
+        return read.outdatedFor == .zero && item.changedAt <= readAt + .seconds(1)
+            && run.data.isOn(item.change) == false && (item.signature.hasMarkers || run.data.changedSources.isEmpty)
+    }
+
+    func tick() {
+        let isCutOff = rules.isInOutage || rules.isWaiting(process: replica.name)
+        let hasFailed = replica.lastFailure.map { now - $0 <= .seconds(1) } ?? false
+        if isCutOff || hasFailed {
+            outage = (currentOutageStart ?? now)...now
+        }
+
+        let changed = run.data.changedSources
+        let variations = run.replicas.testbed.state.variations
+        let haveMoved = aliases.contains { run.data.aliases[$0] != $1 }
+        let hasRestarted = replica.process?.incarnation != incarnation
+        aliases = run.data.aliases
+        incarnation = replica.process?.incarnation
+
+        for item in items {
+            let isOn = expectation(of: item, changed: changed, variations: variations)
+            if isOn != item.isOn || haveMoved {
+                item.isOn = isOn
+                item.changedAt = now
+                item.agrees = false
+                run.replicas.recordEvent()
+            }
+            if isCutOff || !mustFollow || hasFailed && !isSpared(item.change.source) {
+                item.hinderedAt = now
+            }
+
+            if let read = item.read, read.isNew {
+                item.readsOriginalSince = read.isOriginal && isOn == false ? item.readsOriginalSince ?? now : nil
+                item.read?.isNew = false
+            }
+            // Until a new process has read the data, the state may be a file that the old one has left behind.
+            if hasRestarted {
+                item.readsOriginalSince = nil
+            }
+            if item.readsOriginalSince == nil || haveMoved || isImpaired(item) {
+                item.hasShownOriginal = false
+            }
+            item.agrees = item.agrees && !hasRestarted
+        }
+    }
+
+    /// A program can drop its data some time after a failure, and a sample can be later still.
+    private var currentOutageStart: Instant? {
+        outage.flatMap { now - $0.upperBound < run.usage.round + .seconds(35) ? $0.lowerBound : nil }
+    }
+
+    /// Returns true if the program may have found out by itself that an instance doesn't work.
+    private func isImpaired(_ item: Item) -> Bool {
+        guard item.change.source.isService else { return false }
+        guard item.signature.hasMarkers, let name = item.change.instance else { return !run.impairedInstances.isEmpty }
+        return run.impairedInstances.contains(name)
+    }
+
+    /// Returns whether the state must show the change; nil in a situation that the calibration hasn't covered.
+    private func expectation(of item: Item, changed: [DataSource], variations: [DataVariation]) -> Bool? {
+        let source = item.change.source
+        let others = changed.filter { $0 != source }
+        // A key can tell a program which other data to read.
+        guard let isOn = run.data.isOn(item.change), others.allSatisfy(\.isService),
+            !variations.contains(where: Self.ambiguousVariations.contains)
+        else { return nil }
+
+        let isPresent = isOn == (item.change.kind == .addition)
+        if isPresent, isImpaired(item) {
+            return nil
+        }
+        // With a further instance, a program may use only some of the others.
+        if source.isService, item.change.kind != .addition, run.data.current?.kind == .addition {
+            return nil
+        }
+        guard !item.signature.hasMarkers else {
+            let isRecognizable =
+                !source.isService || item.signature.counts.keys.allSatisfy { aliases.values.contains($0.word) }
+            return isRecognizable ? isOn : nil
+        }
+        return others.isEmpty && (isOn || changed.isEmpty && variations.isEmpty) ? isOn : nil
+    }
+
+    /// - Parameter state: nil if the state command has failed.
+    func compare(_ state: ProgramState?) {
+        for item in items where !item.isReported && run.replicas.sampledAt >= item.changedAt {
+            let agreed = item.agrees
+            if let state {
+                let isLost = item.signature.isLost(in: state, knownPlaces: run.model.places)
+                item.agrees = item.isOn == true ? item.signature.hasFollowed(in: state) : !isLost
+                // Only the next tick finds out whether a new response explains the loss.
+                let isUndecided = item.hasShownOriginal && item.read?.isNew == true
+                if isLost, item.hasShownOriginal, !isUndecided, replica.process?.incarnation == incarnation {
+                    checkLoss(of: item)
+                }
+                item.hasShownOriginal = isUndecided || !isLost && item.readsOriginalSince != nil
+            }
+
+            guard let isOn = item.isOn, mustFollow else { continue }
+
+            let time = now - max(item.changedAt, item.hinderedAt ?? item.changedAt)
+            if item.agrees, !agreed {
+                run.measure(
+                    .missesUpdates,
+                    time,
+                    "follows after \(time.roughText) when \(item.change.fact(isOn: isOn))"
+                )
+            } else if agreed, !item.agrees, !isOn {
+                // A program may set good data aside for a while, but must not return to outdated data.
+                item.changedAt = now
+            } else if !item.agrees, now > deadline(of: item) {
+                reportMismatch(of: item, isOn: isOn, after: time, hasState: state != nil)
+            }
+        }
+    }
+
+    private func deadline(of item: Item) -> Instant {
+        let usual = item.changedAt + run.reactionTimeout
+        let recoveryTime = rules.retryTime + run.usage.round + run.usage.longestWait
+        return max(usual, item.hinderedAt.map { $0 + recoveryTime } ?? usual)
+    }
+
+    private func checkLoss(of item: Item) {
+        let mayStepDown =
+            run.usage.has(\.isOnSessions) && run.model.mayDropDataWithLock && !run.claims.isClaimed(by: replica)
+        guard let start = currentOutageStart ?? (rules.isInOutage ? now : nil), let since = item.readsOriginalSince,
+            !mayStepDown,
+            run.data.current == nil, now - since > run.model.settlingTime + .seconds(5)
+        else { return }
+
+        // The age of a cache counts from its last refresh.
+        let age = now - start + min(.seconds(60), max(.zero, start - (item.read?.at ?? start - run.usage.round)))
+        let behavior =
+            "drops \(item.change.subject) from \(item.signature.name), \((now - start).roughText) into an outage"
+        if age < (run.replicas.exam.limits[.forgetsState] ?? Self.minRetention) {
+            run.report(.forgetsState, .violation, "the program " + behavior)
+        } else {
+            run.measure(.forgetsState, now - start, behavior)
+        }
+    }
+
+    private func reportMismatch(of item: Item, isOn: Bool, after time: Duration, hasState: Bool) {
+        if hasState, !hasReported {
+            run.noteState(of: replica)
+        }
+        item.isReported = true
+        guard hasState else {
+            return run.recordLackOfState(of: replica)
+        }
+
+        // With unusual data or after errors, a program that keeps an instance has probably ignored the response.
+        let rule: ClientRule =
+            switch item.change.kind {
+            case _ where isSpared(item.change.source): .stopsAtOneFailure
+            case .removal where isOn && !rules.hasHadOtherFaults, .addition where !isOn && !rules.hasHadOtherFaults:
+                .trustsDeadInstances
+            case .failure where isOn && !rules.hasHadOtherFaults: .ignoresHealthChecks
+            default: .missesUpdates
+            }
+
+        // Another rule reports a program that has stopped reading.
+        if rule == .stopsAtOneFailure || !rules.hasStalledClient {
+            let fact = item.change.fact(isOn: isOn)
+            run.report(
+                rule,
+                .violation,
+                "after \(time.roughText), \(item.signature.name) still doesn't show that \(fact)"
+            )
+        }
+    }
+}

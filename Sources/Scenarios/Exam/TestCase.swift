@@ -1,0 +1,292 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// A named schedule of the exam. Its targets and durations come from the program.
+package struct TestCase: Sendable {
+    /// The reason why a test case doesn't apply to a program.
+    struct Skip: Error {
+        let reason: String
+    }
+
+    package let name: String
+    package let summary: String
+    let faults: @Sendable (Planner) throws -> [ScheduledFault]
+
+    package static let searchName = "search"
+    package static let searchSummary = "Faults that are aimed at the program's requests, and random ones."
+
+    private init(_ name: String, _ summary: String, _ faults: @escaping @Sendable (Planner) throws -> [ScheduledFault])
+    {
+        self.name = name
+        self.summary = summary
+        self.faults = faults
+    }
+
+    package static let all = ofRequests + ofAgents + ofData + ofInstances
+
+    private static let ofRequests: [Self] = [
+        Self("baseline", "There are no faults. Each key is changed, emptied, deleted and created again.") { _ in [] },
+        Self("no-leader", "Consul has no leader, and requests fail immediately.") {
+            [ScheduledFault(try $0.noLeader(), for: $0.outage(atLeast: 330))]
+        },
+        Self("rpc-limit", "Consul rate-limits the program with 429.") {
+            try $0.outage($0.wire(.rateLimit(perSecond: 0, .rpc)))
+        },
+        Self("one-rejection", "A single request is rejected with 429.") {
+            [ScheduledFault(try $0.wire(.rateLimit(perSecond: 0, .rpc), count: 1), for: $0.usage.round + .seconds(5))]
+        },
+        Self("one-reset", "A single connection is reset.") {
+            [ScheduledFault(try $0.wire(.reset(), count: 1), for: $0.usage.round + .seconds(5))]
+        },
+        Self("acl-not-found", "Consul returns 403, as if the program's token had been deleted.") {
+            try $0.outage($0.wire(.aclNotFound))
+        },
+        Self("slow-responses", "Every response takes about three seconds.") {
+            try $0.outage($0.wire(.delay(.normal(mean: .seconds(3), deviation: .seconds(1)))))
+        },
+        Self("reset-in-body", "The connection is reset in the middle of each response.") {
+            try $0.outage($0.wire(.reset(afterBytes: 2)))
+        },
+        Self("one-service", "The lookups of one service fail, while another one's instances change.") {
+            try $0.require(
+                $0.usage.services.count > 1 && $0.looksUpOverHTTP,
+                "does not look up several services over HTTP"
+            )
+            try $0.require($0.showsInstances, "does not show its instances with -state")
+            let paths = ["health", "catalog"].map { [name = $0.usage.services[0].source.name] in
+                "/v1/\($0)/service/\(name)"
+            }
+            // With a count, the rule is no outage that would excuse the program.
+            let error = try $0.wire(
+                .respond(status: 500, body: "rpc error making call: EOF"),
+                at: paths,
+                count: 1_000_000
+            )
+            return [ScheduledFault(error, for: $0.reactionTime + $0.usage.round)]
+        },
+        Self("start-with-errors", "The program starts while Consul responds with 500.") {
+            try $0.start(during: $0.noLeader())
+        },
+        Self("dns-silence", "Consul drops DNS queries.") { try $0.dns(.silence) },
+        Self("dns-nxdomain", "Consul returns NXDOMAIN, as if no service existed.") { try $0.dns(.nameError) },
+        Self("dns-cut", "Consul truncates its DNS responses.") { try $0.dns(.truncated) },
+    ]
+
+    private static let ofAgents: [Self] = [
+        Self("quorum-loss", "All servers but one are down. Requests wait for a leader, then fail.") {
+            try $0.require($0.usage.serverCount > 1, "runs in a cluster with only one server")
+            return $0.outage(.crash(.followers))
+        },
+        Self("connection-refused", "The agent crashes, and refuses connections until it restarts.") {
+            $0.outage(.crash($0.agent))
+        },
+        Self("long-outage", "The agent is down for ten minutes, or for an hour if the program sends few requests.") {
+            try $0.require($0.usage.isVirtual, "runs in real time")
+            return [ScheduledFault(.crash($0.agent), for: $0.outage(atLeast: $0.usage.rate < 0.15 ? 3_600 : 600))]
+        },
+        Self("agent-restart", "The agent restarts gracefully. It leaves the cluster, which ends its sessions.") {
+            [ScheduledFault(.restart($0.agent, graceful: true, down: $0.usage.round))]
+        },
+        Self("frozen", "The agent accepts connections, but does not respond.") {
+            [ScheduledFault(.pause($0.agent), for: $0.usage.round + .seconds($0.usage.isVirtual ? 900 : 120))]
+        },
+        Self("isolated-agent", "The network cuts the agent off from the cluster.") {
+            $0.outage(.partition([[$0.agent]]))
+        },
+        Self("late-agent", "The program starts while its agent is down.") {
+            $0.start(during: $0.registers ? .fail(.agentReplaced, agent: $0.usage.agent) : .crash($0.agent))
+        },
+    ]
+
+    private static let ofData: [Self] = [
+        Self("index-goes-back", "Blocking queries get a lower index, as after a restore, but no data is lost.") {
+            try $0.lowerIndex(.indexGoesBack)
+        },
+        Self("starts-empty", "The servers restart without their data, and with lower indexes.") {
+            try $0.lowerIndex(.startsEmpty)
+        },
+        Self("empty-list", "Consul returns empty lists of services and instances, although nothing has changed.") {
+            try $0.require($0.looksUpOverHTTP, "looks up no other services over HTTP")
+            let time = $0.usage.round + .seconds(30)
+            let lists = ScheduledFault(
+                try $0.wire(.emptyList, at: ["/v1/catalog/service*", "/v1/health/*"]),
+                for: time
+            )
+            return [lists, $0.endOfWaits(at: .seconds(1)), $0.endOfWaits(at: time + .seconds(1))]
+        },
+        Self("session-gone", "The program's session is invalidated, and a rival takes its lock for a while.") {
+            try $0.require($0.usage.has(\.isOnSessions), "uses no locks")
+            return [ScheduledFault(.fail(.sessionGone, agent: $0.usage.agent), for: .seconds(30))]
+        },
+        Self("unknown-service", "The agent loses the program's registration, as after a restart without its data.") {
+            try $0.require($0.registers, "registers no services")
+            return [ScheduledFault(.fail(.unknownService), for: .seconds(15))]
+        },
+        Self("untidy-data", "The data is valid but untidy, with odd tags, keys for folders and large indexes.") {
+            plan in
+            try plan.require(plan.usesServers, "sends no requests that need a server")
+            let variations: [DataVariation] = [
+                .folderKeys, .keyFlags, .otherServices, .externalNode, .oddTags, .oddMeta, .weights, .severalChecks,
+                .longOutput,
+            ]
+            return [ScheduledFault(.vary(.largeIndexes), for: plan.reactionTime)]
+                + variations.map { ScheduledFault(.vary($0), at: .seconds(2), for: plan.reactionTime) }
+        },
+    ]
+
+    private static let ofInstances: [Self] = [
+        Self("dead-instance", "An instance of a service crashes.") { try $0.onInstance(Fault.crash) },
+        Self("dead-node", "The node of an instance fails, while the instance's own check keeps passing.") { plan in
+            // A program can have other code for each service.
+            try plan.services().prefix(plan.usage.isVirtual ? 3 : 1).enumerated().map { index, service in
+                let fault = Fault.vary(.failedNode, of: .named(service.instances[0]))
+                return ScheduledFault(fault, at: (plan.reactionTime + .seconds(10)) * index, for: plan.reactionTime)
+            }
+        },
+        Self("drained-instance", "An instance is in maintenance mode, but still responds.") {
+            try $0.onInstance { .vary(.serviceMaintenance, of: $0) }
+        },
+        Self("no-address", "An instance has no address of its own, and is reached at its node's.") {
+            try $0.require($0.usage.isVirtual, "runs in real time")
+            // A caller's retries would hide a single instance that it can't reach.
+            let service = try $0.service()
+            return try $0.onInstance { .vary(.noAddress, of: service.isCalled ? service.selector : $0) }
+        },
+        Self("gone", "All instances of a service are removed.") {
+            try $0.require($0.showsInstances, "does not show its instances with -state")
+            return [ScheduledFault(.leave(try $0.service().selector), for: $0.reactionTime)]
+        },
+        Self("returned-instance", "An instance crashes, and recovers after 15 seconds.") {
+            // Consul may detect the crash immediately, so make sure that some calls fail first.
+            let crash = Fault.crash(.named(try $0.calledService().instances[0]))
+            return [
+                ScheduledFault(try $0.refusal(), for: .seconds(5)),
+                ScheduledFault(crash, at: .seconds(5), for: .seconds(15)),
+            ]
+        },
+        Self("silent-instance", "An instance accepts connections, but does not respond.") {
+            [ScheduledFault(.pause(.named(try $0.calledService().instances[0])), for: $0.outage(atLeast: 360))]
+        },
+        Self("refusing-instance", "An instance refuses connections, and Consul does not notice.") {
+            [ScheduledFault(try $0.refusal(), for: .seconds(40))]
+        },
+        Self("deployment", "A rolling deploy replaces all instances of a service, with new addresses.") {
+            let service = try $0.showsInstances ? $0.service() : $0.calledService()
+            return [
+                ScheduledFault(
+                    .deploy(service.selector, .init(parallel: (service.instances.count + 2) / 3)),
+                    for: .seconds(80)
+                )
+            ]
+        },
+    ]
+}
+
+extension TestCase {
+    /// The parts of the test cases, for one program. Each throws `Skip` if it doesn't apply.
+    struct Planner {
+        let usage: ProgramUsage
+        let model: StateModel
+
+        var agent: AgentSelector { .named(usage.agent) }
+        var registers: Bool { usage.has { $0.registersWithAgent || $0.isHeartbeat } }
+        var usesServers: Bool { usage.accesses.contains { $0.usesServers && !$0.operations.isEmpty } }
+        var looksUpOverHTTP: Bool { !usage.services.isEmpty && usage.has { $0.service != nil || $0 == .readServices } }
+        var showsInstances: Bool { model.indicators.contains(where: \.change.source.isService) }
+
+        /// The length of a fault to which the state or the calls must react. Checks need some time to notice it.
+        var reactionTime: Duration {
+            guard !model.indicators.isEmpty || usage.services.contains(where: \.isCalled) else {
+                return usage.round + .seconds(30)
+            }
+            return usage.reactionTimeout + model.settlingTime + .seconds(usage.isVirtual ? 100 : 35)
+        }
+
+        func require(_ applies: Bool, _ otherwise: String) throws {
+            guard applies else { throw Skip(reason: "the program " + otherwise) }
+        }
+
+        func outage(_ fault: Fault) -> [ScheduledFault] {
+            [ScheduledFault(fault, for: usage.outage)]
+        }
+
+        /// - Parameter seconds: the minimum in virtual time.
+        func outage(atLeast seconds: Int) -> Duration {
+            max(usage.outage, .seconds(usage.isVirtual ? seconds : 0))
+        }
+
+        func start(during fault: Fault) -> [ScheduledFault] {
+            let restart = Fault.restart(.named("replica-1"), down: .seconds(2))
+            return [
+                ScheduledFault(restart), ScheduledFault(fault, at: .seconds(1), for: usage.outage + usage.startupTime),
+            ]
+        }
+
+        func wire(_ action: WireAction, at paths: [String]? = nil, count: Int? = nil) throws -> Fault {
+            try require(!usage.accesses.isEmpty, "sends no HTTP requests")
+            let match = RequestMatch(path: paths.map { .anyOf($0.map { PathPattern($0) }) }, agent: usage.agent)
+            return .wire(WireRule("", match, action, count: count, includesInFlight: true))
+        }
+
+        func noLeader() throws -> Fault {
+            try require(usesServers, "sends no requests that need a server")
+            let paths = ["kv/", "catalog/", "health/", "session/", "txn", "query"].map { "/v1/\($0)*" }
+            return try wire(.respond(status: 500, body: "No cluster leader"), at: paths)
+        }
+
+        func dns(_ failure: Fault.DNSFailureMode) throws -> [ScheduledFault] {
+            try require(usage.usesDNS, "sends no DNS queries")
+            return outage(.dns(.all, failure))
+        }
+
+        func endOfWaits(at time: Duration) -> ScheduledFault {
+            ScheduledFault(.fail(.watchesAbandoned), at: time, for: .seconds(1))
+        }
+
+        /// A query with the old index gets the lower one only when its wait is over. Real time shortens a long wait,
+        /// unless the program would not have stayed for it.
+        func lowerIndex(_ failure: FailureMode) throws -> [ScheduledFault] {
+            try require(usage.longestWait > .zero, "sends no blocking queries")
+            let electionTime = Duration.seconds(45)
+            guard usage.isVirtual || usage.leavesWaits || usage.longestWait < .seconds(65) else {
+                return [ScheduledFault(.fail(failure), for: electionTime), endOfWaits(at: electionTime)]
+            }
+            return [ScheduledFault(.fail(failure), for: electionTime + usage.longestWait + usage.round)]
+        }
+
+        /// Returns the services whose faults reveal something about the program, or else the first one.
+        func services() throws -> [ProgramUsage.Service] {
+            let all = usage.services.filter { $0.instances.count > 1 }
+            try require(!all.isEmpty, "looks up no service that has several simulated instances")
+            let shown = model.indicators.map(\.change.source)
+            let observed = all.filter { $0.isCalled || shown.contains($0.source) }
+            return observed.isEmpty ? [all[0]] : observed
+        }
+
+        func service() throws -> ProgramUsage.Service {
+            try services()[0]
+        }
+
+        func calledService() throws -> ProgramUsage.Service {
+            try require(
+                service().isCalled,
+                "does not call the services that it looks up. For a proxy, start a loop of requests in the same command"
+            )
+            return try service()
+        }
+
+        func onInstance(_ fault: (AgentSelector) -> Fault) throws -> [ScheduledFault] {
+            [ScheduledFault(fault(.named(try service().instances[0])), for: reactionTime)]
+        }
+
+        func refusal() throws -> Fault {
+            .wire(WireRule("", RequestMatch(agent: try calledService().instances[0]), .refuse))
+        }
+    }
+}
+
+extension ProgramUsage.Service {
+    /// Without the slash, the name could select a node of a copy.
+    fileprivate var selector: AgentSelector { .named(source.name + "/") }
+}

@@ -1,3 +1,0 @@
-summary  = "The program runs without faults."
-servers  = 1
-duration = "25s"

@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulTestSupport
+import Testing
+
+@testable import FakeConsul
+@testable import Scenarios
+
+/// A test case passes only if its fault has reached the program. `EvidenceTableTests` covers the other tools.
+struct ExamEvidenceTests {
+    @Test(arguments: [true, false])
+    func everyTestCase_reachesACorrectProgram(isVirtual: Bool) throws {
+        // `CallRuleTests` and `ExamLockTests` have these.
+        var skipped = ["returned-instance", "silent-instance", "refusing-instance", "session-gone"]
+        skipped += isVirtual ? [] : ["long-outage", "no-address"]
+
+        var script = ScriptedExam(TestCase.all.map(\.name), showsState: true) { program in
+            program.poll("GET /v1/health/service/api?passing", every: 15)
+            program.watch("/v1/health/service/web?passing", then: program.showInstances)
+            program.register()
+            program.every(15) { program.lookUp("api.service.consul") }
+        }
+        script.exam.isVirtual = isVirtual
+        script.datacenters = "dc1=3+1"
+
+        let report = try script.run()
+        expectOutcome(report, "passed")
+        expectEqual(Set(report.testCases.filter { $0.verdict == nil }.map(\.name)), Set(skipped), report.description)
+    }
+
+    @Test func idleProgram_passesNoOutage() throws {
+        let outages = TestCase.all.map(\.name).filter { !["baseline", "late-agent", "start-with-errors"].contains($0) }
+        let report = try ScriptedExam(outages) { program in
+            program.send("GET /v1/health/service/web?passing")
+            program.send("PUT /v1/kv/a")
+            program.lookUp("web.service.consul")
+        }.run()
+        expectEqual(report.testCases.filter { $0.verdict != nil }.map(\.name), [])
+        expectOutcome(report, "inconclusive", saying: "no fault has reached the program")
+    }
+
+    @Test func silentProgram_isInconclusive() throws {
+        try expectOutcome(examine("rpc-limit") { _ in }, "inconclusive", saying: "sent no request")
+    }
+
+    @Test(arguments: [("/v1/kv/a", 403), ("/v1/v1/kv/a", 404)])
+    func programWithoutASuccess_isInconclusive_whateverTheSetupDoes(path: String, status: Int) throws {
+        var script = ScriptedExam(["rpc-limit"]) { $0.poll("PUT " + path) }
+        script.datacenters = "dc1=1"
+        script.configuration = status == 403 ? #"acl { enabled = true  default_policy = "deny" }"# : ""
+        script.exam.disabledRules = [.sendsFailingRequests, .lacksAPermission]
+        script.exam.setupCommand = "setup"
+        script.setup = { command in command.send("GET /v1/status/leader") { _ in command.exit(0) } }
+        try expectOutcome(script.run(), "inconclusive", saying: "none succeeded: PUT \(path) got \(status)")
+    }
+
+    @Test func faultThatCannotAffectTheProgram_isSkipped_butIsNoEvidence() throws {
+        var script = ScriptedExam(["baseline", "quorum-loss"]) { $0.poll("GET /v1/agent/services") }
+        script.datacenters = "dc1=3+1"
+        try expectOutcome(script.run(), "inconclusive")
+
+        script.exam.testCases.append("rpc-limit")
+        try expectOutcome(script.run(), "passed", saying: "2 passed, 1 skipped")
+    }
+
+    @Test func faults_waitForASlowStart() throws {
+        let report = try examine("rpc-limit") { program in program.after(40) { program.poll("PUT /v1/kv/a") } }
+        expectOutcome(report, "passed")
+    }
+
+    @Test func freeze_waitsForARarePoll() throws {
+        let report = try examine("frozen") { program in
+            program.timeout = nil
+            program.poll("GET /v1/kv/color", every: 300)
+        }
+        expectOutcome(report, "no timeout")
+    }
+
+    @Test func missingTimeout_isNotChecked_inRealTime() throws {
+        var script = ScriptedExam(["frozen"]) { program in
+            program.timeout = nil
+            program.poll("GET /v1/kv/color")
+        }
+        script.exam.isVirtual = false
+        try expectOutcome(script.run(), "passed", saying: "not checked: no timeout")
+    }
+
+    @Test func ttlThatOutlastsTheBaseline_isAwaited() throws {
+        try expectOutcome(examine("baseline") { $0.register(ttl: 60, heartbeat: 90) }, "misses heartbeats")
+    }
+
+    @Test func pass_saysThatRetriesAtAClosedPortAreNotChecked() throws {
+        var script = ScriptedExam(["connection-refused"]) { $0.poll("GET /v1/kv/color") }
+        script.prepare = { $0.cluster.journal.hasAllRefusals = false }
+        try expectEqual(script.run().verdict.description, "PASS: 1 test case, 1 passed; not checked: no back-off")
+    }
+}

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulTestSupport
+import Testing
+
+@testable import FakeConsul
+@testable import Scenarios
+
+/// Exams of programs that hold a lock.
+struct ExamLockTests {
+    @Test(
+        arguments: [
+            (.keepsSession, "", "agent-restart", "which is gone"),
+            (.givesUp, "15s", "session-gone", "no contender acquires lock"),
+            (.leaksSession, "", "rpc-limit", "a session that is no longer used"),
+            (.staysFollower, "15s", "session-gone", "but has stepped down"),
+        ] as [(ScriptedProgram.WorkerBug, String, String, String)]
+    )
+    func workerThatNeverLeadsAgain_fails(
+        bug: ScriptedProgram.WorkerBug,
+        ttl: String,
+        testCase: String,
+        text: String
+    ) throws {
+        let report = try examine(testCase, showsState: true) { $0.work(ttl: ttl, bug: bug) }
+        expectOutcome(report, "does not reacquire its lock", saying: text)
+    }
+
+    @Test func sessionWithoutATTL_passes() throws {
+        try expectOutcome(examine("agent-restart", "rpc-limit", showsState: true) { $0.work(ttl: "") }, "passed")
+    }
+
+    @Test func abandonedSession_getsTimeToExpire() throws {
+        let report = try examine("one-rejection", "rpc-limit", showsState: true) {
+            $0.work(ttl: "70s", lockDelay: 30, bug: .leaksSession)
+        }
+        expectOutcome(report, "passed")
+    }
+
+    @Test(arguments: [(0, 14, false), (15, 30, false), (5, 4, true), (60, 30, true)])
+    func lease_mustEndWithinTheOwnLockDelay(lockDelay: Int, lease: Int, isSafe: Bool) throws {
+        let report = try examine("connection-refused", showsState: true) {
+            $0.work(ttl: "30s", lockDelay: lockDelay, lease: lease)
+        }
+        expectOutcome(report, isSafe ? "passed" : "keeps a lost lock")
+    }
+
+    @Test func rival_takesTheLostLock_evenWithoutALockDelay() throws {
+        let report = try examine("session-gone", showsState: true) { $0.work(lockDelay: 0, bug: .neverStepsDown) }
+        expectOutcome(report, "keeps a lost lock")
+    }
+
+    @Test func leaderWithoutAState_isNotChecked() throws {
+        let report = try examine("session-gone") { $0.work(bug: .neverStepsDown) }
+        expectOutcome(report, "passed", saying: "not checked: keeps a lost lock")
+    }
+
+    @Test(arguments: [true, false])
+    func claim_isLearned_whateverItsWordsAndTheOtherWrites(stepsDown: Bool) throws {
+        let report = try examine("session-gone", showsState: true) { program in
+            program.work(bug: stepsDown ? nil : .neverStepsDown) {
+                #"{"standby": "\#($0 ? "no" : "leader")", "id": "\#($1)"}"#
+            }
+            program.every(10) { program.send("PUT /v1/txn", #"[{"KV": {"Verb": "set", "Key": "progress"}}]"#) }
+        }
+        expectOutcome(report, stepsDown ? "passed" : "keeps a lost lock", saying: ".standby follows the lock lock")
+    }
+
+    @Test(arguments: [
+        (nil, "inconclusive", "name that text with -claim"), ("busy", "keeps a lost lock", ""),
+        ("typo", "inconclusive", "never contains the text of -claim"),
+    ])
+    func constantClaim_mustBeNamed(claim: String?, outcome: String, text: String) throws {
+        var script = ScriptedExam(["session-gone"], showsState: true) { $0.work { _, _ in "busy" } }
+        script.exam.claim = claim
+        try expectOutcome(script.run(), outcome, saying: text)
+    }
+
+    @Test func secondReplica_revealsTwoLeaders() throws {
+        var script = ScriptedExam(["connection-refused"], showsState: true) { $0.work(bug: .neverStepsDown) }
+        script.exam.replicas = 2
+        try expectOutcome(script.run(), "two leaders")
+    }
+
+    @Test(arguments: [true, false])
+    func lockForEachJob_mustBeTakenAgain(replacesSession: Bool) throws {
+        let report = try examine("agent-restart") { program in
+            var session = ""
+            program.every(5) {
+                guard !session.isEmpty else {
+                    program.send("PUT /v1/session/create") { session = $0.json["ID"]?.text ?? "" }
+                    return
+                }
+
+                program.send("PUT /v1/kv/job?acquire=" + session) { response in
+                    program.send("PUT /v1/kv/job?release=" + session)
+                    session = response.text.contains("invalid session") && replacesSession ? "" : session
+                }
+            }
+        }
+        expectOutcome(report, replacesSession ? "passed" : "does not reacquire its lock")
+    }
+}

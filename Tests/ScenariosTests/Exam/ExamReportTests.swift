@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulTestSupport
+import Testing
+
+@testable import FakeConsul
+@testable import Scenarios
+
+struct ExamReportTests {
+    private func poller(
+        hasTimeout: Bool = true,
+        in testCases: [String] = ["baseline", "frozen", "session-gone"]
+    ) -> ScriptedExam {
+        ScriptedExam(testCases) { program in
+            program.timeout = hasTimeout ? .seconds(10) : nil
+            program.poll("GET /v1/kv/a", every: 20)
+        }
+    }
+
+    private func compare(_ report: ExamReport, with json: String) throws -> ExamReport {
+        var report = report
+        report.baseline = try ExamReport.baseline(parsing: Array(json.utf8))
+        return report
+    }
+
+    @Test func baseline_showsOnlyWhatGotWorse() throws {
+        let (good, bad) = try (poller().run(), poller(hasTimeout: false).run())
+        expectEqual(bad.testCases.map { $0.verdict?.name }, ["passed", "failed", nil], "\(bad)")
+        try expectEqual(compare(good, with: bad.json).verdict.name, "passed")
+        try expectEqual(compare(bad, with: bad.json).verdict.name, "passed")
+        try expect(compare(bad, with: bad.json).junit, contains: #"failures="0""#)
+        try expect(compare(bad, with: good.json).description, contains: "Regression in frozen: no timeout")
+        try expectEqual(compare(bad, with: bad.json.replacing("no timeout", with: "exits")).verdict.name, "failed")
+        #expect(throws: FakeConsulError.self) { try compare(bad, with: "[]") }
+    }
+
+    @Test func testCaseThatNoLongerApplies_isARegression() throws {
+        let old = try examine("unknown-service") { $0.register() }
+        let new = try compare(poller(in: ["unknown-service"]).run(), with: old.json)
+        expect(new.description, contains: "Regression in unknown-service: no longer applies")
+    }
+
+    @Test func junit_hasFailures_andSkippedTestCases() throws {
+        let junit = try poller(hasTimeout: false).run().junit
+        expect(junit, contains: #"tests="3" failures="1""#)
+        expect(junit, contains: #"<skipped message="the program uses no locks"/>"#)
+    }
+
+    @Test(arguments: [true, false])
+    func runWithAGap_isInconclusiveInEveryFormat(hasTimeout: Bool) throws {
+        var script = poller(hasTimeout: hasTimeout, in: ["frozen"])
+        script.remarks = { RunRemarks(gaps: ["the machine was overloaded"]) }
+
+        let report = try script.run()
+        expect(report.description, contains: "INCONCLUSIVE: 1 test case, 1 inconclusive")
+        expect(report.json, contains: #""verdict":"inconclusive""#)
+        expect(report.junit, contains: #"errors="1""#)
+        try expectEqual(compare(report, with: report.json).verdict.name, "inconclusive")
+    }
+
+    @Test func overloadedRun_isRepeated() throws {
+        var runs = 0
+        var script = poller(in: ["rpc-limit"])
+        script.remarks = {
+            runs += 1
+            var remarks = RunRemarks(gaps: runs == 2 ? ["the machine was overloaded"] : [])
+            remarks.needsRepetition = runs == 2
+            return remarks
+        }
+        try expectOutcome(script.run(), "passed")
+        expectEqual(runs, 3)
+    }
+
+    @Test func exam_isInconclusive_whenEveryTestCaseIsSkipped() throws {
+        var report = try poller(in: ["session-gone"]).run()
+        expectOutcome(report, "inconclusive")
+        try expectOutcome(compare(report, with: report.json), "inconclusive")
+        expect(report.junit, contains: #"errors="1""#)
+
+        report.allowsInconclusive = true
+        expect(report.junit, contains: #"errors="0""#)
+    }
+
+    @Test func scheduleOfAFinding_runsAsATestCase() throws {
+        let command = try require(poller(hasTimeout: false).run().findings.first?.cause?.command)
+        let schedule = try RunSchedule(parsing: String(command.split(separator: "'")[1]), at: "own.json")
+        for hasTimeout in [true, false] {
+            var script = poller(hasTimeout: hasTimeout, in: [])
+            script.exam.schedules = [("own.json", schedule)]
+            try expectOutcome(script.run(), hasTimeout ? "passed" : "no timeout", saying: "own.json")
+        }
+    }
+
+    @Test func interruptedExam_keepsTheFindingsThatItHasAnnounced() throws {
+        let lines = Locked<[String]>([])
+        weak var running: ExamSearch?
+        var script = poller(hasTimeout: false, in: ["baseline", "frozen", "late-agent"])
+        script.output.announce = { line in lines { $0.append(line) } }
+        script.prepare = { _ in running?.isInterrupted = lines { !$0.isEmpty } }
+
+        let search = try script.makeSearch()
+        running = search
+        let report = try search.run()
+        expectEqual(lines { $0.map { $0.hasPrefix("FAIL: no timeout (frozen)") } }, [true])
+        expectEqual(report.testCases.map { $0.verdict?.name }, ["passed", "failed", "inconclusive"])
+        expectOutcome(report, "no timeout", saying: "the exam was interrupted")
+    }
+
+    @Test func exam_isInconclusive_whenItsCalibrationIsInterrupted() throws {
+        let search = try poller().makeSearch()
+        search.isInterrupted = true
+        try expectOutcome(search.run(), "inconclusive", saying: "the exam was interrupted")
+    }
+}

@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulTestSupport
+import Testing
+
+@testable import FakeConsul
+@testable import Scenarios
+
+/// Exams of programs whose state shows keys or instances.
+struct ExamStateTests {
+    @Test func report_listsWhatTheStateShows_andWhatItDoesNot() throws {
+        let report = try examine("baseline", showsState: true) { program in
+            program.watch("/v1/kv/color?raw")
+            program.watch("/v1/health/service/web?passing") {
+                program.show(#"{"backends": \#($0.json.elements.count)}"#)
+            }
+        }
+        expectOutcome(report, "passed", saying: ".backends follows the instances of web")
+        expect(report.description, contains: "not shown in the state:\n  the value of color")
+    }
+
+    @Test func stateThatFollowsNothing_isInconclusive() throws {
+        let report = try examine("rpc-limit", showsState: true) { program in
+            program.watch("/v1/kv/color?raw") { program.show("up for \(program.now.seconds)s at \($0.indexOrZero)") }
+        }
+        expectOutcome(report, "inconclusive", saying: "the state follows nothing")
+    }
+
+    @Test func lookupWithoutAState_isNotChecked() throws {
+        let report = try examine("dead-instance", "rpc-limit") { $0.watch("/v1/health/service/web?passing") }
+        expectOutcome(report, "passed", saying: "not checked: ignores health checks")
+    }
+
+    @Test(arguments: [true, false])
+    func failingService_mustNotBlockOthers(stops: Bool) throws {
+        let report = try examine("one-service", showsState: true) { program in
+            program.poll("GET /v1/health/service/web?passing", every: 10) { response in
+                if response.status == 200 || !stops {
+                    program.send("GET /v1/health/service/api?passing", then: program.showInstances)
+                }
+            }
+        }
+        expectOutcome(report, stops ? "stops at one failure" : "passed")
+    }
+
+    /// Returns an exam of a program that filters the instances of `web` itself.
+    private func balancer(in testCase: String, using isUsable: @escaping (JSONValue) -> Bool) -> ScriptedExam {
+        ScriptedExam([testCase], showsState: true) { program in
+            program.poll("GET /v1/health/service/web", every: 30) { response in
+                let ids = response.json.elements.filter(isUsable).compactMap { $0["Service"]?.text("ID") }
+                program.show(ids.joined(separator: " "))
+            }
+        }
+    }
+
+    @Test(arguments: [true, false])
+    func checkOfANode_mustNotBeIgnored(isIgnored: Bool) throws {
+        let script = balancer(in: "dead-node") { entry in
+            entry.list("Checks").allSatisfy {
+                $0.text("Status") == "passing" || isIgnored && $0.text("ServiceID").isEmpty
+            }
+        }
+        try expectOutcome(script.run(), isIgnored ? "ignores health checks" : "passed")
+    }
+
+    @Test func untidyData_namesEachVariationThatMatters() throws {
+        var script = balancer(in: "untidy-data") { entry in
+            let service = entry["Service"] ?? .null
+            let tags = service.list("Tags").map(\.text)
+            return tags.unique == tags && !service.text("Address").isEmpty
+        }
+        script.exam.shrinkBudget = 1
+        try expectOutcome(script.run(), "misses updates", saying: "variations is enough: external_node, odd_tags")
+    }
+
+    @Test func serviceThatIsGone_mustBeDropped() throws {
+        let report = try examine("gone", showsState: true) { program in
+            program.watch("/v1/health/service/web?passing") { response in
+                if !response.json.elements.isEmpty {
+                    program.showInstances(in: response)
+                }
+            }
+        }
+        expectOutcome(report, "trusts dead instances")
+    }
+
+    @Test func changeDuringAnOutage_mustNotBeSkipped() throws {
+        let report = try examine("connection-refused", showsState: true) { program in
+            var (index, hasFailed) = (UInt64(0), false)
+            program.watch("/v1/kv/color?raw") { response in
+                if response.status == 200, response.indexOrZero != index, !hasFailed {
+                    program.show(response.text)
+                }
+                index = response.indexOrZero
+                hasFailed = index == 0
+            }
+        }
+        expectOutcome(report, "misses updates", saying: "color has a new value")
+    }
+
+    @Test func startDuringErrors_mustReachTheUsualState() throws {
+        let report = try examine("start-with-errors", showsState: true) { program in
+            program.register()
+            program.send("GET /v1/kv/color?raw") { program.show("color=" + ($0.status == 200 ? $0.text : "default")) }
+        }
+        expect(report.outcome, contains: "misses updates", report.description)
+    }
+
+    @Test(arguments: [200, 404])
+    func watch_mustSurviveAnEmptyAndADeletedKey(status: Int) throws {
+        let report = try examine("baseline", showsState: true) { program in
+            var isBroken = false
+            program.watch("/v1/kv/color?raw") { response in
+                isBroken = isBroken || response.status == status && response.body.isEmpty
+                if !isBroken {
+                    program.show(response.text)
+                }
+            }
+        }
+        expectOutcome(report, "misses updates")
+    }
+
+    @Test(arguments: [(#"{"limit": 30}"#, #"{"limit": 29}"#), ("true", "false"), ("wait: 30s", "wait: 31s")])
+    func madeUpValue_keepsItsFormat(value: String, other: String) throws {
+        var script = ScriptedExam(["one-rejection"], showsState: true) {
+            $0.watchKey(accepting: [value, other].contains)
+        }
+        script.keys = ["color": value]
+        try expectOutcome(script.run(), "passed", saying: "follows the value of color")
+    }
+
+    @Test func programThatRejectsAMadeUpValue_needsAValidOne() throws {
+        var script = ScriptedExam(["rpc-limit"], showsState: true) { $0.watchKey(accepting: ["blue", "red"].contains) }
+        try expectOutcome(script.run(), "inconclusive", saying: "-value color=VALUE")
+
+        script.exam.secondValues = ["color": "red"]
+        try expectOutcome(script.run(), "passed")
+    }
+
+    @Test(arguments: [(120, nil, false), (420, nil, true), (420, 600, false), (120, 60, true)])
+    func droppedData_isAMeasurement_onlyLateInAnOutage(retention: Int, limit: Int?, passes: Bool) throws {
+        var script = ScriptedExam(["long-outage"], showsState: true) { program in
+            program.poll("GET /v1/kv/color?raw") { response in
+                if response.status == 200 {
+                    program.state = { [end = program.now + .seconds(retention)] in
+                        program.now < end ? response.text : ""
+                    }
+                }
+            }
+        }
+        script.exam.limits[.forgetsState] = limit.map { .seconds($0) }
+        try expectOutcome(script.run(), passes ? "passed" : "forgets its state", saying: "drops the value of color")
+    }
+
+    @Test func slowState_failsOnlyWithALimit() throws {
+        var script = ScriptedExam(["baseline"], showsState: true) { program in
+            program.watch("/v1/kv/color?raw") { response in program.after(65) { program.show(response.text) } }
+        }
+        let report = try script.run()
+        expectOutcome(report, "passed")
+        try expect(report.measurement(of: .missesUpdates), isIn: Duration.seconds(60)...Duration.seconds(75))
+
+        script.exam.limits[.missesUpdates] = .seconds(30)
+        try expectOutcome(script.run(), "misses updates", saying: "but the limit is 30s")
+    }
+}
