@@ -1,103 +1,67 @@
 # SPDX-License-Identifier: MIT
-"""The exam reports the bugs of a bad program, and nothing for its correct counterpart.
+"""In real time, the exam reports the bugs of a bad program, and nothing for a correct one.
 
-usage: exam.py BINARY [ROUNDS]
+usage: exam.py BINARY
+
+Real time is slow, so further verdicts belong in exam_verdicts.py.
 """
 
+import concurrent.futures
 import json
-import os
+import pathlib
 import subprocess
 import sys
 import tempfile
 
-BINARY = os.path.abspath(sys.argv[1])
-ROUNDS = int(sys.argv[2]) if len(sys.argv) > 2 else 1
-PROGRAM = os.path.join(os.path.dirname(os.path.abspath(__file__)), "exam_program.py")
-# The expected findings of each program, in all test cases or only in those about calls.
-CONSUL = {
-    "good": [],
-    "bad": [
-        "does not reacquire its lock",
-        "ignores an index that goes back",
-        "keeps a lost lock",
-        "no back-off",
-        "no timeout",
-    ],
+BINARY = pathlib.Path(sys.argv[1]).resolve()
+PROGRAM = pathlib.Path(__file__).resolve().with_name("exam_program.py")
+STATE = 'exec cat "$TMPDIR/state"'
+LEARNED = ["follows the instances of web", "follows the lock jobs/lock"]
+PASSED, FAILED, INCONCLUSIVE = 0, 2, 3
+
+# The test cases of each program, and its expected findings.
+EXAMS = {
+    "good": ("baseline,no-leader,connection-refused,frozen,session-gone,dead-instance", set()),
+    "bad": ("no-leader,frozen", {"keeps a lost lock", "no back-off", "no timeout"}),
 }
-CALLS = {
-    "keep-alive": [],
-    "keeps-dead": ["calls dead instances"],
-    "one-only": ["calls one instance only"],
-    "never-returns": ["forgets instances that return"],
-    "no-timeout": ["waits for a silent instance"],
-    "no-retry": ["tries no other instance"],
-    "old-addresses": ["fails in deployments"],
-    "trusts-empty": ["stops calling healthy instances"],
-}
-ONLY_CALLS = "baseline,dead-instance,returned-instance,silent-instance,refusing-instance,deployment"
-# The good program shows that the other test cases cause no false alarms.
-TEST_CASES = {kind: "empty-list" if kind == "trusts-empty" else ONLY_CALLS for kind in CALLS}
-TEST_CASES["bad"] = "no-leader,frozen,starts-empty,session-gone"
-
-INCONCLUSIVE = 3
 
 
-def hold(kind, folder):
-    flags = ["-only", TEST_CASES[kind]] if kind in TEST_CASES else []
-    state = os.path.join(folder, kind)
-    if kind in CONSUL:
-        flags += ["-state", f'read -r line < "{state}.$EXAM_PORT" && echo "$line"']
-    report = os.path.join(folder, kind + ".json")
-    command = [
-        BINARY,
-        "exam",
-        "-report",
-        report,
-        *flags,
-        "--",
-        sys.executable,
-        PROGRAM,
-        kind,
-        state,
-    ]
-    return report, subprocess.Popen(
-        command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True
-    )
-
-
-def examine(programs):
-    """Examines the programs side by side."""
+def run_exam(kind, test_cases):
+    """Returns the exit status, the output and the report."""
     with tempfile.TemporaryDirectory() as folder:
-        exams = {kind: hold(kind, folder) for kind in programs}
-        for kind, (report, process) in exams.items():
-            output = process.communicate()[0]
-            if process.returncode == INCONCLUSIVE:
-                # The machine was overloaded, perhaps by the other exams.
-                report, process = hold(kind, folder)
-                output = process.communicate()[0]
-
-            with open(report) as file:
-                found = json.load(file)
-            findings = sorted(finding["rule"] for finding in found["findings"])
-            has_failed = findings and kind != "trusts-empty"  # That only gets a warning.
-            expected = ("failed", 2) if has_failed else ("passed", 0)
-            if findings != programs[kind] or (found["verdict"], process.returncode) != expected:
-                sys.exit(
-                    "%s\nexam: the %s program has %s, status %d"
-                    % (output, kind, findings, process.returncode)
-                )
-            print(
-                "exam: the %s program has %d findings, after %d s%s"
-                % (
-                    kind,
-                    len(findings),
-                    found["seconds"],
-                    " with repetitions" if found["reduced_jobs"] else "",
-                ),
-                flush=True,
-            )
+        report = pathlib.Path(folder, "exam.json")
+        # A freeze in real time is too short to prove that a request has no timeout at all.
+        flags = ["-only", test_cases, "-state", STATE, "-limit", "no timeout=70s"]
+        exam = subprocess.run(
+            [BINARY, "exam", "-report", report, *flags, "--", sys.executable, PROGRAM, kind],
+            stdout=subprocess.PIPE,
+            text=True,
+        )
+        return exam.returncode, exam.stdout, json.loads(report.read_text())
 
 
-for number in range(ROUNDS):
-    examine(CONSUL)
-    examine(CALLS)
+def check(kind):
+    """Prints the result of a program's exam, and returns whether it is the expected one."""
+    test_cases, expected = EXAMS[kind]
+    status, output, report = run_exam(kind, test_cases)
+    if status == INCONCLUSIVE and "overloaded" in output:
+        status, output, report = run_exam(kind, test_cases)
+
+    findings = {finding["rule"] for finding in report["findings"]}
+    problems = [f"not learned: {text}" for text in LEARNED if text not in str(report["learned"])]
+    problems += [f"skipped: {case['name']}" for case in report["test_cases"] if case["skipped"]]
+    if findings != expected:
+        problems.append(f"the findings are {sorted(findings)}, not {sorted(expected)}")
+    if status != (FAILED if expected else PASSED):
+        problems.append(f"the exit status is {status}")
+
+    outcome = "; ".join(problems) or "as expected"
+    print(
+        f"{output}exam: the {kind} program, after {report['seconds']:.0f}s: {outcome}", flush=True
+    )
+    return not problems
+
+
+with concurrent.futures.ThreadPoolExecutor() as pool:
+    if not all(pool.map(check, EXAMS)):
+        sys.exit("exam: a result is wrong")

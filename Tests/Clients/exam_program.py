@@ -1,22 +1,20 @@
 # SPDX-License-Identifier: MIT
 """A small program to run exams against.
 
-It watches a service and calls its instances, and runs a job while it holds a lock.
+It watches a service and calls its instances. `good` and `bad` also run a job while they hold a
+lock, and write their role and their instances to $TMPDIR/state.
 
-usage: exam_program.py good|bad|keep-alive|BUG STATE_FILE
+usage: exam_program.py good|bad|keep-alive|BUG
 
-`bad` has four bugs in its use of Consul: it doesn't back off after errors, has no timeout, ignores
-an index that goes backwards, and keeps working without its lock. `keep-alive` has no bug: it makes
-all its calls over one connection. The others each have one bug in their calls:
+`bad` has three bugs in its use of Consul: it doesn't back off after errors, has no timeout, and
+keeps working while it can't renew its session. `keep-alive` has no bug: it makes all its calls over
+one connection. The others each have one bug in their calls:
   keeps-dead      never removes an instance from its list
   one-only        takes the first instance of its list
   never-returns   never again calls an instance that has failed
   no-timeout      waits forever for a response
   no-retry        does not try another instance
   old-addresses   looks up each instance's address once
-  trusts-empty    replaces its list with an empty one
-
-Each writes its role and its instances to STATE_FILE.$EXAM_PORT.
 """
 
 import http.client
@@ -58,8 +56,7 @@ def request_consul(method, path, body=None, wait=0):
 
 
 def back_off(failures):
-    if GOOD:
-        time.sleep(min(2**failures, 10) * random.uniform(0.5, 1))
+    time.sleep(min(2**failures, 10) * random.uniform(0.5, 1) if GOOD else 0.02)
 
 
 def follow(service):
@@ -70,7 +67,7 @@ def follow(service):
                 "GET", "/v1/health/service/%s?passing&wait=10s&index=%d" % (service, index), wait=11
             )
             update_instances(json.loads(text))
-            index = new if new >= index else 0 if GOOD else index
+            index = new if new >= index else 0
             failures = 0
         except OSError:
             failures += 1
@@ -86,7 +83,7 @@ def update_instances(entries):
     """Stores the latest list of instances. Ignores an empty list for a while."""
     global instances, empty_since
     empty_since = None if entries else empty_since or time.monotonic()
-    if entries or FLAW == "trusts-empty" or time.monotonic() - empty_since > 45:
+    if entries or time.monotonic() - empty_since > 45:
         new = {entry["Service"]["ID"]: place_of(entry) for entry in entries}
         if FLAW == "keeps-dead":
             new = {**instances, **new}
@@ -98,11 +95,11 @@ first_places = {}
 
 
 def call():
-    """Makes a call every 200 ms. If an instance fails, it tries the next one."""
+    """Makes a call every 500 ms. If an instance fails, it tries the next one."""
     failed = set()
     open_connection = None
     while True:
-        time.sleep(0.2)
+        time.sleep(0.5)
 
         places = sorted(set(instances.values()) - failed)
         if FLAW != "one-only":
@@ -167,7 +164,7 @@ def work():
                     request_consul("PUT", "/v1/session/renew/" + session)
                     renewed = sent
             except OSError as error:
-                if GOOD and str(error).startswith("404"):
+                if str(error).startswith("404"):
                     break
 
         lease_end = 0
@@ -178,15 +175,16 @@ def work():
 
 
 def show_state():
-    path = "%s.%s" % (sys.argv[2], os.environ["EXAM_PORT"])
+    path = os.path.join(os.environ["TMPDIR"], "state")
     while True:
         with open(path + ".new", "w") as file:
-            print("leader=%s" % (time.monotonic() < lease_end), *sorted(instances), file=file)
+            json.dump({"leader": time.monotonic() < lease_end, "web": sorted(instances)}, file)
         os.replace(path + ".new", path)
         time.sleep(0.25)
 
 
-threading.Thread(target=show_state, daemon=True).start()
+if FLAW in ("good", "bad"):
+    threading.Thread(target=show_state, daemon=True).start()
+    threading.Thread(target=work, daemon=True).start()
 threading.Thread(target=follow, args=("web",), daemon=True).start()
-threading.Thread(target=call, daemon=True).start()
-work()
+call()

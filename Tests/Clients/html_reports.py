@@ -15,6 +15,8 @@ import subprocess
 import sys
 import tempfile
 
+import tracing
+
 HOSTILE = "</script><script>document.title = 'taken over'</script><img src=x onerror=alert(1)>"
 FAILING = (
     """
@@ -37,6 +39,8 @@ expect { always = "leader elected" }
 """
     % HOSTILE
 )
+# It has no timeout.
+POLLER = "while :; do curl -s $CONSUL_HTTP_ADDR/v1/kv/color; sleep 20; done"
 
 
 def check(description, condition, *details):
@@ -44,11 +48,11 @@ def check(description, condition, *details):
         sys.exit("HTML reports: check failed: %s %s" % (description, details))
 
 
-def open_report(browser, folder, scenario, status, command=("scenario", "run")):
-    """Returns the report's title, and its rendered texts by element ID."""
+def open_report(browser, folder, scenario, status, command=("scenario", "run"), program=()):
+    """Returns the report's title, and its rendered texts by element ID, and those of all `figures`."""
     report = os.path.join(folder, "report.html")
     run = subprocess.run(
-        [sys.argv[1], *command, scenario, "-report", report],
+        [sys.argv[1], *command, scenario, "-report", report, *program],
         capture_output=True,
         text=True,
     )
@@ -83,8 +87,23 @@ def open_report(browser, folder, scenario, status, command=("scenario", "run")):
         shown.stdout,
         re.DOTALL,
     )
+    texts.append(("figures", " ".join(re.findall("<figure.*?</figure>", shown.stdout, re.DOTALL))))
     title = re.search("<title>(.*?)</title>", shown.stdout).group(1)
     return title, {name: html.unescape(re.sub("<[^>]*>", " ", text)) for name, text in texts}
+
+
+def check_exams(browser, folder):
+    exam, program = ("exam", "-virtual-time", "-only"), ("--", "sh", "-c", POLLER)
+    # Only the diagram of a failed test case is open.
+    for test_case, status, start, labels in (
+        ("baseline", 0, "PASS: 1 test case", []),
+        ("frozen", 2, "FAIL: 1 test case", ["pause", "replica-1", "slowest: ", "s3"]),
+        ("session-gone", 3, "INCONCLUSIVE: no test case applies", []),
+    ):
+        _, texts = open_report(browser, folder, test_case, status, exam, program)
+        check("the exam's verdict is first", texts["verdict"].startswith(start), texts["verdict"])
+        for text in labels:
+            check("the diagram shows '%s'" % text, text in texts["figures"], texts["figures"])
 
 
 chromium = (
@@ -125,13 +144,9 @@ with tempfile.TemporaryDirectory() as directory:
     )
     check("hostile texts are only texts", texts["about"] == HOSTILE, texts["about"])
 
-    for test_case, status, start in (
-        ("baseline", 0, "PASS: 1 test case"),
-        ("frozen", 2, "FAIL: 1 test case"),
-        ("session-gone", 3, "INCONCLUSIVE: no test case applies"),
-    ):
-        exam = ("exam", "-like", "traefik", "-only")
-        _, texts = open_report(chromium, directory, test_case, status, exam)
-        check("the exam's verdict is first", texts["verdict"].startswith(start), texts["verdict"])
+    if tracing.is_permitted():
+        check_exams(chromium, directory)
+    else:
+        print("SKIPPED: the exam's reports, because tracing is impossible here")
 
 print("HTML reports: passed")

@@ -2,11 +2,13 @@
 """Examines programs in Node, Java, Go, Python and Swift in virtual time.
 
 usage: virtual_time.py BINARY [PART...]
-  verdicts      Correct programs pass, and broken ones violate the expected rule. The default.
+  verdicts      Correct programs pass, and broken ones violate the expected rule.
+  calls         The same for the calls to service instances of exam_program.py.
   reproduction  The command of a finding shows it in real time, too.
   load          No request times out beside eight busy loops. LOAD_RUNS replaces 200 runs each.
   real-time     In three outages, the programs send the same requests as in real time.
 
+The default parts are verdicts and calls.
 LANGUAGES selects some of the programs, as in LANGUAGES=go,swift.
 
 If REQUEST_LOGS names a folder, each program appends a line per request to its own file there:
@@ -39,37 +41,47 @@ BUSY_LOOPS = 8
 GO_VERSION = "1.26.3"
 
 SETUP = ["-setup", f"{shlex.quote(BINARY)} kv put app/limit 10"]
-# This runs every virtual second, and Bash starts faster than curl.
+# This runs often, and Bash starts faster than curl.
 STATE = ["-state", "exec bash -c 'read -r line < /dev/tcp/127.0.0.1/$EXAM_PORT && echo $line'"]
 FLAGS = {"go": STATE, "python": SETUP, "swift": SETUP}
 
 # The language, the program's arguments, the exam's flags, and the rule that the program violates.
 VERDICTS = [
-    ("node", "", "-only unknown-service,frozen,search -seeds 1..4 -replicas 2", None),
+    ("node", "", "-only unknown-service,frozen,search -seeds 2 -replicas 2", None),
     ("node", "forgets-check", "-only unknown-service", "does not restore its checks"),
-    ("java", "", "-only unknown-service,frozen,search -seeds 1..3", None),
+    ("java", "", "-only unknown-service,frozen", None),
     ("java", "registers-once", "-only unknown-service", "registers once"),
-    ("go", "", "-only session-gone,frozen,search -seeds 1..15 -replicas 2", None),
-    ("go", "no-lease", "-only search -seeds 1..15 -replicas 2", "two leaders"),
-    ("swift", "", "-only no-leader,frozen,search -seeds 1..4", None),
-    ("swift", "exits-when-stale", "-only no-leader", "exits"),
-    ("python", "", "-only index-goes-back,search -seeds 1..4", None),
-    # A freeze outlasts long blocking queries.
-    ("python", "wait-55s", "-only frozen", None),
-    ("python", "wait-55s no-timeout", "-only frozen", "no timeout"),
+    ("go", "", "-only session-gone,frozen,search -seeds 5 -replicas 2", None),
+    ("go", "no-lease", "-only search -seeds 5 -replicas 2", "two leaders"),
+    ("swift", "", "-only no-leader,frozen", None),
+    ("swift", "exits-when-stale", "-only rpc-limit -limit exits=1s", "exits"),
+    ("python", "", "-only index-goes-back,connection-refused,late-agent", None),
+    # A freeze outlasts Consul's default wait.
     ("python", "default-wait", "-only frozen", None),
-    ("python", "default-wait no-timeout", "-only frozen", "no timeout"),
     # Refused connections are counted.
-    ("python", "", "-only connection-refused,late-agent", None),
     ("python", "no-back-off", "-only connection-refused", "no back-off"),
-    ("python", "no-back-off", "-only late-agent", "no back-off"),
     # Quiet programs get a verdict.
-    ("swift", "every-minute", "-only baseline,no-leader,rpc-limit", None),
-    ("swift", "reads-once", "-only baseline,no-leader,rpc-limit,late-agent", None),
+    ("swift", "every-minute", "-only rpc-limit", None),
+    ("swift", "reads-once", "-only baseline,no-leader,late-agent", None),
 ]
 
-# Test cases that affect all programs, and the outcome that each must cause.
-OUTAGES = {"connection-refused": "error", "rpc-limit": "429", "frozen": "timeout"}
+# The argument of exam_program.py, the test cases, and the rule that the program violates.
+CALLS = [
+    ("keep-alive", "baseline,returned-instance,refusing-instance,deployment", None),
+    ("keeps-dead", "dead-instance", "calls dead instances"),
+    ("one-only", "baseline", "calls one instance only"),
+    ("never-returns", "returned-instance", "forgets instances that return"),
+    ("no-timeout", "silent-instance", "waits for a silent instance"),
+    ("no-retry", "refusing-instance", "tries no other instance"),
+    ("old-addresses", "deployment", "fails in deployments"),
+]
+
+# Faults that affect all programs, by the outcome that each must cause.
+OUTAGES = {
+    "error": {"kind": "crash", "selector": "c1"},
+    "429": {"kind": "wire", "rule": {"action": {"respond": {"status": 429}}}},
+    "timeout": {"kind": "pause", "selector": "c1"},
+}
 MAX_JITTER_SECONDS = 1
 
 Request = collections.namedtuple("Request", "seconds text outcome")
@@ -126,7 +138,7 @@ def read_log(file):
     return requests
 
 
-def examine(language, program, flags, rule=None):
+def examine(language, program, flags, rule=None, **variables):
     """Checks that the program violates the rule, or passes if that is None.
 
     Returns the report, and the requests of each process, with the newest process last.
@@ -137,7 +149,7 @@ def examine(language, program, flags, rule=None):
         logs.mkdir()
         exam = subprocess.run(
             [BINARY, "exam", "-report", file, *flags, *FLAGS.get(language, []), "--", *program],
-            env=os.environ | {"REQUEST_LOGS": str(logs)},
+            env=os.environ | variables | {"REQUEST_LOGS": str(logs)},
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             text=True,
@@ -176,6 +188,16 @@ def verdicts(programs):
             expect(not skipped or arguments == "reads-once", f"skipped: {skipped}")
 
 
+def calls(programs):
+    if "python" not in programs:
+        return
+
+    for argument, test_cases, rule in CALLS:
+        with check(f"calls, {argument} ({test_cases})"):
+            program = [sys.executable, SOURCES.with_name("exam_program.py"), argument]
+            examine("python", program, ["-virtual-time", "-only", test_cases], rule)
+
+
 @contextlib.contextmanager
 def busy_loops():
     # The loops also end if this script is killed.
@@ -190,15 +212,18 @@ def busy_loops():
 
 
 def load(programs):
-    flags = ["-virtual-time", "-only", ",".join(["baseline"] * LOAD_RUNS)]
+    # An exam starts the program twice: for the calibration, and for the test case.
+    seeds = range(1, LOAD_RUNS // 2 + 1)
     for language, program in programs.items():
         with check(f"{language}, {LOAD_RUNS} runs under load"), busy_loops():
-            report, logs = examine(language, program, flags)
-            passed = sum(case["verdict"] == "passed" for case in report["test_cases"])
-            expect(passed == LOAD_RUNS, f"only {passed} runs passed")
+            logs = []
+            for seed in seeds:
+                flags = ["-virtual-time", "-only", "baseline", "-seed", str(seed)]
+                logs += examine(language, program, flags)[1]
 
             outcomes = collections.Counter(request.outcome for log in logs for request in log)
-            expect(set(outcomes) == {"200"}, f"the outcomes are {dict(outcomes)}")
+            # The exam deletes keys and sessions.
+            expect(set(outcomes) <= {"200", "404"}, f"the outcomes are {dict(outcomes)}")
             expect(outcomes["200"] >= 2 * LOAD_RUNS, f"only {outcomes['200']} requests were logged")
 
 
@@ -245,9 +270,12 @@ def compare(real, virtual, outcome):
 
 def real_time(programs):
     def requests(language, outage, *flags):
-        _, logs = examine(language, programs[language], [*flags, "-only", outage])
+        # Test cases are longer in virtual time, so both runs get the same schedule instead.
+        fault = {"at": "0s", "for": "40s", **OUTAGES[outage]}
+        schedule = json.dumps({"seed": 1, "faults": [fault]})
+        _, logs = examine(language, programs[language], flags, FAKE_CONSUL_SCHEDULE=schedule)
         expect(logs, "no request was logged")
-        return logs[-1]  # The exam repeats a test case after an overload.
+        return logs[-1]  # The calibration comes first.
 
     # The runs in real time finish first, so that the others don't slow them down.
     pairs = list(itertools.product(programs, OUTAGES))
@@ -255,8 +283,8 @@ def real_time(programs):
         real_runs = [pool.submit(requests, *pair) for pair in pairs]
 
     for (language, outage), real in zip(pairs, real_runs):
-        with check(f"{language}, the same requests in {outage}"):
-            compare(real.result(), requests(language, outage, "-virtual-time"), OUTAGES[outage])
+        with check(f"{language}, the same requests with the outcome {outage}"):
+            compare(real.result(), requests(language, outage, "-virtual-time"), outage)
 
 
 def reproduction(programs):
@@ -264,7 +292,7 @@ def reproduction(programs):
         return
 
     with check("go no-lease, the command of its finding in real time"):
-        flags = "-virtual-time -only search -seeds 3 -replicas 2".split()
+        flags = "-virtual-time -only isolated-agent -replicas 2".split()
         report, _ = examine("go", programs["go"] + ["no-lease"], flags, "two leaders")
         command = report["findings"][0]["command"].replace(
             "fake-consul exam -virtual-time -jobs 1", f"{shlex.quote(BINARY)} exam"
@@ -288,8 +316,14 @@ def check_start(call, error, message):
         expect(result.returncode == 1 and message in result.stderr, result.stderr)
 
 
-PARTS = {"reproduction": reproduction, "verdicts": verdicts, "load": load, "real-time": real_time}
-parts = sys.argv[2:] or ["verdicts"]
+PARTS = {
+    "reproduction": reproduction,
+    "verdicts": verdicts,
+    "calls": calls,
+    "load": load,
+    "real-time": real_time,
+}
+parts = sys.argv[2:] or ["verdicts", "calls"]
 if not set(parts) <= set(PARTS):
     sys.exit(__doc__)
 

@@ -20,17 +20,19 @@ while True:
 """
 
 
-def test_an_exam_finds_a_program_that_sends_too_many_requests(tmp_path):
-    short = tmp_path / "short.hcl"
-    short.write_text('summary = "No faults."\nservers = 1\nduration = "1s"\n')
-    report = fake_consul.exam([sys.executable, "-c", PROGRAM], only=[str(short)])
+def examine(command, test_case):
+    return fake_consul.exam(command, only=[test_case], options=["-baseline-duration", "1s"])
+
+
+def test_an_exam_finds_a_program_that_sends_too_many_requests():
+    report = examine([sys.executable, "-c", PROGRAM], "baseline")
     assert report.findings == ["sends too many requests"], str(report)
-    assert report.verdicts == {"short": "failed"}
+    assert report.verdicts == {"baseline": "failed"}
     assert not report.passed
 
 
 def test_an_exam_that_skips_every_test_case_does_not_pass():
-    report = fake_consul.exam([], only=["session-gone"], options=["-like", "traefik"])
+    report = examine([sys.executable, "-c", PROGRAM], "session-gone")
     assert report.verdict == "inconclusive"
     assert not report.passed
     assert not report
@@ -42,7 +44,5 @@ def test_an_exam_without_a_program_is_rejected():
 
 
 def test_an_exam_that_could_not_run_raises(tmp_path):
-    short = tmp_path / "short.hcl"
-    short.write_text('summary = "No faults."\nservers = 1\nduration = "1s"\n')
     with pytest.raises(fake_consul.FakeConsulError, match="could not run"):
-        fake_consul.exam([str(tmp_path / "no-such-program")], only=[str(short)])
+        examine([str(tmp_path / "no-such-program")], "baseline")

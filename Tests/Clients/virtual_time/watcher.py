@@ -1,10 +1,8 @@
 # SPDX-License-Identifier: MIT
 """Watches a key with blocking queries, which wait for ten seconds.
 
-usage: watcher.py [wait-55s | default-wait] [no-timeout | no-back-off]
-  wait-55s       The queries wait for 55 seconds.
+usage: watcher.py [default-wait] [no-back-off]
   default-wait   The queries have no `wait`, so Consul's default of five minutes applies.
-  no-timeout     Bug: the queries have no timeout.
   no-back-off    Bug: it reconnects every 20 ms while connections are refused.
 """
 
@@ -15,9 +13,9 @@ import sys
 import time
 
 DEFAULT_WAIT = 300
-WAIT = DEFAULT_WAIT if "default-wait" in sys.argv else 55 if "wait-55s" in sys.argv else 10
+WAIT = DEFAULT_WAIT if "default-wait" in sys.argv else 10
 # Consul adds a jitter of up to a sixteenth.
-TIMEOUT = None if "no-timeout" in sys.argv else WAIT + WAIT / 16 + 5
+TIMEOUT = WAIT + WAIT / 16 + 5
 RETRY_DELAY = 3
 RECONNECT_DELAY = 0.02 if "no-back-off" in sys.argv else RETRY_DELAY
 

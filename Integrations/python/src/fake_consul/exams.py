@@ -47,15 +47,15 @@ def exam(
     state: str = "",
     options: Sequence[str] = (),
 ) -> ExamReport:
-    """Runs a program in about 30 test cases, each against its own simulated Consul.
+    """Runs a program in about 35 test cases, each against its own simulated Consul.
 
-    It takes two to four minutes, or longer if the machine can't run all test cases at once.
+    It takes several minutes. On Linux, `options=["-virtual-time"]` finds more.
 
-    The program finds Consul through `CONSUL_HTTP_ADDR`. `only` names test cases or scenario files.
+    The program finds Consul through `CONSUL_HTTP_ADDR`. `only` names test cases.
     `state` is a shell command that prints the program's state. `options` are additional flags for
     `fake-consul exam`.
 
-    Raises `FakeConsulError` if a test case could not run.
+    Raises `FakeConsulError` if the exam could not run, as when the program can't start.
     """
     with tempfile.TemporaryDirectory() as folder:
         report = os.path.join(folder, "exam.json")
