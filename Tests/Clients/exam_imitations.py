@@ -246,6 +246,32 @@ def locks_own_key():
 
 
 @program
+def steps_down_once():
+    """Notices only the first loss of its lock."""
+    losses = 0
+    for is_leader, _ in contend():
+        losses += bool(state.get("leader") and not is_leader)
+        show(leader=is_leader or losses > 1)
+
+
+@program
+def only_leader_has_data():
+    """Looks up its instances only while it leads."""
+    for is_leader, _ in contend():
+        try:
+            show(leader=is_leader, workers=addresses(get(HEALTHY_INSTANCES)) if is_leader else [])
+        except OSError:
+            continue
+
+
+@program
+def job_keeps_its_lock():
+    """Finishes without releasing its lock."""
+    put(f"{LOCK}?acquire={put('session/create')['ID']}")
+    sys.exit()
+
+
+@program
 def takes_any_free_id():
     """Locks another key if its earlier one is in the lock-delay."""
     for _ in every(2):
@@ -574,6 +600,24 @@ def keeps_first_address():
         found = {each["Service"]["ID"]: address(each) for each in instances}
         pool = {name: pool.get(name, found[name]) for name in found}
         show(pool=pool)
+
+
+@program
+def only_checksum_follows():
+    """Keeps its first value, but shows the checksum of the latest one."""
+    for entries in watch(KEY):
+        text = value(entries) or ""
+        show(greeting=state.get("greeting", text), checksum=hex(binascii.crc32(text.encode())))
+
+
+@program
+def fails_over():
+    """Uses another service if its first one has no instances."""
+    for backups in poll("health/service/backup?passing"):
+        try:
+            show(count=len(get(HEALTHY_INSTANCES) or backups))
+        except OSError:
+            continue
 
 
 @program

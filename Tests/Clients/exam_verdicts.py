@@ -208,6 +208,9 @@ CASES = [
     Case("holds-without-leading", "one-rejection", FAIL, {"does not reacquire its lock"}),
     Case("shows-half-a-claim", "rpc-limit", INCONCLUSIVE, printed=["-claim"]),
     Case("locks-own-key", "connection-refused", PASS, flags="-replicas 2"),
+    Case("steps-down-once", "session-gone", FAIL, {"keeps a lost lock"}),
+    Case("only-leader-has-data", "session-gone", PASS, flags="-replicas 2"),
+    Case("job-keeps-its-lock", "baseline", PASS, state="", printed=["left billing/leader locked"]),
     Case("takes-any-free-id", "session-gone", PASS, state=""),
     # Keys
     Case(
@@ -317,6 +320,8 @@ CASES = [
         reported={"not_shown": "app/greeting"},
     ),
     Case("stays-with-one-instance", "baseline", PASS, reported={"learned": ".upstream"}),
+    Case("only-checksum-follows", "baseline", FAIL, {"misses updates"}, keys=GREETING),
+    Case("fails-over", "gone", PASS),
     Case("resolves-host-names", "names.json", PASS, flags="-also names.json"),
     Case("names-last-removal", "gone", PASS),
     Case("only-statistic-follows", "baseline", FAIL, {"trusts dead instances"}),

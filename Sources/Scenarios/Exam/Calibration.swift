@@ -16,7 +16,7 @@ final class Calibration: ReplicaObserver {
         var output: [String] = []
     }
 
-    private typealias Step = (_ next: @escaping () -> Void) -> Void
+    private typealias Step = ReplicaSet.Step
     private typealias Switch = (_ isOn: Bool, _ next: @escaping () -> Void) -> Void
 
     private let replicas: ReplicaSet
@@ -83,7 +83,7 @@ final class Calibration: ReplicaObserver {
 
     // MARK: Observing
 
-    private var hasFinished: Bool { replica.lastExit?.status == 0 && replica.runningSince == nil }
+    private var hasFinished: Bool { replica.hasFinished }
 
     private func observe() {
         let earliestEnd = replicas.now + exam.baselineDuration
@@ -137,7 +137,7 @@ final class Calibration: ReplicaObserver {
         let earlier = parse(samples.suffix(min(6, samples.count / 4)).compactMap { $0 })
         readStates { [self] states in
             original = earlier + states
-            perform((original.isEmpty ? [] : steps)[...], then: conclude)
+            replicas.perform(original.isEmpty ? [] : steps, then: conclude)
         }
     }
 
@@ -150,15 +150,6 @@ final class Calibration: ReplicaObserver {
     }
 
     // MARK: Trials
-
-    private func perform(
-        _ steps: ArraySlice<Step>,
-        until isDone: @escaping () -> Bool = { false },
-        then resume: @escaping () -> Void
-    ) {
-        guard let step = steps.first, !isDone() else { return resume() }
-        step { [self] in perform(steps.dropFirst(), until: isDone, then: resume) }
-    }
 
     private func parse(_ texts: [String]) -> [ProgramState] {
         data.update()
@@ -194,7 +185,7 @@ final class Calibration: ReplicaObserver {
                 }
             }
         }
-        perform(cycle[...]) { [self] in
+        replicas.perform(cycle) { [self] in
             let signature = Signature(off: mustReturn ? off : original, on: on)
             guard !signature.counts.isEmpty else { return resume(nil) }
             cycles > 1 ? trial(set, cycles: cycles - 1, after: (off, on), then: resume) : resume(signature)
@@ -284,7 +275,7 @@ final class Calibration: ReplicaObserver {
             let live = settlingTimes.flatMap { time in watched.map { attempt($0, settlingFor: time) } }
             let knownCount = model.indicators.count
             let hasFollowed = { [self] in model.indicators.count > knownCount }
-            perform(ArraySlice(live + experiments.map { attemptWithRestarts($0) }), until: hasFollowed) { [self] in
+            replicas.perform(live + experiments.map(attemptWithRestarts), until: hasFollowed) { [self] in
                 model.notShown += hasFollowed() ? [] : [advice]
                 next()
             }
@@ -313,16 +304,19 @@ final class Calibration: ReplicaObserver {
 
                 model.settlingTime = time
                 add(signature, of: experiment, as: "follows")
-                // A statistic can follow while the list beside it doesn't.
-                let isStatistic = signature.counts.allSatisfy { Int($0.word) != nil && max($1.off, $1.on) == 1 }
-                var list = experiment
-                list.count = nil
-                isStatistic && experiment.count != nil ? attemptWithRestarts(list)(next) : next()
+                // A count or a checksum can follow while the data beside it doesn't.
+                let isCount = signature.counts.allSatisfy { Int($0.word) != nil && max($1.off, $1.on) == 1 }
+                let isSummary =
+                    completed(experiment).markers(in: signature) == nil
+                    && (isCount || !experiment.change.source.isService)
+                var uncounted = experiment
+                uncounted.count = nil
+                isSummary ? attemptWithRestarts(uncounted)(next) : next()
             }
         }
     }
 
-    /// A state that shows the data, but only as it was at the start, means the same as one that follows it.
+    /// Learns the meaning of a state that shows the data only as it was at the start.
     private func attemptWithRestarts(_ experiment: Experiment) -> Step {
         { [self] next in
             // A counter of calls keeps the name of an instance that is gone. The calls show which are in use.
@@ -444,7 +438,9 @@ final class Calibration: ReplicaObserver {
         guard let signature else { return }
 
         let ofData = model.indicators.flatMap(\.signature.counts.keys)
-        let vanishing = signature.vanishing?.filter { !ofData.contains($0) }
+        // The places of the data have further words, such as ports. In a plain text, they may have the claim too.
+        let others = signature.vanishing?.filter { !ofData.contains($0) }
+        let vanishing = others?.filter { !ofData.map(\.place).contains($0.place) } ?? others
         // The leader's name differs between replicas.
         let general = vanishing?.filter {
             !lockValues.contains($0.word) && !Token(word: $0.word, separator: "").isIdentifier

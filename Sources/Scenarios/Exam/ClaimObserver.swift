@@ -71,7 +71,7 @@ final class ClaimObserver {
         for (replica, state) in zip(replicas.all, states) {
             var record = records[replica.name] ?? Record()
             let claim = claim(of: replica, in: state)
-            if claim == nil {
+            if claim == nil, !isHolder(replica) {
                 reportDoubt(about: state, of: replica, record)
             }
 
@@ -95,7 +95,7 @@ final class ClaimObserver {
         }
 
         if let state, let claim = run.model.claim {
-            // No experiment shows whether the remaining part is an outdated detail, or the one that matters.
+            // No experiment shows whether the remaining part is an outdated detail, or the actual claim.
             let excerpt = state.excerpt(around: Array(claim.counts.keys))
             run.doubt =
                 "without its lock, \(replica.name) shows a part of its claim (\(excerpt)): name the text that means leading with -claim"

@@ -140,7 +140,7 @@ final class DataSwitch {
         return (keys.map(\.source) + services + [current?.source].compactMap { $0 }).unique
     }
 
-    /// Returns nil if the data is in a third form, or in one that a program may treat either way.
+    /// Returns nil if the data is in a third form, or if a program may treat it either way.
     func isOn(_ change: DataChange) -> Bool? {
         let all = instances[change.source] ?? []
         let instance = all.first { $0.name == change.instance ?? addedInstances[change.source] }

@@ -36,6 +36,7 @@ final class ExamRun: ReplicaObserver {
     private var states: [JSONValue] = []
     /// For each replica, the counts of the learned features in its latest state.
     private var featureCounts: [String: [Int]] = [:]
+    private var rivalCount = 0
     private var isWarm = false
     /// True once a fault has left the program something to restore, or it has read the data of one.
     private var hasHadEffect = false
@@ -100,6 +101,11 @@ final class ExamRun: ReplicaObserver {
         guard replicas.log.flood == nil else { return replicas.stop() }
 
         claims.tick()
+        for replica in replicas.all where usage.lifetime != nil && replica.hasFinished && !rules.hasHadFaults {
+            if let lock = replica.locks.first {
+                report(.leaksSessions, .warning, "the job has finished, but has left \(lock.key) locked")
+            }
+        }
         guard hasBegunFaults else { return }
 
         data.update()
@@ -166,9 +172,12 @@ final class ExamRun: ReplicaObserver {
 
     /// Without a rival, a single replica gets its lock back after the lock-delay, and never has to stop working.
     func lost(_ locks: [ClusterInspector.HeldLock]) {
-        guard hasBegunFaults, has(.sessionGone), faults.count == 1, replicas.all.count == 1, replicas.rivals.isEmpty
+        // Other faults would affect the rival too.
+        guard hasBegunFaults, has(.sessionGone), Set(faults).count == 1, replicas.all.count == 1, !locks.isEmpty,
+            rivalCount < faults.count, !replicas.rivals.contains(where: \.isActive)
         else { return }
 
+        rivalCount += 1
         replicas.startRivals(for: locks)
         for rival in replicas.rivals {
             testbed.after(rival.lock.lockDelay + Self.rivalTime, rival.release)
@@ -241,13 +250,15 @@ final class ExamRun: ReplicaObserver {
         // A poll that has stopped is only late after more than a round.
         let (start, end) = (now, now + length + usage.round * 2 + .seconds(10))
         let canChange = { [self] in now - start >= .seconds(10) && !changesDuringFaults.isEmpty }
-        replicas.wait(length, orUntil: canChange) { [self] in
-            exercise(changesDuringFaults[...]) { [self] in
-                replicas.wait(end - now) { [self] in
-                    calls.check(faults, during: start...(start + length)) { [self] in recover(then: changeData) }
-                }
-            }
-        }
+        let steps: [ReplicaSet.Step] = [
+            { self.replicas.wait(length, orUntil: canChange, then: $0) },
+            { self.exercise(self.changesDuringFaults[...], then: $0) },
+            { self.replicas.wait(end - self.now, then: $0) },
+            { self.calls.check(self.faults, during: start...(start + length), then: $0) },
+            recover,
+            exerciseChanges,
+        ]
+        replicas.perform(steps + lifeOfKeys) { [self] in replicas.stop() }
     }
 
     /// The changes that the state has followed. Each seed starts with another one.
@@ -330,26 +341,25 @@ final class ExamRun: ReplicaObserver {
         }
     }
 
-    /// Without faults, each key first goes through the rest of its life: it is empty, deleted, and created again.
-    private func changeData() {
-        let keys = usage.keys.filter { $0.isReadAgain && $0.value?.isEmpty == false && usage.lifetime == nil }
-        guard schedule.faults == [] else {
-            return exercise(changes.prefix(Self.maxChangesAfterFaults)) { [self] in replicas.stop() }
-        }
+    private func exerciseChanges(then resume: @escaping () -> Void) {
+        exercise(changes.prefix(schedule.faults == [] ? .max : Self.maxChangesAfterFaults), then: resume)
+    }
 
-        let lives = keys.prefix(usage.isVirtual ? 12 : 2).flatMap { key in
+    /// Without faults, each key goes through the rest of its life: it is empty, deleted, and created again.
+    private var lifeOfKeys: [ReplicaSet.Step] {
+        let keys = usage.keys.filter { $0.isReadAgain && $0.value?.isEmpty == false }
+        guard schedule.faults == [], usage.lifetime == nil, !keys.isEmpty else { return [] }
+
+        let changes = keys.prefix(usage.isVirtual ? 12 : 2).flatMap { key in
             ["", nil].map { DataChange(source: key.source, kind: .value(from: key.value, to: $0)) }
         }
-        exercise(changes[...]) { [self] in
-            guard !lives.isEmpty else { return replicas.stop() }
-
+        let change: ReplicaSet.Step = { [self] next in
             rules.recordUnusualData()
-            exercise(lives[...], for: usage.round + .seconds(12)) { [self] in
-                replicas.wait(usage.round * 2 + min(usage.longestWait * 2, usage.reactionTimeout * 2)) { [self] in
-                    recover { [self] in exercise(changes[...]) { [self] in replicas.stop() } }
-                }
-            }
+            exercise(changes[...], for: usage.round + .seconds(12), then: next)
         }
+        // A watch that has stopped is only late after more than its wait.
+        let time = (usage.round + min(usage.longestWait, usage.reactionTimeout)) * 2
+        return [change, { self.replicas.wait(time, then: $0) }, recover, exerciseChanges]
     }
 
     // MARK: The outcome

@@ -45,6 +45,8 @@ final class Replica {
         self.variables = variables + ["EXAM_PORT=\(ProgramLauncher.freePorts(10))", "EXAM_REPLICA=\(number)"]
     }
 
+    var hasFinished: Bool { lastExit?.status == 0 && runningSince == nil }
+
     /// The output for a report.
     var output: [String] { lines.map { $0.shortenedInTheMiddle(to: 300) } }
 

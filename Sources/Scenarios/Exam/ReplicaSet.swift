@@ -5,6 +5,9 @@ import FakeConsul
 /// The replicas of a program in one cluster. It starts them, and samples their states and locks for a `Calibration` or
 /// an `ExamRun`. It is confined to the simulation's thread.
 final class ReplicaSet {
+    /// Work that takes time, and then calls `next`, unless the run has ended.
+    typealias Step = (_ next: @escaping () -> Void) -> Void
+
     let exam: Exam
     let settings: RunSettings
     let testbed: Testbed
@@ -149,6 +152,11 @@ final class ReplicaSet {
         waiter = observer == nil ? nil : (now + limit, condition, resume)
     }
 
+    func perform(_ steps: [Step], until isDone: @escaping () -> Bool = { false }, then resume: @escaping () -> Void) {
+        guard let step = steps.first, !isDone() else { return resume() }
+        step { [self] in perform(Array(steps.dropFirst()), until: isDone, then: resume) }
+    }
+
     /// The state command is expensive, so it runs every second only right after an event.
     func recordEvent() {
         lastEvent = now
@@ -183,6 +191,7 @@ final class ReplicaSet {
             replica.queryState { [weak self] in
                 self?.pendingQueries -= 1
                 if self?.pendingQueries == 0 {
+                    self?.updateLocks()
                     self?.observer?.sampled()
                 }
             }

@@ -164,7 +164,7 @@ final class StateObserver {
         return run.impairedInstances.contains(name)
     }
 
-    /// Returns whether the state must show the change; nil in a situation that the calibration hasn't covered.
+    /// Returns whether the state must show the change; nil if the calibration hasn't covered this data.
     private func expectation(of item: Item, changed: [DataSource], variations: [DataVariation]) -> Bool? {
         let source = item.change.source
         let others = changed.filter { $0 != source }
@@ -185,6 +185,10 @@ final class StateObserver {
             let isRecognizable =
                 !source.isService || item.signature.counts.keys.allSatisfy { aliases.values.contains($0.word) }
             return isRecognizable ? isOn : nil
+        }
+        // Without any instances, a program may switch to another service that has as many.
+        if run.usage.services.count > 1, run.data.instances[source]?.contains(where: \.isPassing) == false {
+            return nil
         }
         return others.isEmpty && (isOn || changed.isEmpty && variations.isEmpty) ? isOn : nil
     }

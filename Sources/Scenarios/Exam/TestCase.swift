@@ -68,6 +68,7 @@ package struct TestCase: Sendable {
         Self("start-with-errors", "The program starts while Consul responds with 500.") {
             try $0.start(during: $0.noLeader())
         },
+        Self("dns-fails", "Consul answers DNS queries with SERVFAIL.") { try $0.dns(.serverFailure) },
         Self("dns-silence", "Consul drops DNS queries.") { try $0.dns(.silence) },
         Self("dns-nxdomain", "Consul returns NXDOMAIN, as if no service existed.") { try $0.dns(.nameError) },
         Self("dns-cut", "Consul truncates its DNS responses.") { try $0.dns(.truncated) },
@@ -94,6 +95,10 @@ package struct TestCase: Sendable {
         Self("isolated-agent", "The network cuts the agent off from the cluster.") {
             $0.outage(.partition([[$0.agent]]))
         },
+        Self("agent-replaced", "The first replica's agent comes back without its services and checks.") {
+            try $0.require($0.registers, "registers no services")
+            return [ScheduledFault(.fail(.agentReplaced, agent: $0.usage.agent), for: .seconds(5))]
+        },
         Self("late-agent", "The program starts while its agent is down.") {
             $0.start(during: $0.registers ? .fail(.agentReplaced, agent: $0.usage.agent) : .crash($0.agent))
         },
@@ -117,7 +122,10 @@ package struct TestCase: Sendable {
         },
         Self("session-gone", "The program's session is invalidated, and a rival takes its lock for a while.") {
             try $0.require($0.usage.has(\.isOnSessions), "uses no locks")
-            return [ScheduledFault(.fail(.sessionGone, agent: $0.usage.agent), for: .seconds(30))]
+            // A program may step down only in its first term.
+            let fault = Fault.fail(.sessionGone, agent: $0.usage.agent)
+            let starts = $0.usage.isVirtual ? [.zero, $0.usage.outage + .seconds(30)] : [Duration.zero]
+            return starts.map { ScheduledFault(fault, at: $0, for: .seconds(30)) }
         },
         Self("unknown-service", "The agent loses the program's registration, as after a restart without its data.") {
             try $0.require($0.registers, "registers no services")
@@ -150,8 +158,10 @@ package struct TestCase: Sendable {
         Self("no-address", "An instance has no address of its own, and is reached at its node's.") {
             try $0.require($0.usage.isVirtual, "runs in real time")
             // A caller's retries would hide a single instance that it can't reach.
-            let service = try $0.service()
-            return try $0.onInstance { .vary(.noAddress, of: service.isCalled ? service.selector : $0) }
+            return try $0.services().prefix(3).map { [time = $0.reactionTime] service in
+                let selector = service.isCalled ? service.selector : .named(service.instances[0])
+                return ScheduledFault(.vary(.noAddress, of: selector), for: time)
+            }
         },
         Self("gone", "All instances of a service are removed.") {
             try $0.require($0.showsInstances, "does not show its instances with -state")

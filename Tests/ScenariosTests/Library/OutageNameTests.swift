@@ -39,8 +39,10 @@ struct OutageNameTests {
         expectEqual(
             shared.sorted(),
             [
-                "acl-not-found", "agent-restart", "clock-skew", "connection-refused", "datacenter-cut", "dns-cut",
-                "dns-nxdomain", "dns-silence", "early-response", "empty-list", "gray-server", "index-goes-back",
+                "acl-not-found", "agent-replaced", "agent-restart", "clock-skew", "connection-refused",
+                "datacenter-cut", "dns-cut",
+                "dns-fails", "dns-nxdomain", "dns-silence", "early-response", "empty-list", "gray-server",
+                "index-goes-back",
                 "no-leader", "quorum-loss", "reset-in-body", "rpc-limit", "session-gone", "slow-responses",
                 "stale-follower", "starts-empty", "unknown-service",
             ]

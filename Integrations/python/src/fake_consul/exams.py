@@ -47,7 +47,7 @@ def exam(
     state: str = "",
     options: Sequence[str] = (),
 ) -> ExamReport:
-    """Runs a program in about 35 test cases, each against its own simulated Consul.
+    """Runs a program in about 40 test cases, each against its own simulated Consul.
 
     It takes several minutes. On Linux, `options=["-virtual-time"]` finds more.
 
