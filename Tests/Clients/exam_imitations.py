@@ -603,6 +603,17 @@ def keeps_first_address():
 
 
 @program
+def ignores_node_address():
+    """Lacks the fallback to the node's address, but only for its second service."""
+    for others in poll("health/service/api?passing"):
+        try:
+            hosts = [each["Service"]["Address"] for each in get(HEALTHY_INSTANCES)]
+        except OSError:
+            continue
+        show(api=addresses(others), web=hosts)
+
+
+@program
 def only_checksum_follows():
     """Keeps its first value, but shows the checksum of the latest one."""
     for entries in watch(KEY):

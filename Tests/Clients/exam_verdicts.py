@@ -321,6 +321,7 @@ CASES = [
     ),
     Case("stays-with-one-instance", "baseline", PASS, reported={"learned": ".upstream"}),
     Case("only-checksum-follows", "baseline", FAIL, {"misses updates"}, keys=GREETING),
+    Case("ignores-node-address", "no-address", FAIL, {"misses updates"}),
     Case("fails-over", "gone", PASS),
     Case("resolves-host-names", "names.json", PASS, flags="-also names.json"),
     Case("names-last-removal", "gone", PASS),

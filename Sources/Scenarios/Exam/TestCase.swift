@@ -145,12 +145,8 @@ package struct TestCase: Sendable {
 
     private static let ofInstances: [Self] = [
         Self("dead-instance", "An instance of a service crashes.") { try $0.onInstance(Fault.crash) },
-        Self("dead-node", "The node of an instance fails, while the instance's own check keeps passing.") { plan in
-            // A program can have other code for each service.
-            try plan.services().prefix(plan.usage.isVirtual ? 3 : 1).enumerated().map { index, service in
-                let fault = Fault.vary(.failedNode, of: .named(service.instances[0]))
-                return ScheduledFault(fault, at: (plan.reactionTime + .seconds(10)) * index, for: plan.reactionTime)
-            }
+        Self("dead-node", "The node of an instance fails, while the instance's own check keeps passing.") {
+            try $0.onEachService { .vary(.failedNode, of: .named($0.instances[0])) }
         },
         Self("drained-instance", "An instance is in maintenance mode, but still responds.") {
             try $0.onInstance { .vary(.serviceMaintenance, of: $0) }
@@ -158,9 +154,13 @@ package struct TestCase: Sendable {
         Self("no-address", "An instance has no address of its own, and is reached at its node's.") {
             try $0.require($0.usage.isVirtual, "runs in real time")
             // A caller's retries would hide a single instance that it can't reach.
-            return try $0.services().prefix(3).map { [time = $0.reactionTime] service in
-                let selector = service.isCalled ? service.selector : .named(service.instances[0])
-                return ScheduledFault(.vary(.noAddress, of: selector), for: time)
+            let called = try $0.services().filter(\.isCalled)
+            guard !called.isEmpty else {
+                return try $0.onEachService { .vary(.noAddress, of: .named($0.instances[0])) }
+            }
+
+            return called.map { [time = $0.reactionTime] in
+                ScheduledFault(.vary(.noAddress, of: $0.selector), for: time)
             }
         },
         Self("gone", "All instances of a service are removed.") {
@@ -288,6 +288,13 @@ extension TestCase {
 
         func onInstance(_ fault: (AgentSelector) -> Fault) throws -> [ScheduledFault] {
             [ScheduledFault(fault(.named(try service().instances[0])), for: reactionTime)]
+        }
+
+        /// A program can have other code for each service. They take turns, because their instances share a node.
+        func onEachService(_ fault: (ProgramUsage.Service) -> Fault) throws -> [ScheduledFault] {
+            try services().prefix(usage.isVirtual ? 3 : 1).enumerated().map { index, service in
+                ScheduledFault(fault(service), at: (reactionTime + .seconds(10)) * index, for: reactionTime)
+            }
         }
 
         func refusal() throws -> Fault {
