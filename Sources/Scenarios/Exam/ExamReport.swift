@@ -159,7 +159,7 @@ package struct ExamReport: Sendable {
                 }
 
                 // No fault is to blame for something that also happens without one.
-                let names = first.name == TestCase.all[0].name ? [first.name] : entries.map(\.name)
+                let names = first.name == TestCase.baselineName ? [first.name] : entries.map(\.name)
                 all.append(
                     Finding(
                         rule: rule,
@@ -201,7 +201,7 @@ package struct ExamReport: Sendable {
     }
 
     private var lackOfEffect: String? {
-        let withFaults = testCases.filter { $0.hasRun && $0.name != TestCase.all[0].name }
+        let withFaults = testCases.filter { $0.hasRun && $0.name != TestCase.baselineName }
         guard !withFaults.isEmpty, withFaults.allSatisfy({ $0.verdict == nil }) else { return nil }
         return "no fault has reached the program: give it more work, or select other test cases"
     }

@@ -165,7 +165,7 @@ final class ExamRun: ReplicaObserver {
             hasGotLowerIndex = hasGotLowerIndex || index < indexes[access.target, default: 0]
             indexes[access.target] = index
         }
-        if rules.hasHadInstanceFaults && request.service != nil || !testbed.state.variations.isEmpty {
+        if !hasHadEffect, rules.hasHadInstanceFaults && request.service != nil || !testbed.state.variations.isEmpty {
             hasHadEffect = true
         }
     }
@@ -313,7 +313,8 @@ final class ExamRun: ReplicaObserver {
 
     /// Waits until each obligation is met or overdue.
     private func recover(then resume: @escaping () -> Void) {
-        for key in usage.keys where data.changedSources.contains(key.source) && has(.startsEmpty) {
+        let lostSources = has(.startsEmpty) ? data.changedSources : []
+        for key in usage.keys where lostSources.contains(key.source) {
             data.set(DataChange(source: key.source, kind: .value(from: key.value, to: nil)), isOn: false)
         }
 
@@ -414,7 +415,7 @@ final class ExamRun: ReplicaObserver {
             report(.noBackOff, .notChecked, "a real port can't count the connections that it refuses")
         }
         if !usage.services.isEmpty, rules.hasHadInstanceFaults, !usage.services[0].isCalled,
-            !model.indicators.contains(where: \.change.source.isService)
+            !model.showsInstances
         {
             report(.ignoresHealthChecks, .notChecked, "print the instances in use with -state")
         }

@@ -21,6 +21,8 @@ struct StateModel: Sendable {
     var notShown: [String] = []
     /// The reason why the state is of no use.
     var gap: String?
+
+    var showsInstances: Bool { indicators.contains(where: \.change.source.isService) }
 }
 
 /// The part of a state that shows whether a change is on.

@@ -13,6 +13,7 @@ package struct TestCase: Sendable {
     package let summary: String
     let faults: @Sendable (Planner) throws -> [ScheduledFault]
 
+    static let baselineName = "baseline"
     package static let searchName = "search"
     package static let searchSummary = "Faults that are aimed at the program's requests, and random ones."
 
@@ -26,7 +27,7 @@ package struct TestCase: Sendable {
     package static let all = ofRequests + ofAgents + ofData + ofInstances
 
     private static let ofRequests: [Self] = [
-        Self("baseline", "There are no faults. Each key is changed, emptied, deleted and created again.") { _ in [] },
+        Self(baselineName, "There are no faults. Each key is changed, emptied, deleted and created again.") { _ in [] },
         Self("no-leader", "Consul has no leader, and requests fail immediately.") {
             [ScheduledFault(try $0.noLeader(), for: $0.outage(atLeast: 330))]
         },
@@ -53,7 +54,7 @@ package struct TestCase: Sendable {
                 $0.usage.services.count > 1 && $0.looksUpOverHTTP,
                 "does not look up several services over HTTP"
             )
-            try $0.require($0.showsInstances, "does not show its instances with -state")
+            try $0.require($0.model.showsInstances, "does not show its instances with -state")
             let paths = ["health", "catalog"].map { [name = $0.usage.services[0].source.name] in
                 "/v1/\($0)/service/\(name)"
             }
@@ -164,7 +165,7 @@ package struct TestCase: Sendable {
             }
         },
         Self("gone", "All instances of a service are removed.") {
-            try $0.require($0.showsInstances, "does not show its instances with -state")
+            try $0.require($0.model.showsInstances, "does not show its instances with -state")
             return [ScheduledFault(.leave(try $0.service().selector), for: $0.reactionTime)]
         },
         Self("returned-instance", "An instance crashes, and recovers after 15 seconds.") {
@@ -182,7 +183,7 @@ package struct TestCase: Sendable {
             [ScheduledFault(try $0.refusal(), for: .seconds(40))]
         },
         Self("deployment", "A rolling deploy replaces all instances of a service, with new addresses.") {
-            let service = try $0.showsInstances ? $0.service() : $0.calledService()
+            let service = try $0.model.showsInstances ? $0.service() : $0.calledService()
             return [
                 ScheduledFault(
                     .deploy(service.selector, .init(parallel: (service.instances.count + 2) / 3)),
@@ -203,7 +204,6 @@ extension TestCase {
         var registers: Bool { usage.has { $0.registersWithAgent || $0.isHeartbeat } }
         var usesServers: Bool { usage.accesses.contains { $0.usesServers && !$0.operations.isEmpty } }
         var looksUpOverHTTP: Bool { !usage.services.isEmpty && usage.has { $0.service != nil || $0 == .readServices } }
-        var showsInstances: Bool { model.indicators.contains(where: \.change.source.isService) }
 
         /// The length of a fault to which the state or the calls must react. Checks need some time to notice it.
         var reactionTime: Duration {

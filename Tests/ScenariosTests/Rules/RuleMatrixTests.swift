@@ -178,7 +178,7 @@ struct RuleMatrixTests {
     /// The number of runs for a correct client. An effort of 100 makes it 1,000.
     private static let runs = UInt64(isExhaustive ? Effort.rounds(10) : 10)
 
-    /// Returns the test cases for a correct client: one that reaches any client, and a sample of the others.
+    /// Returns a sample of the test cases. It always includes `late-agent`, which affects every client.
     private func testCases(sample: Int) -> [String] {
         let step = Self.isExhaustive ? 4 : 8
         return ["late-agent"]
