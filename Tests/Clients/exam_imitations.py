@@ -603,6 +603,39 @@ def keeps_first_address():
 
 
 @program
+def keeps_first_port():
+    """Never updates the port of an address that it knows."""
+    pool = {}
+    for instances in watch(HEALTHY_INSTANCES):
+        found = dict(each.rsplit(":", 1) for each in addresses(instances))
+        pool = {host: pool.get(host, found[host]) for host in found}
+        show(pool=pool)
+
+
+@program
+def keeps_removed_fields():
+    """Merges each new document into the old one."""
+    settings = {}
+    for entries in watch(KEY):
+        settings.update(json.loads(value(entries) or "{}"))
+        show(settings=settings)
+
+
+@program
+def picks_at_random():
+    """Uses two of the instances from each response."""
+    for instances in poll(HEALTHY_INSTANCES):
+        show(backends=sorted(addresses(instances), key=lambda _: os.urandom(1))[:2])
+
+
+@program
+def picks_among_all():
+    """Picks two instances, whether they are healthy or not."""
+    for instances in poll(ALL_INSTANCES):
+        show(backends=sorted(addresses(instances), key=lambda _: os.urandom(1))[:2])
+
+
+@program
 def ignores_node_address():
     """Lacks the fallback to the node's address, but only for its second service."""
     for others in poll("health/service/api?passing"):

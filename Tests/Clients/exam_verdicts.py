@@ -264,6 +264,13 @@ CASES = [
         related_rules={"misses updates"},
         keys=GREETING,
     ),
+    Case(
+        "keeps-removed-fields",
+        "baseline",
+        FAIL,
+        {"misses updates"},
+        keys={"app/greeting": '{"en": "hello", "de": "hallo"}'},
+    ),
     Case("ignores-new-keys", "baseline", FAIL, {"misses updates"}, keys=GREETING),
     Case(
         "folders-in-turn",
@@ -327,6 +334,9 @@ CASES = [
     Case("names-last-removal", "gone", PASS),
     Case("only-statistic-follows", "baseline", FAIL, {"trusts dead instances"}),
     Case("keeps-first-address", "no-address", FAIL, {"misses updates"}),
+    Case("keeps-first-port", "baseline", FAIL, {"misses updates"}),
+    Case("picks-at-random", "baseline,no-leader,dead-node", PASS),
+    Case("picks-among-all", "dead-node", FAIL, {"ignores health checks"}),
     Case(
         "calls-healthy-instances",
         "leader.json,power.json",

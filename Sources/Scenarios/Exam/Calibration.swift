@@ -235,7 +235,13 @@ final class Calibration: ReplicaObserver {
             let experiments = [Experiment.newKey(in: folder, among: usage.keys)].compactMap { $0 }
             steps.append(step(experiments, orList: "new keys below \(folder.name): name a valid one with -value"))
         }
-        return steps + [learnClaim]
+        return steps + [learnFields, learnClaim]
+    }
+
+    private func learnFields(then resume: @escaping () -> Void) {
+        let keys = usage.keys.filter { $0.isReadAgain && exam.isVirtual }
+        let experiments = keys.compactMap { Experiment.renamedField(of: $0, shownIn: original[0]) }
+        replicas.perform(experiments.prefix(2).map(step(forDetail:)), then: resume)
     }
 
     private func steps(for service: ProgramUsage.Service) -> [Step] {
@@ -254,18 +260,57 @@ final class Calibration: ReplicaObserver {
 
         let removal = Experiment.instances(.removal(instance: target), of: source, healthy: healthy)
         let failure = Experiment.instances(.failure(instance: target), of: source, healthy: healthy)
+        if let selection = changingSelection(of: healthy) {
+            let experiment = Experiment.instances(.failure(instance: selection.instance), of: source, healthy: healthy)
+            add(selection.signature, of: experiment, as: "is a changing selection by")
+            return []
+        }
+
         let others: Step = { [self] next in
             guard let known = model.indicators.first(where: { $0.change == removal.change }) else { return next() }
 
             trial(switching(failure.change, settlingFor: model.settlingTime)) { [self] signature in
                 // A state that doesn't react in another way must treat a critical instance like a removed one.
                 add(signature ?? known.signature, of: failure, as: signature == nil ? nil : "follows")
-                let usesAll = known.signature.alternatives.isEmpty
-                exam.isVirtual && usesAll
-                    ? step([addition], orList: "further instances of \(source.name)")(next) : next()
+                guard exam.isVirtual, known.signature.alternatives.isEmpty else { return next() }
+
+                let moved = (data.instances[source] ?? []).filter { $0.name == target && known.signature.hasMarkers }
+                let ports = moved.map { step(forDetail: .port(of: $0, in: source)) }
+                replicas.perform(ports + [step([addition], orList: "further instances of \(source.name)")], then: next)
             }
         }
         return [step([removal], orList: advice), others]
+    }
+
+    /// Finds the places that always show some instance, if none stays there. No single change can then be followed.
+    private func changingSelection(of instances: [String]) -> (instance: String, signature: Signature)? {
+        guard !instances.allSatisfy(shows) else { return nil }
+
+        let shown = original.map { Set($0.features(of: instances.flatMap(DataSwitch.markers))) }
+        let steady = shown[0].filter { feature in shown.allSatisfy { $0.contains { $0.place == feature.place } } }
+        guard Set(shown).count > 2,
+            let instance = instances.first(where: {
+                DataSwitch.markers(of: $0).contains(where: steady.map(\.word).contains)
+            })
+        else { return nil }
+
+        return Signature(off: [original[0]], on: [ProgramState("")]).filter(steady.contains).map { (instance, $0) }
+    }
+
+    /// Returns a step for a part of the data that the state need not show. Only the new data itself counts.
+    private func step(forDetail experiment: Experiment) -> Step {
+        { [self] next in
+            guard experiment.isVisible(in: original[0]) else { return next() }
+
+            trial(switching(experiment.change, settlingFor: model.settlingTime)) { [self] signature in
+                guard let signature else { return attemptWithRestarts(experiment)(next) }
+
+                if let shown = experiment.replacements(in: signature, of: original[0]) {
+                    add(shown, of: experiment, as: "follows")
+                }
+                next()
+            }
+        }
     }
 
     /// Returns a step that tries experiments until the state follows one: first quickly, and last with restarts.
@@ -377,7 +422,8 @@ final class Calibration: ReplicaObserver {
         }
 
         // The state shows the other instances in the same way. A run ignores those that it doesn't find.
-        guard signature.hasMarkers, let target = change.instance ?? data.addedInstances[change.source] else { return }
+        let added = change.kind == .addition ? data.addedInstances[change.source] : nil
+        guard signature.hasMarkers, let target = change.instance ?? added else { return }
 
         let isFailure = change.kind == .failure(instance: target)
         for name in healthyInstances(of: change.source) {
@@ -400,7 +446,7 @@ final class Calibration: ReplicaObserver {
 
     // MARK: Locks
 
-    private var holdsLocks: Bool { replica.locks.count >= usage.lockCount }
+    private var holdsLocks: Bool { usage.hasAllLocks(replica) }
 
     private func destroySessions() {
         for session in replica.locks.map(\.session).unique {

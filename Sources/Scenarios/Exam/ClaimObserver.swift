@@ -47,7 +47,7 @@ final class ClaimObserver {
     }
 
     private func isHolder(_ replica: Replica) -> Bool {
-        !replica.locks.isEmpty && run.holdsLocks(replica)
+        !replica.locks.isEmpty && run.usage.hasAllLocks(replica)
     }
 
     private func isExpired(_ record: Record) -> Bool {

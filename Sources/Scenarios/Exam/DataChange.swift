@@ -24,15 +24,20 @@ struct DataChange: Hashable, Sendable {
         case removal(instance: String)
         /// The instance is critical.
         case failure(instance: String)
+        /// The instance has `otherPort`, but the same ID and address.
+        case port(of: String, from: Int)
     }
+
+    static let otherPort = 29_517
 
     let source: DataSource
     var kind: Kind
 
+    /// The instance that the change takes out of service.
     var instance: String? {
         switch kind {
         case .removal(let name), .failure(let name): name
-        case .value, .addition: nil
+        case .value, .addition, .port: nil
         }
     }
 
@@ -43,6 +48,7 @@ struct DataChange: Hashable, Sendable {
         case .value: "the value of \(source.name)"
         case .addition, .removal: "the instances of \(source.name)"
         case .failure: "the health of \(source.name)"
+        case .port: "the ports of \(source.name)"
         }
     }
 
@@ -57,6 +63,7 @@ struct DataChange: Hashable, Sendable {
         case .addition: return "\(source.name) has " + (isOn ? "a further instance" : "its original instances")
         case .removal(let name): return name + (isOn ? " is deregistered" : " is registered and healthy")
         case .failure(let name): return name + (isOn ? " is critical" : " is healthy")
+        case .port(let name, let original): return "\(name) has the port \(isOn ? Self.otherPort : original)"
         }
     }
 }
@@ -111,6 +118,8 @@ final class DataSwitch {
             testbed.setRegistered(!isOn, instance: name)
         case .failure(let name):
             testbed.setMaintenance(isOn, instance: name)
+        case .port(let name, let original):
+            testbed.setPort(isOn ? DataChange.otherPort : original, instance: name)
         }
     }
 
@@ -158,6 +167,8 @@ final class DataSwitch {
                 return nil
             }
             return instance.isCritical
+        case .port(let name, _):
+            return all.first { $0.name == name && $0.isPassing }.map { $0.port == DataChange.otherPort }
         }
     }
 }

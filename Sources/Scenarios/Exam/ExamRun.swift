@@ -32,7 +32,7 @@ final class ExamRun: ReplicaObserver {
         \.counts.keys
     )
     private var observers: [String: StateObserver] = [:]
-    private var measurements: [ClientRule: ExamReport.Measurement] = [:]
+    private var measurements: [ExamReport.Measurement] = []
     private var states: [JSONValue] = []
     /// For each replica, the counts of the learned features in its latest state.
     private var featureCounts: [String: [Int]] = [:]
@@ -67,10 +67,6 @@ final class ExamRun: ReplicaObserver {
         replicas.start(for: self, restart: usage.lifetime == nil ? .always : .onFailure, then: warmUp)
     }
 
-    func holdsLocks(_ replica: Replica) -> Bool {
-        replica.locks.count >= usage.lockCount
-    }
-
     func report(_ rule: ClientRule, _ severity: RuleFinding.Severity, _ message: String) {
         rules.report(RuleFinding(rule, severity, message).at(now, request: nil))
     }
@@ -83,9 +79,9 @@ final class ExamRun: ReplicaObserver {
             let message = "the program \(behavior), but the limit is \(GoDuration.format(limit))"
             rules.report(RuleFinding(rule, .violation, message).at(start.map { $0 + time } ?? now, request: nil))
         }
-        if measurements[rule].map({ time > $0.time }) ?? true {
-            measurements[rule] = ExamReport.Measurement(rule: rule, time: time, message: behavior)
-        }
+        measurements = ExamReport.Measurement.worst(
+            of: measurements + [.init(rule: rule, time: time, message: behavior)]
+        )
     }
 
     func recordLackOfState(of replica: Replica) {
@@ -209,7 +205,7 @@ final class ExamRun: ReplicaObserver {
             return false
         }
         return !needsStates
-            || replicas.all.filter(holdsLocks).map(state).allSatisfy { state in
+            || replicas.all.filter(usage.hasAllLocks).map(state).allSatisfy { state in
                 guard let state else { return false }
                 return !model.indicators.contains {
                     $0.isExercised && $0.signature.isLost(in: state, knownPlaces: model.places)
@@ -235,7 +231,7 @@ final class ExamRun: ReplicaObserver {
         calls.tick()
         for replica in replicas.all {
             observers[replica.name] = state(of: replica).map { StateObserver(of: replica, startingWith: $0, in: self) }
-            if needsStates, replica.state == nil, holdsLocks(replica) {
+            if needsStates, replica.state == nil, usage.hasAllLocks(replica) {
                 recordLackOfState(of: replica)
             }
         }
@@ -429,6 +425,6 @@ final class ExamRun: ReplicaObserver {
         var outcome = replicas.log.finishExam(evidence: evidence, isInRealTime: !usage.isVirtual)
         let lackOfData = outcome.violations.isEmpty ? replicas.exposure.lackOfSuccess ?? doubt : nil
         outcome.add(gaps: [gap ?? lackOfData].compactMap { $0 })
-        finish(Result(outcome: outcome, measurements: ClientRule.all.compactMap { measurements[$0] }, states: states))
+        finish(Result(outcome: outcome, measurements: measurements, states: states))
     }
 }

@@ -29,19 +29,20 @@ struct Experiment {
                 )
             ]
         }
-        guard let value = key.value else { return [] }
+        guard key.value != nil else { return [] }
 
         // Another number is more likely to be valid than another name.
         let ranked = words.filter { $0.contains(where: \.isNumber) } + words
         let shown = ranked.unique.filter { !state.features(of: [$0]).isEmpty }
         return (shown.isEmpty ? ranked.prefix(1) : shown.prefix(maxMadeUpValues)).map { word in
-            let new = replacement(for: word)
-            let tokens = Token.all(in: value.utf8)
-            let head = value.utf8.dropLast(tokens.reduce(0) { $0 + $1.word.utf8.count + $1.separator.utf8.count })
-            let tail = tokens.map { ($0.word == word && !$0.isLabel ? new : $0.word) + $0.separator }
-            let kind = DataChange.Kind.value(from: value, to: String(decoding: head, as: UTF8.self) + tail.joined())
-            return Self(change: DataChange(source: key.source, kind: kind), oldWords: [word], newWords: [new])
+            Self(replacing: word, with: replacement(for: word), isLabel: false, in: key)
         }
+    }
+
+    /// Another name for a field of a value both adds one and removes one.
+    static func renamedField(of key: ProgramUsage.Key, shownIn state: ProgramState) -> Self? {
+        let field = Token.all(in: (key.value ?? "").utf8).last { $0.isLabel && !state.features(of: [$0.word]).isEmpty }
+        return field.map { Self(replacing: $0.word, with: "examfield", isLabel: true, in: key) }
     }
 
     /// Returns another word of the same type, such as `31s` for `30s`.
@@ -87,14 +88,19 @@ struct Experiment {
         return Self(change: change, oldWords: names.flatMap(DataSwitch.markers), count: count)
     }
 
+    static func port(of instance: DataSwitch.Instance, in service: DataSource) -> Self {
+        let change = DataChange(source: service, kind: .port(of: instance.name, from: instance.port))
+        return Self(change: change, oldWords: ["\(instance.port)"], newWords: ["\(DataChange.otherPort)"])
+    }
+
     func isVisible(in state: ProgramState) -> Bool {
         !state.features(of: oldWords + (count.map { ["\($0.off)"] } ?? [])).isEmpty
     }
 
     /// Returns the features whose words are the changed data itself.
     func markers(in signature: Signature) -> Signature? {
-        // A further instance can displace any other, as in a DNS answer with three addresses.
-        let words = change.kind == .addition ? newWords : oldWords + newWords
+        // A further instance can displace any other, as in a DNS answer with three addresses. All share a port.
+        let words = change.source.isService && change.instance == nil ? newWords : oldWords + newWords
         var markers = signature.filter { words.contains($0.word) }
         // A log of events may name the instance that is gone, until the next event.
         if change.instance != nil {
@@ -115,5 +121,16 @@ struct Experiment {
 
         return replacing(oldWords, with: newWords).flatMap(markers)
             ?? count.flatMap { replacing(["\($0.off)"], with: ["\($0.on)"]) }
+    }
+}
+
+extension Experiment {
+    private init(replacing word: String, with new: String, isLabel: Bool, in key: ProgramUsage.Key) {
+        let value = key.value ?? ""
+        let tokens = Token.all(in: value.utf8)
+        let head = value.utf8.dropLast(tokens.reduce(0) { $0 + $1.word.utf8.count + $1.separator.utf8.count })
+        let tail = tokens.map { ($0.word == word && $0.isLabel == isLabel ? new : $0.word) + $0.separator }
+        let kind = DataChange.Kind.value(from: value, to: String(decoding: head, as: UTF8.self) + tail.joined())
+        self.init(change: DataChange(source: key.source, kind: kind), oldWords: [word], newWords: [new])
     }
 }

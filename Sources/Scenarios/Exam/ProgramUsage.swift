@@ -127,6 +127,10 @@ struct ProgramUsage: Sendable {
         accesses.contains { $0.has(condition) }
     }
 
+    func hasAllLocks(_ replica: Replica) -> Bool {
+        replica.locks.count >= lockCount
+    }
+
     // MARK: Durations
 
     var longestWait: Duration { (accesses.map(\.wait).max() ?? .zero).roundedDown(to: .seconds(1)) }

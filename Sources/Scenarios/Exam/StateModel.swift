@@ -87,6 +87,11 @@ struct Signature: Sendable {
         return (added.isEmpty ? counts : added).keys.contains { !isOff($0, count: state[$0]) }
     }
 
+    /// Returns true if the state has a marker that only the change brings.
+    func hasAddedMarker(in state: ProgramState) -> Bool {
+        hasMarkers && counts.contains { $1.off == 0 && state[$0] > 0 }
+    }
+
     /// Returns true if most of the features that show the original data have changed. A few may waver in any state.
     ///
     /// - Parameter knownPlaces: a word is not lost if it has moved to a new place, such as a line with another status.

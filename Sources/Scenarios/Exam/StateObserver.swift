@@ -58,10 +58,10 @@ final class StateObserver {
         for indicator in run.model.indicators {
             let signature = indicator.signature
             if !signature.isLost(in: state, knownPlaces: run.model.places),
-                let own = signature.filter({ signature.isOff($0, count: state[$0]) })
+                let own = signature.filter({ !signature.alternatives.isEmpty || signature.isOff($0, count: state[$0]) })
             {
                 items.append(Item(indicator.change, own, at: now))
-            } else if indicator.isExercised, signature.alternatives.isEmpty, run.holdsLocks(replica) {
+            } else if indicator.isExercised, signature.alternatives.isEmpty, run.usage.hasAllLocks(replica) {
                 run.report(
                     .missesUpdates,
                     .notChecked,
@@ -72,10 +72,12 @@ final class StateObserver {
     }
 
     /// A standby need not follow the data.
-    private var mustFollow: Bool { replica.runningSince != nil && run.holdsLocks(replica) }
+    private var mustFollow: Bool { replica.runningSince != nil && run.usage.hasAllLocks(replica) }
 
     /// True until the state agrees with the data, or has had the time to.
-    var isPending: Bool { run.holdsLocks(replica) && items.contains { $0.isOn != nil && !$0.agrees && !$0.isReported } }
+    var isPending: Bool {
+        run.usage.hasAllLocks(replica) && items.contains { $0.isOn != nil && !$0.agrees && !$0.isReported }
+    }
     var hasReported: Bool { items.contains(where: \.isReported) }
 
     /// Returns true if the lookups of another service have failed recently, and nothing else has.
@@ -173,7 +175,7 @@ final class StateObserver {
             !variations.contains(where: Self.ambiguousVariations.contains)
         else { return nil }
 
-        let isPresent = isOn == (item.change.kind == .addition)
+        let isPresent = isOn == (item.change.instance == nil)
         if isPresent, isImpaired(item) {
             return nil
         }
@@ -183,7 +185,8 @@ final class StateObserver {
         }
         guard !item.signature.hasMarkers else {
             let isRecognizable =
-                !source.isService || item.signature.counts.keys.allSatisfy { aliases.values.contains($0.word) }
+                !source.isService
+                || item.signature.counts.keys.allSatisfy { Int($0.word) != nil || aliases.values.contains($0.word) }
             return isRecognizable ? isOn : nil
         }
         // Without any instances, a program may switch to another service that has as many.
@@ -199,7 +202,8 @@ final class StateObserver {
             let agreed = item.agrees
             if let state {
                 let isLost = item.signature.isLost(in: state, knownPlaces: run.model.places)
-                item.agrees = item.isOn == true ? item.signature.hasFollowed(in: state) : !isLost
+                let isOriginal = !isLost && !item.signature.hasAddedMarker(in: state)
+                item.agrees = item.isOn == true ? item.signature.hasFollowed(in: state) : isOriginal
                 // Only the next tick finds out whether a new response explains the loss.
                 let isUndecided = item.hasShownOriginal && item.read?.isNew == true
                 if isLost, item.hasShownOriginal, !isUndecided, replica.process?.incarnation == incarnation {

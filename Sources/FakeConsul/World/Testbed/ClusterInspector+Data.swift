@@ -19,6 +19,7 @@ extension ClusterInspector {
         package let id: String
         /// Its own, or else its node's.
         package let address: String
+        package let port: Int
         package let isPassing: Bool
         package let isCritical: Bool
     }
@@ -105,6 +106,7 @@ extension ClusterInspector {
                 isSimulated: simulated != nil,
                 id: id,
                 address: entry.service.address.isEmpty ? node.address : entry.service.address,
+                port: entry.service.defaultPort,
                 isPassing: entry.isPassing,
                 isCritical: entry.checks.contains { $0.value.status == .critical }
             )

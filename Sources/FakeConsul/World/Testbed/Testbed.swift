@@ -198,6 +198,18 @@ extension Testbed {
         write("PUT", "/v1/agent/service/maintenance/\(id)?enable=\(isOn)", at: instance.agent)
     }
 
+    /// Registers a simulated instance with another port. Only clients in virtual time can reach that.
+    package func setPort(_ port: Int, instance name: String) {
+        guard let instance = cluster.instances.named(name) else { return }
+
+        let former = instance.location
+        cluster.instances.addAlias(instance.address.description(port: port), of: instance)
+        instance.port = port
+        cluster.instances.addAlias(former, of: instance)
+        cluster.register(instance, status: "passing")
+        driver.perform()
+    }
+
     /// Starts an instance like the service's first one. Returns its name, or nil if there is no capacity or leader.
     package func addInstance(of service: String, in datacenter: String) -> String? {
         let model = cluster.members(of: Instances.Group(service: service, datacenter: datacenter)).first
