@@ -622,6 +622,41 @@ def keeps_removed_fields():
 
 
 @program
+def shows_spares():
+    """Stays with one instance, and lists the others in another place."""
+    current = None
+    for instances in poll(HEALTHY_INSTANCES):
+        found = addresses(instances)
+        if current not in found:
+            current = found[0] if found else None
+        show(upstream=current, spares=[each for each in found if each != current])
+
+
+@program
+def needs_higher_index():
+    """Applies a value only if its index has grown."""
+    index = 0
+    for entries in poll(KEY):
+        if entries and entries[0]["ModifyIndex"] > index:
+            index = entries[0]["ModifyIndex"]
+            show(greeting=value(entries))
+
+
+@program
+def fetches_once():
+    """Fetches the instances after each change of the checks, but doesn't retry that."""
+    seen = None
+    for checks in poll("health/state/any"):
+        statuses = [(each["CheckID"], each["Status"]) for each in checks]
+        if statuses != seen:
+            seen = statuses
+            try:
+                show(backends=addresses(get(HEALTHY_INSTANCES)))
+            except OSError as error:
+                print(error, file=sys.stderr)
+
+
+@program
 def picks_at_random():
     """Uses two of the instances from each response."""
     for instances in poll(HEALTHY_INSTANCES):

@@ -271,6 +271,7 @@ CASES = [
         {"misses updates"},
         keys={"app/greeting": '{"en": "hello", "de": "hallo"}'},
     ),
+    Case("needs-higher-index", "starts-empty", FAIL, {"misses updates"}, keys=GREETING),
     Case("ignores-new-keys", "baseline", FAIL, {"misses updates"}, keys=GREETING),
     Case(
         "folders-in-turn",
@@ -335,6 +336,8 @@ CASES = [
     Case("only-statistic-follows", "baseline", FAIL, {"trusts dead instances"}),
     Case("keeps-first-address", "no-address", FAIL, {"misses updates"}),
     Case("keeps-first-port", "baseline", FAIL, {"misses updates"}),
+    Case("shows-spares", "no-leader,dead-instance,error-at-change", PASS),
+    Case("fetches-once", "error-at-change", FAIL, {"misses updates"}),
     Case("picks-at-random", "baseline,no-leader,dead-node", PASS),
     Case("picks-among-all", "dead-node", FAIL, {"ignores health checks"}),
     Case(

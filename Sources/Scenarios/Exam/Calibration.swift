@@ -260,9 +260,11 @@ final class Calibration: ReplicaObserver {
 
         let removal = Experiment.instances(.removal(instance: target), of: source, healthy: healthy)
         let failure = Experiment.instances(.failure(instance: target), of: source, healthy: healthy)
-        if let selection = changingSelection(of: healthy) {
-            let experiment = Experiment.instances(.failure(instance: selection.instance), of: source, healthy: healthy)
-            add(selection.signature, of: experiment, as: "is a changing selection by")
+        let selection = placesOfSelection(among: healthy)
+        let picked = Signature(of: DataSwitch.markers(of: target), at: selection)
+        // The latest pick may stay in the state when no instance is left, so only the health is checked.
+        if !selection.isEmpty, !healthy.allSatisfy(shows) {
+            add(picked, of: failure, as: "is a changing selection by")
             return []
         }
 
@@ -279,22 +281,18 @@ final class Calibration: ReplicaObserver {
                 replicas.perform(ports + [step([addition], orList: "further instances of \(source.name)")], then: next)
             }
         }
-        return [step([removal], orList: advice), others]
+        guard !selection.isEmpty else { return [step([removal], orList: advice), others] }
+
+        add(picked, of: removal, as: "shows some of")
+        return [others]
     }
 
-    /// Finds the places that always show some instance, if none stays there. No single change can then be followed.
-    private func changingSelection(of instances: [String]) -> (instance: String, signature: Signature)? {
-        guard !instances.allSatisfy(shows) else { return nil }
-
+    /// Returns the places that always show some instances, if those change by themselves, or if the state divides them,
+    /// as into one in use and its spares. No single word then follows an experiment.
+    private func placesOfSelection(among instances: [String]) -> [String] {
         let shown = original.map { Set($0.features(of: instances.flatMap(DataSwitch.markers))) }
-        let steady = shown[0].filter { feature in shown.allSatisfy { $0.contains { $0.place == feature.place } } }
-        guard Set(shown).count > 2,
-            let instance = instances.first(where: {
-                DataSwitch.markers(of: $0).contains(where: steady.map(\.word).contains)
-            })
-        else { return nil }
-
-        return Signature(off: [original[0]], on: [ProgramState("")]).filter(steady.contains).map { (instance, $0) }
+        guard instances.allSatisfy(shows) ? !showsTogether(instances) : Set(shown).count > 2 else { return [] }
+        return shown[0].map(\.place).filter { place in shown.allSatisfy { $0.map(\.place).contains(place) } }
     }
 
     /// Returns a step for a part of the data that the state need not show. Only the new data itself counts.
@@ -395,7 +393,12 @@ final class Calibration: ReplicaObserver {
     }
 
     private func showsAll(of service: DataSource) -> Bool {
-        healthyInstances(of: service).allSatisfy(shows)
+        showsTogether(healthyInstances(of: service))
+    }
+
+    private func showsTogether(_ instances: [String]) -> Bool {
+        let places = instances.map { original[0].features(of: DataSwitch.markers(of: $0)).map(\.place) }
+        return instances.allSatisfy(shows) && !places.reduce(original[0].places) { $0.intersection($1) }.isEmpty
     }
 
     /// Adds the markers of a new instance, which are unknown until it has started.

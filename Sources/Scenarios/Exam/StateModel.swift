@@ -52,6 +52,15 @@ struct Signature: Sendable {
         }
     }
 
+    /// Creates the signature of words that a change removes from all of these places.
+    init(of words: [String], at places: [String]) {
+        for place in places {
+            for word in words {
+                counts[ProgramState.Feature(place: place, word: word)] = (off: 1, on: 0)
+            }
+        }
+    }
+
     /// Returns nil if no feature is left.
     func filter(_ isIncluded: (ProgramState.Feature) -> Bool) -> Self? {
         var result = self
@@ -84,6 +93,9 @@ struct Signature: Sendable {
     /// Returns true if the state has reacted to the change. If that adds markers, it must show one.
     func hasFollowed(in state: ProgramState) -> Bool {
         let added = counts.filter { hasMarkers && $0.value.on > $0.value.off }
+        guard alternatives.isEmpty || !added.isEmpty else {
+            return !counts.keys.contains { isOff($0, count: state[$0]) }
+        }
         return (added.isEmpty ? counts : added).keys.contains { !isOff($0, count: state[$0]) }
     }
 

@@ -55,15 +55,8 @@ package struct TestCase: Sendable {
                 "does not look up several services over HTTP"
             )
             try $0.require($0.model.showsInstances, "does not show its instances with -state")
-            let paths = ["health", "catalog"].map { [name = $0.usage.services[0].source.name] in
-                "/v1/\($0)/service/\(name)"
-            }
             // With a count, the rule is no outage that would excuse the program.
-            let error = try $0.wire(
-                .respond(status: 500, body: "rpc error making call: EOF"),
-                at: paths,
-                count: 1_000_000
-            )
+            let error = try $0.lookupFailure(of: $0.usage.services[0], at: ["health", "catalog"], count: 1_000_000)
             return [ScheduledFault(error, for: $0.reactionTime + $0.usage.round)]
         },
         Self("start-with-errors", "The program starts while Consul responds with 500.") {
@@ -152,6 +145,12 @@ package struct TestCase: Sendable {
         Self("drained-instance", "An instance is in maintenance mode, but still responds.") {
             try $0.onInstance { .vary(.serviceMaintenance, of: $0) }
         },
+        Self("error-at-change", "An instance is removed, and the next lookup fails.") {
+            try $0.require($0.model.showsInstances, "does not show its instances with -state")
+            let error = try $0.lookupFailure(of: $0.service(), at: ["health"], count: 1)
+            let time = $0.reactionTime + $0.usage.longestWait
+            return [error, .leave(.named(try $0.service().instances[0]))].map { ScheduledFault($0, for: time) }
+        },
         Self("no-address", "An instance has no address of its own, and is reached at its node's.") {
             try $0.require($0.usage.isVirtual, "runs in real time")
             // A caller's retries would hide a single instance that it can't reach.
@@ -239,6 +238,11 @@ extension TestCase {
             return .wire(WireRule("", match, action, count: count, includesInFlight: true))
         }
 
+        func lookupFailure(of service: ProgramUsage.Service, at endpoints: [String], count: Int) throws -> Fault {
+            let paths = endpoints.map { "/v1/\($0)/service/\(service.source.name)" }
+            return try wire(.respond(status: 500, body: "rpc error making call: EOF"), at: paths, count: count)
+        }
+
         func noLeader() throws -> Fault {
             try require(usesServers, "sends no requests that need a server")
             let paths = ["kv/", "catalog/", "health/", "session/", "txn", "query"].map { "/v1/\($0)*" }
@@ -257,7 +261,9 @@ extension TestCase {
         /// A query with the old index gets the lower one only when its wait is over. Real time shortens a long wait,
         /// unless the program would not have stayed for it.
         func lowerIndex(_ failure: FailureMode) throws -> [ScheduledFault] {
-            try require(usage.longestWait > .zero, "sends no blocking queries")
+            // A poll can compare the indexes of its data, too.
+            let mayCompare = failure == .startsEmpty && usesServers && !model.indicators.isEmpty
+            try require(usage.longestWait > .zero || mayCompare, "sends no blocking queries")
             let electionTime = Duration.seconds(45)
             guard usage.isVirtual || usage.leavesWaits || usage.longestWait < .seconds(65) else {
                 return [ScheduledFault(.fail(failure), for: electionTime), endOfWaits(at: electionTime)]
