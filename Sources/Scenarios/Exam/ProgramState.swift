@@ -89,9 +89,9 @@ struct ProgramState {
         let metric = tokens.first.flatMap { $0.separator.hasPrefix("{") ? $0.word + " " : nil } ?? ""
         var isQuoted = startsWithQuote
         let cellEnds = tokens.map { token in
-            token.separator.count { character in
-                isQuoted = isQuoted != (character == "\"")
-                return character == "," && !isQuoted
+            token.separator.utf8.count { byte in
+                isQuoted = isQuoted != (byte == UInt8(ascii: "\""))
+                return byte == UInt8(ascii: ",") && !isQuoted
             }
         }
         // A later cell can contain any text, such as an error message.
@@ -136,23 +136,38 @@ struct Token {
 
     var isNumber: Bool { endsWithDigit && Double(word) != nil }
     var isIdentifier: Bool { endsWithDigit && !isNumber }
-    var isName: Bool { !endsWithDigit && word.first?.isLetter == true }
+    let isName: Bool
     /// True for the first word of `a=1` or `"a": 1`, but not of `http://a`.
-    var isLabel: Bool {
-        let rest = separator.drop { "\"' ".contains($0) }
-        return isName && (rest.hasPrefix("=") || rest.hasPrefix(":") && !rest.hasPrefix("://"))
-    }
+    let isLabel: Bool
 
-    private var endsWithDigit: Bool { word.last?.isNumber == true }
+    private let endsWithDigit: Bool
+
+    init(word: String, separator: String) {
+        self.word = word
+        self.separator = separator
+        endsWithDigit = word.last?.isNumber == true
+        isName = !endsWithDigit && word.first?.isLetter == true
+
+        let rest = isName ? separator.drop { $0 == "\"" || $0 == "'" || $0 == " " } : ""
+        isLabel = rest.first == "=" || rest.first == ":" && !rest.hasPrefix("://")
+    }
 
     /// Splits UTF-8 text. The characters before the first word are left out.
     static func all(in text: some Sequence<UInt8>) -> [Self] {
-        var rest = Array(text).drop { !isInWord($0) }
+        let bytes = Array(text)
+        var end = 0
+        func take(inWord: Bool) -> ArraySlice<UInt8> {
+            let start = end
+            while end < bytes.count, wordBytes[Int(bytes[end])] == inWord {
+                end += 1
+            }
+            return bytes[start..<end]
+        }
+
+        _ = take(inWord: false)
         var tokens: [Self] = []
-        while !rest.isEmpty {
-            let word = rest.prefix(while: isInWord)
-            let separator = rest[word.endIndex...].prefix { !isInWord($0) }
-            rest = rest[separator.endIndex...]
+        while end < bytes.count {
+            let (word, separator) = (take(inWord: true), take(inWord: false))
             tokens.append(
                 Self(word: String(decoding: word, as: UTF8.self), separator: String(decoding: separator, as: UTF8.self))
             )
@@ -162,8 +177,4 @@ struct Token {
 
     private static let wordBytes = (UInt8.min...UInt8.max).map { Character(Unicode.Scalar($0)) }
         .map { !$0.isASCII || $0.isLetter || $0.isNumber || "._-".contains($0) }
-
-    private static func isInWord(_ byte: UInt8) -> Bool {
-        wordBytes[Int(byte)]
-    }
 }

@@ -41,7 +41,8 @@ final class DNSResponder {
             from: client,
             process: process,
             access: cluster.journal.describe == nil
-                ? nil : access(of: question, in: request, at: cluster.agents[agent]),
+                ? nil
+                : cluster.journal.continued?.access ?? access(of: question, in: request, at: cluster.agents[agent]),
             id: id,
             at: agent,
             now: cluster.now
