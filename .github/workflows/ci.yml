@@ -54,6 +54,24 @@ jobs:
           persist-credentials: false
       - run: FAKE_CONSUL_EFFORT=100 FAKE_CONSUL_SEED=$(date -d 00:00 +%s) .ci/run new-seeds
 
+  # Unlike the main job's container, this one has Docker's usual restrictions.
+  tracer:
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-24.04
+    container: swift:6.3-bookworm
+    timeout-minutes: 240
+    env:
+      LANGUAGES: node,java,python,swift
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - run: apt-get update && apt-get install -y --no-install-recommends default-jdk-headless nodejs python3
+      - run: swift build --product fake-consul
+      - run: python3 -c 'import tracing; assert tracing.is_permitted()'
+        working-directory: Tests/Clients
+      - run: python3 Tests/Clients/virtual_time.py .build/debug/fake-consul verdicts load real-time
+
   # The daily run also has Debian's build of Swift 6.2, with lower limits for the type checker: see .ci/oldest-swift.
   oldest-swift:
     runs-on: ubuntu-24.04

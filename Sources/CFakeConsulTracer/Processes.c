@@ -85,7 +85,11 @@ int tracer_spawn(const char *path, char *const *arguments, char *const *environm
 
     while (child > 0 && waitpid(child, status, __WALL) == child && WIFSTOPPED(*status)
            && *status >> 16 != PTRACE_EVENT_EXEC) {
-        ptrace(PTRACE_CONT, child, 0, 0);
+        // Without its signal, a child that faults would repeat that instruction forever.
+        long signal = *status >> 16 == 0 ? WSTOPSIG(*status) : 0;
+        if (ptrace(PTRACE_CONT, child, 0, signal) != 0) {
+            kill(child, SIGKILL);
+        }
     }
 
     pthread_sigmask(SIG_SETMASK, &old, NULL);

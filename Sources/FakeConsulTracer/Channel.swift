@@ -66,7 +66,7 @@ class Channel {
     final func deliver(_ bytes: [UInt8]) {
         guard !isClosed else { return }
         guard unsentCount < Self.maxUnsentBytes else {
-            return tracer.abort("a program leaves more than 256 MiB of a connection unread: omit -virtual-time")
+            return tracer.abort("a program leaves more than 256 MiB of a connection unread: pass -real-time")
         }
 
         unsent.append(bytes[...])

@@ -63,7 +63,7 @@ final class ChannelTable {
             return theirs
         } catch let error as SystemError where error.code != ESRCH {
             thread.tracer.abort(
-                "\(thread.name) cannot get a simulated socket (\(error.message)): omit -virtual-time"
+                "\(thread.name) cannot get a simulated socket (\(error.message)): pass -real-time"
             )
             throw error
         }
@@ -109,7 +109,7 @@ extension stat {
 
 extension Tracee {
     /// The channel in the first argument; nil for any other descriptor.
-    var channel: Channel? { file(int(0)).flatMap { tracer.channels[$0] } }
+    var channel: Channel? { file(descriptor).flatMap { tracer.channels[$0] } }
 
     func file(_ descriptor: Int32) -> stat? {
         var file = stat()

@@ -9,10 +9,14 @@ import FakeConsulLibC
 ///
 /// The threads share the tracer's CPU, so a scan during which none of them has run is an atomic snapshot. No real
 /// timeout takes part in the decision, so the load of the machine can't change it.
+///
+/// Most threads wait for a private futex. Only a call that the tracer sees, or a signal, can end that wait, so the scan
+/// skips them until then. It never skips a main thread, which the kernel prefers for its own signals.
 struct IdleDetector {
     /// The thread that is most likely to be busy.
     weak var suspect: Tracee?
 
+    private var skippedYields = 0
     private var pause = minPause
     private var childSignal = blockChildSignal()
 
@@ -54,6 +58,17 @@ struct IdleDetector {
         pause = Self.minPause
     }
 
+    /// Gives the CPU to a thread that was just resumed, which is cheaper than a timer. On a busy machine, others
+    /// take it for a whole time slice, so a slow attempt suspends the next ones.
+    mutating func yield() {
+        skippedYields = max(0, skippedYields - 1)
+        guard skippedYields == 0 else { return }
+
+        let start = Self.time(of: CLOCK_MONOTONIC)
+        sched_yield()
+        skippedYields = Self.time(of: CLOCK_MONOTONIC) - start > .milliseconds(1) ? 200 : 0
+    }
+
     /// Lets the threads run until one stops, or for a moment. The kernel doesn't report when one falls asleep.
     mutating func wait() {
         var timeout = timespec(tv_sec: 0, tv_nsec: pause)
@@ -66,10 +81,20 @@ struct IdleDetector {
     mutating func isIdle(_ threads: [Tracee]) -> Bool {
         guard suspect.map(Self.isRunnable) != true else { return false }
 
+        let candidates = threads.filter { !$0.isParked }
+        guard areAsleep(candidates, among: threads) else { return false }
+
+        for thread in candidates where thread.id != thread.process.id {
+            thread.isParked = thread.futex != nil && thread.status.wasInFutex
+        }
+        return true
+    }
+
+    private mutating func areAsleep(_ candidates: [Tracee], among threads: [Tracee]) -> Bool {
         var earlierTime: Duration?
         while true {
             let switches = Self.contextSwitches
-            suspect = threads.first(where: Self.isRunnable) ?? threads.first(where: Self.isBlockedInKernel)
+            suspect = candidates.first(where: Self.isRunnable) ?? candidates.first(where: Self.isBlockedInKernel)
             if suspect != nil || Self.contextSwitches == switches {
                 return suspect == nil
             }
@@ -130,6 +155,11 @@ final class ThreadStatus {
     /// The reason why the files of a live thread could not be opened.
     let error: SystemError?
 
+    /// True if `isRunnable` has last found it in the call `futex`.
+    private(set) var wasInFutex = false
+
+    private static let futexPrefix = Array("\(SYS_futex) ".utf8).withUnsafeBytes { $0.loadUnaligned(as: UInt32.self) }
+
     private let callFile: Int32
     private let stateFile: Int32
 
@@ -156,9 +186,11 @@ final class ThreadStatus {
 
     /// True if it is running or waiting for a CPU; nil if the kernel doesn't say.
     var isRunnable: Bool? {
-        var letter: UInt8 = 0
-        guard pread(callFile, &letter, 1, 0) == 1 else { return Self.hasMemory(folder) ? nil : false }
-        return letter == UInt8(ascii: "r")
+        var start: UInt32 = 0
+        guard pread(callFile, &start, 4, 0) == 4 else { return Self.hasMemory(folder) ? nil : false }
+
+        wasInFutex = start == Self.futexPrefix
+        return UInt8(truncatingIfNeeded: start) == UInt8(ascii: "r")
     }
 
     /// The letter that `ps` shows; nil if the thread is gone.

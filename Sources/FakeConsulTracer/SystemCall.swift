@@ -24,10 +24,16 @@ struct SystemCall: Sendable {
         case handler(@Sendable (Tracee) throws -> Action)
         /// The call stops its thread only if it has a timeout.
         case wait(TimedWait)
-        /// The filter skips the call with this error number, or with 0, successfully.
-        case skip(Int32)
+        /// The call may set the modification time of a file, and of its folder.
+        case changesFile(FileArgument)
         /// The call fails, and makes the run inconclusive.
         case unsupported
+    }
+
+    /// The indexes of the arguments that identify a file.
+    struct FileArgument {
+        var descriptor: Int?
+        var path: Int?
     }
 
     let name: String
@@ -44,6 +50,10 @@ struct SystemCall: Sendable {
         self.init(name, number, .handler(handler))
     }
 
+    private init(_ name: String, _ number: Int32, changing file: FileArgument) {
+        self.init(name, number, .changesFile(file))
+    }
+
     /// Each entry has a test of the same name in `Tests/TracerProbe`. Older headers lack the numbers above 423, which
     /// are the same on all CPUs.
     static let all: [Self] = [
@@ -57,12 +67,22 @@ struct SystemCall: Sendable {
         Self("epoll_pwait2", 441, .wait(TimedWait(3))),
         Self("nanosleep", SYS_nanosleep, .wait(TimedWait(0, remainder: 1, kind: .sleep))),
         Self("clock_nanosleep", SYS_clock_nanosleep, .wait(TimedWait(2, remainder: 3, kind: .clockSleep))),
-        Self("futex", SYS_futex, .wait(TimedWait(3, error: ETIMEDOUT, kind: .futex))),
+        Self("futex", SYS_futex) { try $0.useFutex() },
         Self("futex_waitv", 449, .wait(TimedWait(3, error: ETIMEDOUT, kind: .futexVector))),
         Self("semtimedop", SYS_semtimedop, .wait(TimedWait(3, error: EAGAIN))),
         Self("rt_sigtimedwait", SYS_rt_sigtimedwait, .wait(TimedWait(2, error: EAGAIN))),
         Self("mq_timedsend", SYS_mq_timedsend, .wait(TimedWait(4, error: ETIMEDOUT, kind: .messageQueue))),
         Self("mq_timedreceive", SYS_mq_timedreceive, .wait(TimedWait(4, error: ETIMEDOUT, kind: .messageQueue))),
+        Self("sched_yield", SYS_sched_yield) { $0.yield() },
+
+        // Signals
+        Self("kill", SYS_kill) { $0.sendSignal() },
+        Self("tkill", SYS_tkill) { $0.sendSignal() },
+        Self("tgkill", SYS_tgkill) { $0.sendSignal() },
+        Self("rt_sigqueueinfo", SYS_rt_sigqueueinfo) { $0.sendSignal() },
+        Self("rt_tgsigqueueinfo", SYS_rt_tgsigqueueinfo) { $0.sendSignal() },
+        Self("exit_group", SYS_exit_group) { $0.sendSignal() },
+        Self("pidfd_send_signal", 424) { $0.sendSignal() },
 
         // Clocks
         Self("clock_gettime", SYS_clock_gettime) { try $0.getClockTime() },
@@ -102,7 +122,7 @@ struct SystemCall: Sendable {
         Self("recvfrom", SYS_recvfrom) { try $0.receive(.addressed) },
         Self("recvmsg", SYS_recvmsg) { try $0.receive(.message) },
         Self("recvmmsg", SYS_recvmmsg) { try $0.receive(.messages) },
-        Self("splice", SYS_splice) { try $0.receive(.file) },
+        Self("splice", SYS_splice) { try $0.splice() },
         Self("write", SYS_write) { try $0.send(.buffer) },
         Self("writev", SYS_writev) { try $0.send(.vector) },
         Self("sendto", SYS_sendto) { try $0.send(.addressed) },
@@ -110,19 +130,42 @@ struct SystemCall: Sendable {
         Self("sendmmsg", SYS_sendmmsg) { try $0.send(.messages) },
         Self("sendfile", SYS_sendfile) { try $0.send(.file) },
 
-        // The machine
+        // Files
         Self("open", SYS_open) { try $0.openFile(in: AT_FDCWD, path: $0[0], flags: $0.int(1)) },
         Self("openat", SYS_openat) { try $0.openFile(in: $0.int(0), path: $0[1], flags: $0.int(2)) },
-        Self("pwrite64", SYS_pwrite64) { $0.writeFile() },
-        Self("utimensat", SYS_utimensat) { try $0.touchFile() },
+        Self("pwrite64", SYS_pwrite64, changing: .init(descriptor: 0)),
+        Self("pwritev", SYS_pwritev, changing: .init(descriptor: 0)),
+        Self("pwritev2", SYS_pwritev2, changing: .init(descriptor: 0)),
+        Self("ftruncate", SYS_ftruncate, changing: .init(descriptor: 0)),
+        Self("fallocate", SYS_fallocate, changing: .init(descriptor: 0)),
+        Self("copy_file_range", SYS_copy_file_range, changing: .init(descriptor: 2)),
+        Self("creat", SYS_creat, changing: .init(path: 0)),
+        Self("truncate", SYS_truncate, changing: .init(path: 0)),
+        Self("mkdir", SYS_mkdir, changing: .init(path: 0)),
+        Self("mknod", SYS_mknod, changing: .init(path: 0)),
+        Self("rmdir", SYS_rmdir, changing: .init(path: 0)),
+        Self("unlink", SYS_unlink, changing: .init(path: 0)),
+        Self("utime", SYS_utime, changing: .init(path: 0)),
+        Self("utimes", SYS_utimes, changing: .init(path: 0)),
+        Self("link", SYS_link, changing: .init(path: 1)),
+        Self("symlink", SYS_symlink, changing: .init(path: 1)),
+        Self("rename", SYS_rename, changing: .init(path: 1)),
+        Self("mkdirat", SYS_mkdirat, changing: .init(descriptor: 0, path: 1)),
+        Self("mknodat", SYS_mknodat, changing: .init(descriptor: 0, path: 1)),
+        Self("unlinkat", SYS_unlinkat, changing: .init(descriptor: 0, path: 1)),
+        Self("futimesat", SYS_futimesat, changing: .init(descriptor: 0, path: 1)),
+        Self("utimensat", SYS_utimensat, changing: .init(descriptor: 0, path: 1)),
+        Self("symlinkat", SYS_symlinkat, changing: .init(descriptor: 1, path: 2)),
+        Self("linkat", SYS_linkat, changing: .init(descriptor: 2, path: 3)),
+        Self("renameat", SYS_renameat, changing: .init(descriptor: 2, path: 3)),
+        Self("renameat2", SYS_renameat2, changing: .init(descriptor: 2, path: 3)),
+
+        // The machine
         Self("uname", SYS_uname) { $0.getHostName() },
         Self("getrandom", SYS_getrandom) { .result(try $0.writeRandomBytes($0[1], to: $0[0])) },
         Self("prctl", SYS_prctl) { $0.controlProcess() },
-        // All threads stay on the tracer's CPU. On a busy machine, each yield would cost a time slice.
-        Self("sched_setaffinity", SYS_sched_setaffinity, .skip(0)),
-        Self("sched_yield", SYS_sched_yield, .skip(0)),
-        // Programs have a fallback for this one, because Docker forbids it too.
-        Self("io_uring_setup", 425, .skip(ENOSYS)),
+        // All threads stay on the tracer's CPU.
+        Self("sched_setaffinity", SYS_sched_setaffinity) { _ in .result(0) },
 
         Self("io_setup", SYS_io_setup, .unsupported),
         Self("futex_wait", 455, .unsupported),
@@ -132,9 +175,11 @@ struct SystemCall: Sendable {
         Self("setns", SYS_setns, .unsupported),
     ]
 
-    /// The last call of Linux 6.18. A newer one might wait in real time, so it fails as it would there.
-    private static let lastKnownNumber: UInt32 = 469
     private static let byNumber = Dictionary(uniqueKeysWithValues: all.map { ($0.number, $0) })
+
+    static func name(of number: Int) -> String {
+        byNumber[number]?.name ?? "call \(number)"
+    }
 
     /// Decides about the call at which the filter has stopped a thread.
     static func action(for tracee: Tracee) throws -> Action {
@@ -143,51 +188,9 @@ struct SystemCall: Sendable {
         switch call.handling {
         case .handler(let handler): return try handler(tracee)
         case .wait(let wait): return try wait.begin(in: tracee)
-        case .skip: return .proceed
+        case .changesFile(let file): return try tracee.change(file)
         case .unsupported: throw tracee.unsupported("the system call \(call.name)")
         }
-    }
-
-    // MARK: The seccomp filter
-
-    static let filter: [sock_filter] = {
-        let missing = finish(SECCOMP_RET_ERRNO | UInt32(ENOSYS))
-        var code = [load(\.arch), jump(BPF_JEQ, tracer_architecture, 1, else: 0), missing]
-        code += [load(\.nr), jump(BPF_JGT, lastKnownNumber, 0, else: 1), missing]
-        for call in all {
-            code += [jump(BPF_JEQ, UInt32(call.number), 0, else: UInt8(call.code.count))] + call.code
-        }
-        return code + [finish(SECCOMP_RET_ALLOW)]
-    }()
-
-    private var code: [sock_filter] {
-        switch handling {
-        case .handler, .unsupported:
-            return [Self.finish(SECCOMP_RET_TRACE)]
-        case .skip(let error):
-            return [Self.finish(SECCOMP_RET_ERRNO | UInt32(error))]
-        case .wait(let wait):
-            let low = Self.load(\.args, plus: 8 * wait.argument)
-            let high = Self.load(\.args, plus: 8 * wait.argument + 4)
-            let isPositive = [low, Self.jump(BPF_JEQ, 0, 2, else: 0), Self.jump(BPF_JSET, 1 << 31, 1, else: 0)]
-            let isNotNull = [low, Self.jump(BPF_JEQ, 0, 0, else: 2), high, Self.jump(BPF_JEQ, 0, 1, else: 0)]
-            return (wait.format == .milliseconds ? isPositive : isNotNull)
-                + [SECCOMP_RET_TRACE, SECCOMP_RET_ALLOW].map(Self.finish)
-        }
-    }
-
-    private static func load(_ field: PartialKeyPath<seccomp_data>, plus offset: Int = 0) -> sock_filter {
-        let start = MemoryLayout<seccomp_data>.offset(of: field) ?? 0
-        return sock_filter(code: UInt16(BPF_LD | BPF_W | BPF_ABS), jt: 0, jf: 0, k: UInt32(start + offset))
-    }
-
-    /// Skips one number of instructions or the other.
-    private static func jump(_ test: Int32, _ value: UInt32, _ ifTrue: UInt8, else ifFalse: UInt8) -> sock_filter {
-        sock_filter(code: UInt16(BPF_JMP | test | BPF_K), jt: ifTrue, jf: ifFalse, k: value)
-    }
-
-    private static func finish(_ action: UInt32) -> sock_filter {
-        sock_filter(code: UInt16(BPF_RET | BPF_K), jt: 0, jf: 0, k: action)
     }
 }
 
@@ -208,8 +211,8 @@ struct PendingCall {
     /// The error at the deadline; 0 for none.
     var error: Int32 = 0
     var restart = Restart.withoutHandler
-    /// True if the thread waits only because it has read the clock so often.
-    var isPollingClock = false
+    /// True if the thread waits only because it has read the clock or yielded so often.
+    var isSpinning = false
     /// Returns the result for the program, given that of the kernel. Errors are negative.
     var finish: (Int) throws -> Int = { $0 }
 }

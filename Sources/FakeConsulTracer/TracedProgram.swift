@@ -39,7 +39,7 @@ final class TracedProgram: ProgramHandle {
     /// Returns the first process and its wait status; nil if it can't start.
     func spawn(in inherited: [String]) -> (id: pid_t, status: Int32)? {
         hasStarted = true
-        let environment = launch.environment(inheriting: inherited)
+        let environment = addingJavaOptions(to: launch.environment(inheriting: inherited))
         let arguments = launch.command.map { strdup($0) }
         let variables = environment.map { strdup($0) }
         defer {
@@ -57,7 +57,7 @@ final class TracedProgram: ProgramHandle {
             tracer.channels.add(OutputChannel(of: self), descriptor: reader)
 
             var status: Int32 = 0
-            let filter = SystemCall.filter
+            let filter = SeccompFilter.code
             let id = Self.spawnLock { _ in
                 tracer_spawn(path, arguments + [nil], variables + [nil], writer, filter, UInt16(filter.count), &status)
             }
@@ -74,6 +74,17 @@ final class TracedProgram: ProgramHandle {
             status = 127
             return nil
         }
+    }
+
+    /// The JVM ignores `TMPDIR`, so seeded names would collide in `/tmp`. Its counters wake it 20 times a second.
+    private func addingJavaOptions(to environment: [String]) -> [String] {
+        guard let folder = launch["TMPDIR"] else { return environment }
+
+        let name = "JAVA_TOOL_OPTIONS="
+        let own = environment.filter { $0.hasPrefix(name) }.map { " " + $0.dropFirst(name.count) }.joined()
+        return environment.filter { !$0.hasPrefix(name) } + [
+            "\(name)-Djava.io.tmpdir=\"\(folder)\" -XX:-UsePerfData\(own)"
+        ]
     }
 
     fileprivate func add(_ id: pid_t) {
@@ -121,7 +132,7 @@ final class TracedProgram: ProgramHandle {
     func terminate() {
         guard let mainID else { return kill() }
 
-        tracer.mayBeBusy = true
+        tracer.recordSignal()
         ChildProcess.send(SIGTERM, to: mainID)
     }
 
@@ -132,6 +143,7 @@ final class TracedProgram: ProgramHandle {
         for id in processIDs {
             ChildProcess.send(SIGKILL, to: id)
         }
+        tracer.recordSignal()
         setFrozen(false)
     }
 
@@ -158,7 +170,10 @@ final class TracedProcess {
     init(_ id: pid_t, of program: TracedProgram) {
         self.id = id
         self.program = program
-        alarm = ProgramTimer(of: program) { _ in kill(id, SIGALRM) }
+        alarm = ProgramTimer(of: program) { _ in
+            kill(id, SIGALRM)
+            program.tracer.recordSignal()
+        }
         program.add(id)
     }
 

@@ -14,6 +14,8 @@ package struct TracedRun: Sendable {
     package var tls = TLSMaterial()
     /// The same for all runs of an exam.
     package var sharedFiles: SharedFiles?
+    /// The file to which the tracer appends each stop of a thread, and each move of the clock.
+    package var logPath: String?
     package var isCancelled: @Sendable () -> Bool = { false }
     /// Called if the tracer can't start, or can't start a program.
     var onSystemError: @Sendable (SystemError) -> Void = { _ in }

@@ -13,11 +13,12 @@ extension Tracee {
     private static let systemFolders = ["/proc/", "/sys/", "/dev/", "/tmp/hsperfdata_"]
 
     func getHostName() -> SystemCall.Action {
-        .then { [self] result in
+        let buffer = self[0]
+        return .then { [self] result in
             let name = tracer.simulation.socketNetwork.machine(of: program.launch.agent).name
             try write(
                 bytes: name.utf8.prefix(64) + [0],
-                to: self[0] &+ (MemoryLayout<utsname>.offset(of: \.nodename) ?? 0)
+                to: buffer &+ (MemoryLayout<utsname>.offset(of: \.nodename) ?? 0)
             )
             return result
         }
@@ -32,8 +33,9 @@ extension Tracee {
 
     /// Ignores a request to hide the process's memory from the tracer.
     func controlProcess() -> SystemCall.Action {
+        let (option, value) = (int(0), self[1])
         let setDumpable = 4
-        return int(0) == setDumpable && self[1] == 0 ? .result(0) : .proceed
+        return option == setDumpable && value == 0 ? .result(0) : .proceed
     }
 
     func openFile(in folder: Int32, path address: Int, flags: Int32) throws -> SystemCall.Action {
@@ -45,7 +47,7 @@ extension Tracee {
             if flags & O_ACCMODE != O_WRONLY {
                 checkSharing(of: path)
             }
-            return flags & O_TRUNC != 0 || flags & O_CREAT != 0 && access(path, F_OK) != 0 ? modify(path) : .proceed
+            return flags & (O_TRUNC | O_CREAT) != 0 ? modify(path) : .proceed
         }
 
         let closesOnExec = flags & O_CLOEXEC == 0 ? 0 : 1
@@ -86,28 +88,31 @@ extension Tracee {
         return String(decoding: target.prefix(max(0, count)), as: UTF8.self) + (name.isEmpty ? "" : "/" + name)
     }
 
-    func writeFile() -> SystemCall.Action {
-        modify(absolutePath(of: "", in: int(0)))
+    func change(_ file: SystemCall.FileArgument) throws -> SystemCall.Action {
+        let address = file.path.map { self[$0] } ?? 0
+        return modify(
+            absolutePath(of: address == 0 ? "" : try path(at: address), in: file.descriptor.map(int) ?? AT_FDCWD)
+        )
     }
 
-    func touchFile() throws -> SystemCall.Action {
-        let useCurrentTime = (1 << 30) - 1
-        guard try self[2] == 0 || read(Int.self, at: self[2] &+ 24) == useCurrentTime else { return .proceed }
-        return modify(absolutePath(of: self[1] == 0 ? "" : try path(at: self[1]), in: int(0)))
-    }
-
-    /// Performs a call that changes a file, and gives that the virtual time. The user's own files keep real times.
+    /// Performs a call, and replaces the real time that it gives a file or its folder. The user's own files keep it.
     private func modify(_ path: String) -> SystemCall.Action {
-        guard let folder = program.launch["TMPDIR"], path.hasPrefix(folder + "/") else { return .proceed }
+        guard let root = program.launch["TMPDIR"], path.hasPrefix(root + "/") else { return .proceed }
 
+        // The clock for files lags a little.
+        let start = time(nil) - 1
         return .then { [clock = tracer.clock] result in
-            if result >= 0, let real = realpath(path, nil) {
-                let now = clock.read()
-                let time = timespec(tv_sec: Int(now.seconds), tv_nsec: Int(now.nanoseconds % 1_000_000_000))
-                if String(cString: real).hasPrefix(folder + "/") {
-                    utimensat(AT_FDCWD, real, [time, time], AT_SYMLINK_NOFOLLOW)
+            guard result >= 0, let real = realpath(Files.directory(of: path), nil) else { return result }
+            defer { free(real) }
+
+            let folder = String(cString: real)
+            let now = clock.read()
+            let virtual = timespec(tv_sec: Int(now.seconds), tv_nsec: Int(now.nanoseconds % 1_000_000_000))
+            for name in [path, folder] where (folder + "/").hasPrefix(root + "/") {
+                var file = stat()
+                if lstat(name, &file) == 0, file.st_mtim.tv_sec >= start, file.st_mtim.tv_sec <= time(nil) + 1 {
+                    utimensat(AT_FDCWD, name, [virtual, virtual], AT_SYMLINK_NOFOLLOW)
                 }
-                free(real)
             }
             return result
         }
@@ -125,7 +130,9 @@ extension Tracee {
 
         let problem =
             "several copies of the program share the file \(path): keep it in $TMPDIR, which is each one's own"
-        launch.role == .state ? tracer.recordGap(problem) : tracer.recordNote(problem)
+        launch.role == .state
+            ? tracer.recordGap(problem, voiding: ClientRule.ofExams + [.doesNotReacquireItsLock])
+            : tracer.recordNote(problem)
     }
 }
 #endif

@@ -7,21 +7,49 @@ import FakeConsulLibC
 
 /// A thread of a traced program. Its extensions handle the system calls, while the thread is stopped.
 final class Tracee {
+    private enum State {
+        /// The deadline is that of an interrupted call, which the kernel is about to start again.
+        case running(restartDeadline: Instant?)
+        /// It is stopped before a call.
+        case atEntry(restartDeadline: Instant?)
+        /// The kernel performs a call, and will stop the thread again.
+        case inCall(PendingCall)
+        /// The same, after the tracer has interrupted the call at its deadline.
+        case expiring(PendingCall)
+        /// It is stopped after a call, or after another one in its place.
+        case atExit
+
+        func leads(to next: Self) -> Bool {
+            switch (self, next) {
+            case (.running, .running), (.running, .atEntry), (.atEntry, .running), (.atEntry, .inCall): true
+            case (.inCall, .inCall), (.inCall, .expiring), (.atExit, .running): true
+            // An exec or an exit ends any state.
+            case (_, .atExit): true
+            default: false
+            }
+        }
+    }
+
     let id: pid_t
     let process: TracedProcess
     let status: ThreadStatus
-    /// The call that the kernel is performing, if the tracer waits for its end.
-    var pending: PendingCall?
+    /// The private futex of its latest stop, if that has begun a wait.
+    var futex: Int?
+    /// True if it was seen asleep in that wait, and nothing can have woken it since. `IdleDetector` then skips it.
+    var isParked = false
+    var yields = BusyWait()
     /// True while it waits for the child of `vfork`.
     var awaitsChild = false
 
     /// The registers at the start of the current call.
     private var registers = tracer_registers()
-    /// True until the kernel has performed the current call, or another one in its place.
-    private var isAtEntry = false
-    private var isDue = false
-    /// The deadline of an interrupted call that the kernel is about to start again.
-    private var restartDeadline: Instant?
+    private var state = State.running(restartDeadline: nil) {
+        didSet {
+            if !oldValue.leads(to: state) {
+                tracer.abort("the tracer has lost track of a thread of \(name), which is a bug in fake-consul")
+            }
+        }
+    }
     /// The signals that have arrived during an injected call, and those that were sent again since.
     private var heldSignals: [siginfo_t] = []
     private var resentSignals: [siginfo_t] = []
@@ -37,6 +65,35 @@ final class Tracee {
     /// The name of its process, for messages.
     var name: String { ThreadStatus(process.id).field("Name") ?? "a program" }
     var callNumber: Int { tracer_number(&registers) }
+    var summary: String {
+        "the thread \(GoQuote.quote(status.field("Name") ?? "")) of \(name), last seen in \(SystemCall.name(of: callNumber)),"
+    }
+
+    /// True for a JVM that uses its optimizing compiler.
+    var isDefaultJVM: Bool {
+        let settings = ["cmdline", "environ"].flatMap { (try? Files.read("/proc/\(id)/\($0)")) ?? [] }
+        return name == "java" && !String(decoding: settings, as: UTF8.self).contains("TieredStopAtLevel")
+    }
+
+    /// The first argument of most calls.
+    var descriptor: Int32 { int(0) }
+
+    /// The call that the kernel is performing, if the tracer waits for its end.
+    var pending: PendingCall? {
+        switch state {
+        case .inCall(let call), .expiring(let call): call
+        case .running, .atEntry, .atExit: nil
+        }
+    }
+
+    private var isAtEntry: Bool { if case .atEntry = state { true } else { false } }
+
+    private var restartDeadline: Instant? {
+        switch state {
+        case .running(let deadline), .atEntry(let deadline): deadline
+        case .inCall, .expiring, .atExit: nil
+        }
+    }
 
     /// An argument of the current call.
     subscript(index: Int) -> Int { tracer_argument(&registers, index) }
@@ -49,126 +106,132 @@ final class Tracee {
     /// Makes the run inconclusive, and returns the error for the program.
     func unsupported(_ feature: String) -> SystemError {
         tracer.recordGap(
-            "\(name) uses \(feature), which virtual time doesn't support: turn that off, or omit -virtual-time"
+            "\(name) uses \(feature), which virtual time doesn't support: turn that off, or pass -real-time"
         )
         return SystemError(ENOSYS)
     }
 
     // MARK: Stops
 
-    /// Fails if the thread has been killed, which the next event then reports.
+    /// ESRCH means that the thread has been killed, which its next event reports. Any other error ends the run.
+    private func ptrace(_ request: __ptrace_request, address: Int = 0, _ data: Int = 0) throws(Tracer.ThreadGone) {
+        let result = systemCall(SYS_ptrace, Int(request.rawValue), Int(id), address, data)
+        guard result < 0 else { return }
+
+        if result != -ESRCH {
+            let reason = SystemError(Int32(-result)).message
+            tracer.abort("the ptrace request \(request.rawValue) for \(name) has failed (\(reason)): pass -real-time")
+        }
+        throw Tracer.ThreadGone()
+    }
+
+    /// Makes a request that reads or writes a value, and returns that.
     @discardableResult
-    private func ptrace(_ request: __ptrace_request, address: Int = 0, _ data: Int = 0) -> Int {
-        systemCall(SYS_ptrace, Int(request.rawValue), Int(id), address, data)
+    private func ptrace<Value>(_ request: __ptrace_request, with value: Value) throws -> Value {
+        var value = value
+        try withUnsafeMutablePointer(to: &value) { try ptrace(request, Int(bitPattern: $0)) }
+        return value
     }
 
-    private var currentRegisters: tracer_registers {
-        get {
-            var current = tracer_registers()
-            withAddress(of: &current) { ptrace(PTRACE_GETREGS, $0) }
-            return current
-        }
-        set {
-            var new = newValue
-            withAddress(of: &new) { ptrace(PTRACE_SETREGS, $0) }
-        }
+    private func readResult() throws -> Int {
+        var current = try ptrace(PTRACE_GETREGS, with: registers)
+        return tracer_result(&current)
     }
 
-    /// The new thread after `clone`, or the former ID of this one after `exec`.
-    var eventThread: pid_t? {
-        var message = 0
-        return withAddress(of: &message) { ptrace(PTRACE_GETEVENTMSG, $0) } == 0 ? pid_t(message) : nil
+    /// Returns the new thread after `clone`, or the former ID of this one after `exec`.
+    func eventThread() throws -> pid_t {
+        pid_t(try ptrace(PTRACE_GETEVENTMSG, with: 0))
     }
 
-    func resume(signal: Int32 = 0) {
+    func resume(signal: Int32 = 0) throws {
         for info in heldSignals.takeAll() {
             resentSignals.append(info)
             systemCall(SYS_tgkill, Int(process.id), Int(id), Int(info.si_signo))
         }
-        ptrace(pending == nil ? PTRACE_CONT : PTRACE_SYSCALL, Int(signal))
+        try ptrace(pending == nil ? PTRACE_CONT : PTRACE_SYSCALL, Int(signal))
     }
 
     /// Leaves the thread stopped until SIGCONT.
-    func awaitContinue() {
-        ptrace(PTRACE_LISTEN)
+    func awaitContinue() throws {
+        try ptrace(PTRACE_LISTEN)
     }
 
-    func deliver(_ signal: Int32) {
+    func deliver(_ signal: Int32) throws {
         if let index = resentSignals.firstIndex(where: { $0.si_signo == signal }) {
-            var info = resentSignals.remove(at: index)
-            withAddress(of: &info) { ptrace(PTRACE_SETSIGINFO, $0) }
+            try ptrace(PTRACE_SETSIGINFO, with: resentSignals.remove(at: index))
         }
         if restartDeadline != nil, status.hasHandler(for: signal) {
-            restartDeadline = nil
+            state = .running(restartDeadline: nil)
         }
-        resume(signal: signal)
+        try resume(signal: signal)
+    }
+
+    /// Releases the closure of a pending call, which refers to the thread.
+    func exited() {
+        state = .atExit
     }
 
     // MARK: System calls
 
-    func beginCall() {
-        guard withAddress(of: &registers, { ptrace(PTRACE_GETREGS, $0) }) == 0 else { return }
-
-        isAtEntry = true
-        defer { restartDeadline = nil }
+    func beginCall() throws {
+        registers = try ptrace(PTRACE_GETREGS, with: registers)
+        state = .atEntry(restartDeadline: restartDeadline)
+        tracer.log("\(id) \(SystemCall.name(of: callNumber)) \((0..<4).map { self[$0] })")
 
         do {
             switch try SystemCall.action(for: self) {
-            case .proceed: resume()
-            case .result(let result): finishCall(with: result)
-            case .observe(let call): observe(call)
+            case .proceed:
+                state = .running(restartDeadline: nil)
+                try resume()
+            case .result(let result):
+                try finishCall(with: result)
+            case .observe(let call):
+                try observe(call)
             }
-        } catch {
-            finishCall(throwing: error)
+        } catch let error as SystemError {
+            try finishCall(with: -Int(error.code))
         }
     }
 
-    private func observe(_ call: PendingCall) {
+    private func observe(_ call: PendingCall) throws {
         if call.number != nil || !call.arguments.isEmpty {
             var changed = registers
             tracer_set_number(&changed, call.number.map(Int.init) ?? callNumber)
             for (index, value) in call.arguments {
                 tracer_set_argument(&changed, index, value)
             }
-            currentRegisters = changed
+            try ptrace(PTRACE_SETREGS, with: changed)
         }
 
-        pending = call
-        resume()
+        state = .inCall(call)
+        try resume()
     }
 
-    func endCall() {
-        guard let call = pending.take() else { return resume() }
+    func endCall() throws {
+        guard let call = pending else { return try resume() }
 
-        var current = currentRegisters
-        var result = tracer_result(&current)
+        var result = try readResult()
+        var restartDeadline: Instant?
         let restart = PendingCall.Restart(rawValue: result)
         if let deadline = call.deadline, restart != nil || result == -EINTR {
-            if isDue {
+            if case .expiring = state {
                 result = -Int(call.error)
-            } else if restart != .always {
-                result = call.restart.rawValue
+            } else {
+                result = restart == .always ? result : call.restart.rawValue
+                restartDeadline = call.restart == .always ? nil : deadline
             }
-            restartDeadline = isDue || call.restart == .always ? nil : deadline
         }
-        isDue = false
-        isAtEntry = false
+        state = .atExit
 
         do {
-            finishCall(with: try call.finish(result))
-        } catch {
-            finishCall(throwing: error)
+            try finishCall(with: call.finish(result), restartDeadline: restartDeadline)
+        } catch let error as SystemError {
+            try finishCall(with: -Int(error.code))
         }
     }
 
-    private func finishCall(throwing error: any Error) {
-        // Any other error means that the thread is gone.
-        if let error = error as? SystemError {
-            finishCall(with: -Int(error.code))
-        }
-    }
-
-    private func finishCall(with result: Int) {
+    private func finishCall(with result: Int, restartDeadline: Instant? = nil) throws {
+        tracer.log("\(id) returns \(result)")
         var final = registers
         tracer_set_result(&final, result)
         if isAtEntry {
@@ -176,10 +239,11 @@ final class Tracee {
         }
         if PendingCall.Restart(rawValue: result) != nil {
             // The kernel acts on this result only while it handles a signal, and none may be pending.
-            ptrace(PTRACE_INTERRUPT)
+            try ptrace(PTRACE_INTERRUPT)
         }
-        currentRegisters = final
-        resume()
+        try ptrace(PTRACE_SETREGS, with: final)
+        state = .running(restartDeadline: restartDeadline)
+        try resume()
     }
 
     // MARK: Deadlines
@@ -189,12 +253,26 @@ final class Tracee {
         restartDeadline ?? tracer.clock.deadline(at: tracer.clock.time + timeout)
     }
 
-    var deadline: Instant? { isDue || program.isFrozen ? nil : pending?.deadline }
+    var deadline: Instant? {
+        guard case .inCall(let call) = state, !program.isFrozen else { return nil }
+        return call.deadline
+    }
+
+    /// Moves the deadline of the pending call to now.
+    func makeDue() {
+        guard case .inCall(var call) = state else { return }
+
+        call.deadline = tracer.testbed.now
+        state = .inCall(call)
+    }
 
     /// Makes the pending call time out.
     func expire() {
-        isDue = true
-        ptrace(PTRACE_INTERRUPT)
+        guard let call = pending else { return }
+
+        state = .expiring(call)
+        isParked = false
+        try? ptrace(PTRACE_INTERRUPT)
     }
 
     // MARK: Injected calls
@@ -209,31 +287,28 @@ final class Tracee {
 
         if isAtEntry {
             tracer_set_number(&changed, Int(number))
-            currentRegisters = changed
+            try ptrace(PTRACE_SETREGS, with: changed)
         } else {
             tracer_enter_call(&changed, Int(number), process.vdso)
-            currentRegisters = changed
+            try ptrace(PTRACE_SETREGS, with: changed)
             try runToCallStop()
         }
-        isAtEntry = false
+        state = .atExit
         try runToCallStop()
 
-        changed = currentRegisters
-        let result = tracer_result(&changed)
+        let result = try readResult()
         guard !(-4_095..<0).contains(result) else { throw SystemError(Int32(-result)) }
         return result
     }
 
     private func runToCallStop() throws {
         while true {
-            ptrace(PTRACE_SYSCALL)
+            try ptrace(PTRACE_SYSCALL)
             switch try tracer.nextStop(of: self) {
             case .callBoundary:
                 return
             case .signal:
-                var info = siginfo_t()
-                withAddress(of: &info) { ptrace(PTRACE_GETSIGINFO, $0) }
-                heldSignals.append(info)
+                heldSignals.append(try ptrace(PTRACE_GETSIGINFO, with: siginfo_t()))
             default:
                 break
             }
@@ -251,15 +326,13 @@ final class Tracee {
     // MARK: New programs
 
     /// Gives a program the virtual clock, scratch memory and seeded randomness, before its first instruction.
-    func prepareAfterExec() {
-        pending = nil
-        isAtEntry = false
-        isDue = false
+    func prepareAfterExec() throws {
+        state = .atExit
         process.removePOSIXTimers()
 
         do {
             try runToCallStop()
-            registers = currentRegisters
+            registers = try ptrace(PTRACE_GETREGS, with: registers)
             guard tracer_is_native(&registers) else { throw unsupported("32-bit code") }
 
             let (randomKey, vdsoKey) = (25, 33)
@@ -277,11 +350,9 @@ final class Tracee {
                 -1
             )
             _ = try installVDSO(clock: inject(SYS_shmat, tracer.clock.share(with: id)), replacing: first)
-            finishCall(with: 0)
+            try finishCall(with: 0)
         } catch let error as SystemError where error.code != ESRCH {
-            tracer.abort("\(name) cannot get the virtual clock (\(error.message)): omit -virtual-time")
-        } catch {
-            // It has been killed.
+            tracer.abort("\(name) cannot get the virtual clock (\(error.message)): pass -real-time")
         }
     }
 
@@ -308,8 +379,7 @@ final class Tracee {
         var words = [Int](repeating: 0, count: Int(TRACER_VDSO_SIZE) / 8)
         tracer_make_vdso(&words, clock)
         for (index, word) in words.enumerated() where word != old?[index] {
-            let result = ptrace(PTRACE_POKETEXT, address: process.vdso + 8 * index, word)
-            guard result == 0 else { throw SystemError(Int32(-result)) }
+            try ptrace(PTRACE_POKETEXT, address: process.vdso + 8 * index, word)
         }
         return words
     }

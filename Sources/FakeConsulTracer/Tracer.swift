@@ -22,7 +22,7 @@ final class Tracer: ProgramHost {
         case vforkDone, exec, groupStop, other
     }
 
-    private struct ThreadGone: Error {}
+    struct ThreadGone: Error {}
 
     let settings: TracedRun
     let simulation: EmbeddedTestbed
@@ -48,6 +48,7 @@ final class Tracer: ProgramHost {
     private var zombies: [pid_t] = []
     private var hasNewZombie = false
     private var result = RunRemarks()
+    private let logFile: Int32?
     private var isStopped = false
     /// The CPU time since the programs have last slept, and the real time and the CPU clocks at its last update.
     private var busy: (time: Duration, checkedAt: Duration, clocks: Duration?)?
@@ -55,6 +56,7 @@ final class Tracer: ProgramHost {
 
     private static let maxThreads = 4_000
     private static let maxRemarks = 5
+    private static let slowStart = Duration.seconds(3)
     /// `__WALL` and `__WNOTHREAD`: all threads that this one traces, but not those of other runs.
     private static let ownThreads: Int32 = 0x6000_0000
 
@@ -64,6 +66,8 @@ final class Tracer: ProgramHost {
         idleDetector = try IdleDetector(processor: settings.processor)
         clock = try SharedClock(now: testbed.now)
         channels = try ChannelTable()
+        logFile = settings.logPath.map { open($0, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600) }
+        guard logFile != -1 else { throw .last }
 
         // Each thread needs two descriptors.
         var limit = rlimit()
@@ -72,7 +76,19 @@ final class Tracer: ProgramHost {
         setrlimit(Int32(RLIMIT_NOFILE.rawValue), &limit)
     }
 
+    deinit {
+        logFile.map(closeDescriptor)
+    }
+
     var testbed: Testbed { simulation }
+    var hasGaps: Bool { !(result.gaps + network.gaps + testbed.healthCheckGaps).isEmpty }
+
+    func log(_ event: @autoclosure () -> String) {
+        guard let logFile else { return }
+
+        let line = "job \(settings.processor) at \(GoDuration.format(testbed.now - .simulationStart)): \(event())\n"
+        write(logFile, line, line.utf8.count)
+    }
 
     static func prepareProcess() {
         // The first process of a container may not reap orphans.
@@ -102,6 +118,10 @@ final class Tracer: ProgramHost {
         return program
     }
 
+    func fetch(_ request: ProbeRequest, at agent: Int, completion: @escaping (ProbeResult) -> Void) {
+        simulation.fetch(request, at: agent, completion: completion)
+    }
+
     func terminateAll(_ done: @escaping () -> Void) {
         for program in programs {
             program.kill()
@@ -113,7 +133,9 @@ final class Tracer: ProgramHost {
         isStopped = true
     }
 
-    func recordGap(_ gap: String) {
+    /// - Parameter rules: those whose violations it can cause.
+    func recordGap(_ gap: String, voiding rules: [ClientRule] = ClientRule.all) {
+        result.voidedRules.formUnion(rules)
         result.gaps = Array((result.gaps + [gap]).unique.prefix(Self.maxRemarks))
     }
 
@@ -129,6 +151,22 @@ final class Tracer: ProgramHost {
         stop()
     }
 
+    /// A signal can wake any thread.
+    func recordSignal() {
+        mayBeBusy = true
+        for thread in threads {
+            thread.isParked = false
+        }
+    }
+
+    /// - Parameter futex: nil for an operation that may also move waiters to another one.
+    func recordWakeUp(at futex: Int?) {
+        for thread in threads where futex == nil || thread.futex == futex {
+            thread.isParked = false
+            thread.futex = futex
+        }
+    }
+
     // MARK: The main loop
 
     func run() -> RunRemarks {
@@ -140,7 +178,14 @@ final class Tracer: ProgramHost {
             }
         }
 
-        (network.gaps + testbed.healthCheckGaps).forEach(recordGap)
+        for gap in network.gaps {
+            recordGap(gap, voiding: ClientRule.needingOtherServers)
+        }
+        for gap in testbed.healthCheckGaps {
+            recordGap(gap, voiding: ClientRule.needingHealthChecks)
+        }
+        (network.notes + simulation.healthCheckNotes).forEach(recordNote)
+        result.closedPorts = network.notes
         killAll()
         return result
     }
@@ -149,9 +194,13 @@ final class Tracer: ProgramHost {
     private func settle() {
         while !isStopped {
             checkLimits()
+            if events.isEmpty {
+                idleDetector.yield()
+            }
             if !events.isEmpty || fetchEvent(WNOHANG) {
                 let (id, event) = events.removeFirst()
-                handle(event, of: id)
+                // An error means that the thread is gone, or that the run has ended.
+                try? handle(event, of: id)
             } else if !idleDetector.isIdle(threads) {
                 idleDetector.wait()
             } else if !fetchEvent(WNOHANG) {
@@ -180,7 +229,7 @@ final class Tracer: ProgramHost {
 
     /// Fires one timer that is due, or else moves the clock to the next deadline or event.
     private func advance() {
-        let thread = threads.min { ($0.deadline ?? .latest) < ($1.deadline ?? .latest) }
+        let thread = threads.lazy.compactMap { thread in thread.deadline.map { (thread, $0) } }.min { $0.1 < $1.1 }?.0
         let timer = timers.min { $0.dueTime < $1.dueTime }
         let now = testbed.now
 
@@ -198,9 +247,10 @@ final class Tracer: ProgramHost {
             )
             guard next < .latest, !settings.isCancelled() else { return abort("the exam was interrupted") }
 
-            if next > now, !threads.contains(where: { $0.pending?.isPollingClock == true }) {
+            if next > now, busy != nil, !threads.contains(where: { $0.pending?.isSpinning == true }) {
                 busy = nil
             }
+            log("the clock moves by \(GoDuration.format(next - now))")
             clock.advance(to: next)
             simulation.advance(by: next - now)
         }
@@ -221,11 +271,14 @@ final class Tracer: ProgramHost {
             releaseClockReaders()
         }
 
+        if time > Self.slowStart, let thread = idleDetector.suspect, thread.isDefaultJVM {
+            recordNote("the JVM starts slowly: -XX:TieredStopAtLevel=1 -XX:+UseSerialGC about halves that time")
+        }
         if settings.isCancelled() {
             abort("the exam was interrupted")
         } else if time > settings.maxBusyTime {
             abort(
-                "\(idleDetector.suspect?.name ?? "the program") has used \(settings.maxBusyTime.roughText) of CPU time without sleeping, so the clock can't move: "
+                "\(idleDetector.suspect?.summary ?? "the program") has used \(settings.maxBusyTime.roughText) of CPU time without sleeping, so the clock can't move: "
                     + "let its loops sleep, or increase -baseline-duration if it starts so slowly"
             )
         }
@@ -233,7 +286,7 @@ final class Tracer: ProgramHost {
 
     /// Resumes the threads that wait to read the clock. Another one may be spinning for them, as in Erlang.
     private func releaseClockReaders() {
-        for thread in threads where thread.pending?.isPollingClock == true && thread.deadline != nil {
+        for thread in threads where thread.pending?.isSpinning == true && thread.deadline != nil {
             clock.advance(to: clock.time)
             thread.expire()
         }
@@ -266,37 +319,43 @@ final class Tracer: ProgramHost {
         }
     }
 
-    private func handle(_ event: Event, of id: pid_t) {
+    private func handle(_ event: Event, of id: pid_t) throws {
         guard let thread = threadsByID[id] else {
             earlyEvents[id] = event
             return
         }
 
         idleDetector.recordActivity(of: thread)
+        thread.futex = nil
+        thread.isParked = false
+        switch event {
+        case .exit, .exec, .signal, .groupStop: recordSignal()
+        default: break
+        }
+
         switch event {
         case .call:
-            thread.beginCall()
+            try thread.beginCall()
         case .callBoundary:
-            thread.endCall()
+            try thread.endCall()
         case .signal(let signal):
-            thread.deliver(signal)
+            try thread.deliver(signal)
         case .groupStop:
-            thread.awaitContinue()
+            try thread.awaitContinue()
         case .newThread(let isVfork):
-            if let child = thread.eventThread {
-                let isSibling = systemCall(SYS_tgkill, Int(thread.process.id), Int(child)) != -ESRCH
-                add(child, to: isSibling ? thread.process : TracedProcess(child, forkedFrom: thread.process))
-            }
+            let child = try thread.eventThread()
+            let isSibling = systemCall(SYS_tgkill, Int(thread.process.id), Int(child)) != -ESRCH
+            add(child, to: isSibling ? thread.process : TracedProcess(child, forkedFrom: thread.process))
             thread.awaitsChild = isVfork
-            thread.resume()
+            try thread.resume()
         case .vforkDone, .other:
             thread.awaitsChild = false
-            thread.resume()
+            try thread.resume()
         case .exec:
-            if let former = thread.eventThread, former != id {
+            if case let former = try thread.eventThread(), former != id {
                 remove(former)
             }
-            thread.prepareAfterExec()
+            try thread.prepareAfterExec()
         case .exit(let status):
             remove(id)
             if id == thread.process.id {
@@ -321,13 +380,12 @@ final class Tracer: ProgramHost {
                 "the tracer cannot read \(thread.status.folder) (\(error.message)): raise `ulimit -n`, or run the exam as the program's user"
             )
         } else if threads.count > Self.maxThreads {
-            abort("the programs have more than \(Self.maxThreads) threads: use fewer replicas, or omit -virtual-time")
+            abort("the programs have more than \(Self.maxThreads) threads: use fewer replicas, or pass -real-time")
         }
     }
 
     private func remove(_ id: pid_t) {
-        // The closure of a pending call refers to its thread.
-        threadsByID.removeValue(forKey: id)?.pending = nil
+        threadsByID.removeValue(forKey: id)?.exited()
         threads.removeAll { $0.id == id }
     }
 

@@ -33,7 +33,18 @@ def run_exam(kind, test_cases):
         # A freeze in real time is too short to prove that a request has no timeout at all.
         flags = ["-only", test_cases, "-state", STATE, "-limit", "no timeout=70s"]
         exam = subprocess.run(
-            [BINARY, "exam", "-report", report, *flags, "--", sys.executable, PROGRAM, kind],
+            [
+                BINARY,
+                "exam",
+                "-real-time",
+                "-report",
+                report,
+                *flags,
+                "--",
+                sys.executable,
+                PROGRAM,
+                kind,
+            ],
             stdout=subprocess.PIPE,
             text=True,
         )

@@ -622,6 +622,17 @@ def keeps_removed_fields():
 
 
 @program
+def divides_limit():
+    """Shows only each instance's share of a limit."""
+    for instances in poll(HEALTHY_INSTANCES):
+        try:
+            limit = int(value(get(KEY)) or 0)
+        except OSError:
+            continue
+        show(shares={each: limit // len(instances) for each in addresses(instances)})
+
+
+@program
 def shows_spares():
     """Stays with one instance, and lists the others in another place."""
     current = None

@@ -48,7 +48,7 @@ class Case:
     command: str = ""
     # The real program that the command needs.
     tool: str = ""
-    state: str = "exec cat $TMPDIR/state"
+    state: str = "$TMPDIR/state"
     keys: dict = dataclasses.field(default_factory=dict)
     flags: str = ""
 
@@ -77,6 +77,7 @@ defaults
   timeout server 10s
 frontend front
   bind 127.0.0.1:8080
+  default_backend web
   stats enable
   stats uri /stats
 backend web
@@ -105,18 +106,19 @@ FILES = {
     "long-holds.cfg": HAPROXY_CONFIGURATION + LONG_HOLDS,
     "main.tf": TERRAFORM_CONFIGURATION,
     "names.json": '{"seed":1,"faults":[{"kind":"vary","variation":"host_name","of":"web-1"}]}',
+    "node.json": '{"seed":9,"faults":[{"kind":"vary","variation":"no_address","of":"web-1"}]}',
     # The leader is the agent of all instances.
     "leader.json": '{"seed":1,"faults":[{"kind":"crash","selector":"leader","for":"75s"}]}',
     # The exam reads the state right after this restart.
     "power.json": '{"seed":1,"faults":[{"kind":"crash","selector":"machine:c1","for":"9.4s"}]}',
 }
 
-HAPROXY_STATE = "exec curl -s '127.0.0.1:8080/stats;csv'"
+HAPROXY_STATE = "http://127.0.0.1:8080/stats;csv"
 TRAEFIK = (
     "traefik --global.checknewversion=false --global.sendanonymoususage=false --api.insecure"
     " --entrypoints.traefik.address=127.0.0.1:8080 --entrypoints.web.address=127.0.0.1:8000"
 )
-TRAEFIK_STATE = "exec curl -s 127.0.0.1:8080/api/http/services"
+TRAEFIK_STATE = "http://127.0.0.1:8080/api/http/services"
 TRAEFIK_KEY = "traefik/http/services/s/loadbalancer/servers/0/url"
 TERRAFORM = "cp main.tf $TMPDIR && cd $TMPDIR && terraform init && terraform apply -auto-approve"
 GREETING = {"app/greeting": "hello"}
@@ -138,7 +140,7 @@ CASES = [
     ),
     Case(
         "haproxy-long-holds",
-        "frozen,dns-silence",
+        "frozen,dns-silence,deployment",
         PASS,
         tool="haproxy",
         command="haproxy -db -f long-holds.cfg",
@@ -146,12 +148,22 @@ CASES = [
         reported=FOLLOWS_WEB,
     ),
     Case(
+        "haproxy-traffic",
+        "returned-instance,deployment",
+        PASS,
+        tool="haproxy",
+        command="haproxy -db -f long-holds.cfg",
+        state="",
+        flags="-traffic http://localhost:8080/",
+    ),
+    Case(
         "traefik-catalog",
-        "one-service",
+        "baseline,one-service,starts-empty,node.json",
         FAIL,
         {"stops at one failure"},
         tool="traefik",
         command=f"{TRAEFIK} --providers.consulcatalog",
+        flags="-also node.json",
         state=TRAEFIK_STATE,
         reported=FOLLOWS_WEB,
     ),
@@ -337,6 +349,7 @@ CASES = [
     Case("keeps-first-address", "no-address", FAIL, {"misses updates"}),
     Case("keeps-first-port", "baseline", FAIL, {"misses updates"}),
     Case("shows-spares", "no-leader,dead-instance,error-at-change", PASS),
+    Case("divides-limit", "empty-list", PASS, keys={"app/greeting": "600"}),
     Case("fetches-once", "error-at-change", FAIL, {"misses updates"}),
     Case("picks-at-random", "baseline,no-leader,dead-node", PASS),
     Case("picks-among-all", "dead-node", FAIL, {"ignores health checks"}),
@@ -382,7 +395,7 @@ CASES = [
 
 def run_exam(case, folder, *flags):
     """Returns the exam's exit status and output."""
-    arguments = [BINARY, "exam", "-virtual-time", "-jobs", "1", "-only", case.test_cases, *flags]
+    arguments = [BINARY, "exam", "-jobs", "1", "-only", case.test_cases, *flags]
     if case.state:
         arguments += ["-state", case.state]
     if case.keys:

@@ -93,7 +93,7 @@ def open_report(browser, folder, scenario, status, command=("scenario", "run"), 
 
 
 def check_exams(browser, folder):
-    exam, program = ("exam", "-virtual-time", "-only"), ("--", "sh", "-c", POLLER)
+    exam, program = ("exam", "-only"), ("--", "sh", "-c", POLLER)
     # Only the diagram of a failed test case is open.
     for test_case, status, start, labels in (
         ("baseline", 0, "PASS: 1 test case", []),

@@ -5,7 +5,7 @@ usage: virtual_time.py BINARY [PART...]
   verdicts      Correct programs pass, and broken ones violate the expected rule.
   calls         The same for the calls to service instances of exam_program.py.
   reproduction  The command of a finding shows it in real time, too.
-  load          No request times out beside eight busy loops. LOAD_RUNS replaces 200 runs each.
+  load          No request times out beside eight busy loops. LOAD_RUNS replaces 200 schedules each.
   real-time     In three outages, the programs send the same requests as in real time.
 
 The default parts are verdicts and calls.
@@ -181,7 +181,7 @@ def verdicts(programs):
 
         with check(f"{language} {arguments or 'correct'} ({flags})"):
             program = programs[language] + arguments.split()
-            report, _ = examine(language, program, ["-virtual-time", *flags.split()], rule)
+            report, _ = examine(language, program, flags.split(), rule)
             unchecked = {finding["rule"] for finding in report["not_checked"]}
             expect(not unchecked & {"no timeout", "no back-off"}, f"not checked: {unchecked}")
             skipped = [case["name"] for case in report["test_cases"] if case["skipped"]]
@@ -195,7 +195,7 @@ def calls(programs):
     for argument, test_cases, rule in CALLS:
         with check(f"calls, {argument} ({test_cases})"):
             program = [sys.executable, SOURCES.with_name("exam_program.py"), argument]
-            examine("python", program, ["-virtual-time", "-only", test_cases], rule)
+            examine("python", program, ["-only", test_cases], rule)
 
 
 @contextlib.contextmanager
@@ -212,18 +212,17 @@ def busy_loops():
 
 
 def load(programs):
-    # An exam starts the program twice: for the calibration, and for the test case.
-    seeds = range(1, LOAD_RUNS // 2 + 1)
+    # These faults fail or end requests, but delay none.
+    test_cases = ["baseline", "one-rejection", "one-reset", "rpc-limit", "acl-not-found"]
     for language, program in programs.items():
-        with check(f"{language}, {LOAD_RUNS} runs under load"), busy_loops():
+        with check(f"{language}, {LOAD_RUNS} schedules under load"), busy_loops():
             logs = []
-            for seed in seeds:
-                flags = ["-virtual-time", "-only", "baseline", "-seed", str(seed)]
+            for seed in range(1, LOAD_RUNS // len(test_cases) + 1):
+                flags = ["-only", ",".join(test_cases), "-seed", str(seed)]
                 logs += examine(language, program, flags)[1]
 
             outcomes = collections.Counter(request.outcome for log in logs for request in log)
-            # The exam deletes keys and sessions.
-            expect(set(outcomes) <= {"200", "404"}, f"the outcomes are {dict(outcomes)}")
+            expect("timeout" not in outcomes, f"the outcomes are {dict(outcomes)}")
             expect(outcomes["200"] >= 2 * LOAD_RUNS, f"only {outcomes['200']} requests were logged")
 
 
@@ -280,11 +279,11 @@ def real_time(programs):
     # The runs in real time finish first, so that the others don't slow them down.
     pairs = list(itertools.product(programs, OUTAGES))
     with concurrent.futures.ThreadPoolExecutor(len(pairs)) as pool:
-        real_runs = [pool.submit(requests, *pair) for pair in pairs]
+        real_runs = [pool.submit(requests, *pair, "-real-time") for pair in pairs]
 
     for (language, outage), real in zip(pairs, real_runs):
         with check(f"{language}, the same requests with the outcome {outage}"):
-            compare(real.result(), requests(language, outage, "-virtual-time"), outage)
+            compare(real.result(), requests(language, outage), outage)
 
 
 def reproduction(programs):
@@ -292,10 +291,10 @@ def reproduction(programs):
         return
 
     with check("go no-lease, the command of its finding in real time"):
-        flags = "-virtual-time -only isolated-agent -replicas 2".split()
+        flags = "-only isolated-agent -replicas 2".split()
         report, _ = examine("go", programs["go"] + ["no-lease"], flags, "two leaders")
         command = report["findings"][0]["command"].replace(
-            "fake-consul exam -virtual-time -jobs 1", f"{shlex.quote(BINARY)} exam"
+            "fake-consul exam -jobs 1", f"{shlex.quote(BINARY)} exam -real-time"
         )
         output = subprocess.getoutput(command)
         if "the machine was overloaded" in output:
@@ -304,16 +303,16 @@ def reproduction(programs):
             expect("FAIL: two leaders" in output, output)
 
 
-def check_start(call, error, message):
-    """Checks the exam's error message when one of the tracer's system calls fails."""
+def check_start(call, error, status, message):
+    """Checks the exam's message when one of the tracer's system calls fails."""
     with check(f"system call {call} fails with {errno.errorcode[error]}"):
         result = subprocess.run(
-            [BINARY, *"exam -virtual-time -only baseline -- true".split()],
+            [BINARY, *"exam -only baseline -- true".split()],
             preexec_fn=lambda: tracing.break_call(call, error),
             capture_output=True,
             text=True,
         )
-        expect(result.returncode == 1 and message in result.stderr, result.stderr)
+        expect(result.returncode == status and message in result.stderr, result.stderr)
 
 
 PARTS = {
@@ -332,9 +331,9 @@ if not tracing.is_permitted():
     sys.exit()
 
 failures = []
-check_start(tracing.PTRACE, errno.EPERM, "-virtual-time needs Linux")
-check_start(tracing.SECCOMP, errno.ENOSYS, "-virtual-time needs Linux")
-check_start(tracing.SECCOMP, errno.EINVAL, "-virtual-time has failed its self-test")
+check_start(tracing.PTRACE, errno.EPERM, 3, "The exam runs in real time")
+check_start(tracing.SECCOMP, errno.ENOSYS, 3, "The exam runs in real time")
+check_start(tracing.SECCOMP, errno.EINVAL, 1, "Virtual time has failed its self-test")
 
 with tempfile.TemporaryDirectory() as work:
     commands = {}

@@ -19,7 +19,7 @@ struct LiveExamTests {
             """
         let flags = ["-only", "baseline", "-servers", "1", "-clients", "0"]
         let outcome = try await BuiltCommand.run(
-            ["exam"] + flags + ["--", "sh", "-c", script, BuiltCommand.path],
+            ["exam", "-real-time"] + flags + ["--", "sh", "-c", script, BuiltCommand.path],
             environment: ["no_proxy": "*"]
         )
         expectEqual(outcome.status, 2, outcome.errors)
@@ -28,7 +28,7 @@ struct LiveExamTests {
 
     @Test func programThatDoesNotStart_endsTheExam_withItsOutput() async throws {
         let outcome = try await BuiltCommand.run([
-            "exam", "-baseline-duration", "1h", "--", "sh", "-c", "echo no such port; exit 3",
+            "exam", "-real-time", "-baseline-duration", "1h", "--", "sh", "-c", "echo no such port; exit 3",
         ])
         expectEqual(outcome.status, 1)
         expect(outcome.output, contains: "The program's output:\n  no such port")

@@ -39,7 +39,7 @@ static const char *parameter;
 static struct {
     const char *name;
     void (*run)(void);
-} probes[128];
+} probes[256];
 static int probe_count;
 
 #define PROBE(id) \
@@ -399,6 +399,9 @@ PROBE(bind) {
     CHECK(FAILS(bound(SOCK_STREAM, 80), EADDRINUSE));
     close(first);
     listening();
+
+    struct sockaddr_in foreign = {AF_INET, .sin_addr = {inet_addr("203.0.113.9")}};
+    CHECK(FAILS(bind(socket(AF_INET, SOCK_STREAM, 0), ADDRESS(foreign)), EADDRNOTAVAIL));
 }
 
 PROBE(listen) {
@@ -447,6 +450,9 @@ PROBE(setsockopt) {
     TAKES(90, FAILS(read(pair[0], text, 1), EAGAIN));
     CHECK(setsockopt(listening(), IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int)) == 0);
 }
+
+PROBE(unknown_option) { CHECK(FAILS(setsockopt(listening(), IPPROTO_TCP, 999, &(int){1}, sizeof(int)), ENOPROTOOPT)); }
+PROBE(raw_socket) { CHECK(FAILS(socket(AF_INET, SOCK_RAW, IPPROTO_ICMP), EPERM)); }
 
 PROBE(getsockopt) {
     struct timeval timeout;
@@ -638,9 +644,42 @@ PROBE(pwrite64) {
     CHECK(pwrite(file, "x", 1, 0) == 1 && age(file) == 0 && write(file, "x", 1) == 1 && age(file) == 0);
 }
 
-PROBE(utimensat) {
-    int file = old_file();
-    CHECK(utimensat(AT_FDCWD, "heartbeat", NULL, 0) == 0 && age(file) == 0);
+/// Checks that a call gives the virtual time to `file`, or to its `folder`.
+#define TOUCHES(target, name, ...) \
+    PROBE(name) { \
+        mkdir("empty", 0700); \
+        int file = old_file(), folder = open(".", O_RDONLY); \
+        CHECK(age(folder) == age(file) && syscall(SYS_##name, __VA_ARGS__) >= 0 && age(target) == 0); \
+    }
+
+TOUCHES(file, pwritev, file, &(struct iovec){"x", 1}, 1, 0L, 0L)
+TOUCHES(file, pwritev2, file, &(struct iovec){"x", 1}, 1, 0L, 0L, 0L)
+TOUCHES(file, ftruncate, file, 1L)
+TOUCHES(file, truncate, "heartbeat", 1L)
+TOUCHES(file, fallocate, file, 0, 0L, 1L)
+TOUCHES(file, creat, "heartbeat", 0600)
+TOUCHES(file, utime, "heartbeat", NULL)
+TOUCHES(file, utimes, "heartbeat", NULL)
+TOUCHES(file, futimesat, folder, "heartbeat", NULL)
+TOUCHES(file, utimensat, folder, "heartbeat", NULL, 0)
+TOUCHES(folder, mkdir, "new", 0700)
+TOUCHES(folder, mkdirat, folder, "new", 0700)
+TOUCHES(folder, mknod, "new", S_IFIFO, 0)
+TOUCHES(folder, mknodat, folder, "new", S_IFIFO, 0)
+TOUCHES(folder, rmdir, "empty")
+TOUCHES(folder, unlink, "heartbeat")
+TOUCHES(folder, unlinkat, folder, "heartbeat", 0)
+TOUCHES(folder, link, "heartbeat", "new")
+TOUCHES(folder, linkat, folder, "heartbeat", folder, "new", 0)
+TOUCHES(folder, symlink, "heartbeat", "new")
+TOUCHES(folder, symlinkat, "heartbeat", folder, "new")
+TOUCHES(folder, rename, "heartbeat", "new")
+TOUCHES(folder, renameat, folder, "heartbeat", folder, "new")
+TOUCHES(folder, renameat2, folder, "heartbeat", folder, "new", 0)
+
+PROBE(copy_file_range) {
+    int source = open("source", O_RDWR | O_CREAT, 0600), file = old_file();
+    CHECK(pwrite(source, "x", 1, 0) == 1 && copy_file_range(source, NULL, file, NULL, 1, 0) == 1 && age(file) == 0);
 }
 
 PROBE(uname) {
@@ -666,8 +705,21 @@ PROBE(sched_setaffinity) {
     CHECK(sched_getaffinity(0, sizeof set, &set) == 0 && CPU_COUNT(&set) == 1);
 }
 
-PROBE(sched_yield) { TAKES(0, sched_yield() == 0); }
-PROBE(io_uring_setup) { CHECK(FAILS(syscall(425, 1, text), ENOSYS)); }
+static void *sleep_briefly(void *unused) {
+    usleep(3000);
+    signal_count = 1;
+    return NULL;
+}
+
+/// A thread spins until another one has slept, as in the JVM's own locks.
+PROBE(sched_yield) {
+    pthread_create(&(pthread_t){0}, NULL, sleep_briefly, NULL);
+    while (!signal_count) {
+        TAKES(0, sched_yield() == 0);
+    }
+}
+
+PROBE(denied_calls) { CHECK(FAILS(syscall(425, 1, text), ENOSYS) && FAILS(CALL(unshare, 0), EPERM)); }
 
 // Their arguments are invalid, so they would have no effect without the tracer either.
 PROBE(io_setup) { CHECK(FAILS(CALL(io_setup, 0, NULL), ENOSYS)); }
@@ -678,6 +730,57 @@ PROBE(ptrace) { CHECK(FAILS(CALL(ptrace, -1L, 0L), ENOSYS)); }
 PROBE(setns) { CHECK(FAILS(CALL(setns, -1, 0), ENOSYS)); }
 
 // MARK: Idle detection
+
+static int word, other_word, waiter;
+
+static void *wait_then_work(void *unused) {
+    waiter = gettid();
+    CALL(futex, &word, FUTEX_WAIT_PRIVATE, 0, NULL);
+    for (volatile int step = 0; step < 20000000; step++) {}
+    return NULL;
+}
+
+/// Starts a thread that the idle detection skips, and that alone accepts SIGUSR1.
+static pthread_t park(void) {
+    pthread_t thread;
+    sigset_t signals;
+    handle(SIGUSR1, 0);
+    pthread_create(&thread, NULL, wait_then_work, NULL);
+    sigemptyset(&signals);
+    sigaddset(&signals, SIGUSR1);
+    pthread_sigmask(SIG_BLOCK, &signals, NULL);
+    sleep(1);
+    return thread;
+}
+
+/// Checks that the clock waits for that thread after a call has woken it.
+#define WAKES(name, call) \
+    PROBE(name) { \
+        pthread_t thread = park(); \
+        TAKES(0, (call) >= 0 && pthread_timedjoin_np(thread, NULL, after(1, CLOCK_REALTIME)) == 0); \
+    }
+
+static long requeue_and_wake(void) {
+    CHECK(CALL(futex, &word, FUTEX_REQUEUE_PRIVATE, 0, 1L, &other_word) == 1 && usleep(1000) == 0);
+    return CALL(futex, &other_word, FUTEX_WAKE_PRIVATE, 1);
+}
+
+WAKES(wake, CALL(futex, &word, FUTEX_WAKE_PRIVATE, 1))
+WAKES(requeue, requeue_and_wake())
+WAKES(kill, kill(getpid(), SIGUSR1))
+WAKES(tkill, CALL(tkill, waiter, SIGUSR1))
+WAKES(tgkill, CALL(tgkill, getpid(), waiter, SIGUSR1))
+WAKES(rt_sigqueueinfo, sigqueue(getpid(), SIGUSR1, (union sigval){0}))
+WAKES(rt_tgsigqueueinfo, pthread_sigqueue(thread, SIGUSR1, (union sigval){0}))
+WAKES(pidfd_send_signal, syscall(424, syscall(434, getpid(), 0), SIGUSR1, NULL, 0))
+
+PROBE(exit_group) {
+    if (fork() == 0) {
+        park();
+        _exit(0);
+    }
+    TAKES(1, wait(NULL) > 0);
+}
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t turn_changed = PTHREAD_COND_INITIALIZER;

@@ -21,15 +21,21 @@ struct TracerTests {
         var expected = "ok"
         if case .unsupported? = SystemCall.all.first(where: { $0.name == name })?.handling {
             expected +=
-                "\nTracerProbe uses the system call \(name), which virtual time doesn't support: turn that off, or omit -virtual-time"
+                "\nTracerProbe uses the system call \(name), which virtual time doesn't support: turn that off, or pass -real-time"
         }
         expectEqual(TracedRun.runScript("cd $TMPDIR; \(probe) \(name)", variables: ["TMPDIR=" + folder.path]), expected)
+    }
+
+    @Test func everySystemCall_isClassifiedOnce() {
+        let others = SeccompFilter.harmless + SeccompFilter.privileged + SeccompFilter.missing
+        let numbers = SystemCall.all.map(\.number) + others.map(Int.init)
+        expectEqual(numbers.sorted(), Array(0...336) + Array(424...469))
     }
     #endif
 
     @Test(arguments: [
         "ignored_signal", "stop_and_continue", "polling_the_clock", "spinning_for_a_clock_reader", "half_close",
-        "large_transfer",
+        "large_transfer", "denied_calls", "wake", "requeue",
         "signals_during_injection", "look_up consul.service.consul", "look_up $HOSTNAME",
     ])
     func program_behavesAsOnLinux(name: String) {
@@ -38,6 +44,26 @@ struct TracerTests {
 
     @Test func loopThatChecksASocket_letsTheClockMove() {
         expect(TracedRun.runScript("\(probe) busy_wait"), contains: "ok\nthe program checks a socket in a loop")
+    }
+
+    @Test(arguments: ["raw_socket", "unknown_option"])
+    func deniedFeature_getsANote(name: String) {
+        expect(TracedRun.runScript("\(probe) \(name)"), contains: "ok\nTracerProbe was denied")
+    }
+
+    @Test func jvm_getsTheTemporaryFolder_beforeItsOwnOptions() {
+        let output = TracedRun.runScript("echo $JAVA_TOOL_OPTIONS", variables: ["TMPDIR=/a", "JAVA_TOOL_OPTIONS=-Dx"])
+        expectEqual(output, #"-Djava.io.tmpdir="/a" -XX:-UsePerfData -Dx"#)
+    }
+
+    @Test func log_hasCallsAndMovesOfTheClock() throws {
+        var run = TracedRun()
+        run.logPath = folder.path + "/log"
+        _ = TracedRun.runScript("sleep 5", with: run)
+
+        let log = String(decoding: try Files.read(folder.path + "/log") ?? [], as: UTF8.self)
+        expect(log, contains: "nanosleep")
+        expect(log, contains: "the clock moves by")
     }
 
     @Test func selfTest_passes() throws {
@@ -87,7 +113,7 @@ struct TracerTests {
             let place = address.isIP ? "\(try require(SocketAddress(boundTo: server)).port)" : folder.path + "/s"
             let output = TracedRun.runScript("\(probe) \(name) \(place)")
             expect(output.hasPrefix("ok\n"), output)
-            expect(output, contains: place + (address.isIP ? ", which is outside the simulation" : " is not on"))
+            expect(output, contains: place + (address.isIP ? " has refused a connection" : " is not on"))
             if address.isIP {
                 expectEqual(accept(server, nil, nil), -1)
             }

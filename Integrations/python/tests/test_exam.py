@@ -21,7 +21,9 @@ while True:
 
 
 def examine(command, test_case):
-    return fake_consul.exam(command, only=[test_case], options=["-baseline-duration", "1s"])
+    return fake_consul.exam(
+        command, only=[test_case], options=["-real-time", "-baseline-duration", "1s"]
+    )
 
 
 def test_an_exam_finds_a_program_that_sends_too_many_requests():

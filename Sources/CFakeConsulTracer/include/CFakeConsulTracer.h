@@ -69,6 +69,12 @@ static inline long tracer_read_clock(tracer_clock *clock) {
     return __atomic_add_fetch(&clock->time, TRACER_READ_TIME, __ATOMIC_RELAXED);
 }
 
+/// Moves the clock forward. Threads may read it meanwhile.
+static inline void tracer_advance_clock(tracer_clock *clock, long time, long limit) {
+    __atomic_store_n(&clock->limit, limit, __ATOMIC_RELAXED);
+    __atomic_fetch_max(&clock->time, time, __ATOMIC_RELAXED);
+}
+
 /// Writes a vDSO that reads the `tracer_clock` at an address.
 void tracer_make_vdso(void *image, long clock);
 

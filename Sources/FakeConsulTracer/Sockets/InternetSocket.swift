@@ -10,6 +10,41 @@ class InternetSocket: Channel {
     struct Option: Hashable {
         let level: Int32
         let name: Int32
+
+        private static let simulated: [Int32: [Int32]] = [
+            SOL_SOCKET: [SO_REUSEADDR, SO_REUSEPORT, SO_KEEPALIVE, SO_RCVTIMEO, SO_SNDTIMEO],
+            SOL_TCP: [TCP_KEEPIDLE, TCP_KEEPINTVL, TCP_KEEPCNT],
+            SOL_IP: [IP_FREEBIND],
+        ]
+        /// These are only stored. They tune packets and buffers, which the simulated network doesn't have.
+        private static let harmless: [Int32: [Int32]] = [
+            SOL_SOCKET: [
+                SO_SNDBUF, SO_RCVBUF, SO_SNDBUFFORCE, SO_RCVBUFFORCE, SO_BROADCAST, SO_LINGER, SO_OOBINLINE,
+                SO_PRIORITY,
+                SO_DEBUG, SO_DONTROUTE, SO_MARK, SO_BINDTODEVICE, SO_TIMESTAMP, SO_RCVLOWAT,
+            ],
+            SOL_TCP: [
+                TCP_NODELAY, TCP_CORK, TCP_QUICKACK, TCP_MAXSEG, TCP_DEFER_ACCEPT, TCP_FASTOPEN, TCP_CONGESTION,
+                TCP_LINGER2, TCP_WINDOW_CLAMP, TCP_NOTSENT_LOWAT, TCP_FASTOPEN_CONNECT,
+            ],
+            SOL_IP: [
+                IP_TOS, IP_TTL, IP_RECVERR, IP_RECVTOS, IP_PKTINFO, IP_MTU_DISCOVER, IP_BIND_ADDRESS_NO_PORT,
+                IP_MULTICAST_IF, IP_MULTICAST_TTL, IP_MULTICAST_LOOP, IP_MULTICAST_ALL, IP_ADD_MEMBERSHIP,
+                IP_DROP_MEMBERSHIP, IP_RECVTTL,
+            ],
+            SOL_IPV6: [
+                IPV6_V6ONLY, IPV6_TCLASS, IPV6_UNICAST_HOPS, IPV6_RECVERR, IPV6_RECVTCLASS, IPV6_RECVPKTINFO,
+                IPV6_MTU_DISCOVER, IPV6_MULTICAST_IF, IPV6_MULTICAST_HOPS, IPV6_MULTICAST_LOOP, IPV6_JOIN_GROUP,
+                IPV6_LEAVE_GROUP, ipv6MulticastAll, IPV6_RECVHOPLIMIT, IPV6_DONTFRAG,
+            ],
+        ]
+        private static let ipv6MulticastAll: Int32 = 29
+
+        /// The name of a timeout that is accepted, but has no effect; nil for other options.
+        var ignoredTimeout: String? {
+            level == SOL_TCP ? [TCP_USER_TIMEOUT: "TCP_USER_TIMEOUT", TCP_SYNCNT: "TCP_SYNCNT"][name] : nil
+        }
+        var isSupported: Bool { [Self.simulated, Self.harmless].contains { $0[level]?.contains(name) == true } }
     }
 
     let family: Int32
@@ -43,6 +78,10 @@ class InternetSocket: Channel {
 
     func bind(to address: VirtualAddress) throws {
         guard local == nil else { throw SystemError(EINVAL) }
+        guard address.host == anyAddress.host || option(SOL_IP, IP_FREEBIND) == 1 || network.canBind(address, at: agent)
+        else {
+            throw SystemError(EADDRNOTAVAIL)
+        }
 
         let port = address.port == 0 ? try network.freePort(for: self) : address.port
         let reusePort = option(SOL_SOCKET, SO_REUSEPORT) ?? 0
@@ -119,7 +158,7 @@ final class DatagramSocket: InternetSocket {
         let destination = network.destination(for: address)
         aliases[destination] = destination == address ? nil : address
         if [53, network.simulated.dnsPort].contains(address.port), let host = network.simulated.outsideHost(in: bytes) {
-            tracer.recordGap(ProgramNetwork.gap(forServer: host))
+            tracer.recordGap(ProgramNetwork.gap(forServer: host), voiding: ClientRule.needingOtherServers)
         } else if !network.simulated.isInside(destination, isUDP: true) {
             tracer.recordNote("the datagrams to \(address.text) were lost, because that is outside the simulation")
         }

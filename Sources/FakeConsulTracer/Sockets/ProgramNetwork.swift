@@ -67,6 +67,14 @@ final class ProgramNetwork {
         throw SystemError(EADDRNOTAVAIL)
     }
 
+    func canBind(_ address: VirtualAddress, at agent: Int) -> Bool {
+        let host = address.host
+        let isMulticast = host.hasPrefix("ff") || Int(host.prefix { $0 != "." }).map { $0 >= 224 } == true
+        let own =
+            [VirtualAddress.anyHost, "::1", simulated.machine(of: agent).address] + EmbeddedTestbed.interfaceAddresses
+        return isMulticast || host.hasPrefix("127.") || own.contains(host)
+    }
+
     func nextListenerID() -> Int {
         listenerCount += 1
         return listenerCount
@@ -104,6 +112,21 @@ final class ProgramNetwork {
             + (name.contains("consul") || name.hasSuffix(":8500") ? ". Its agent is at localhost:8500" : "")
     }
 
-    var gaps: [String] { refusedAddresses.filter { !simulated.isInside($0) }.map(\.text).sorted().map(Self.gap) }
+    /// Returns true if a real machine could refuse a connection too. Java probes the reachability of a host at port 7.
+    private static func mayBeClosed(_ address: VirtualAddress) -> Bool {
+        address.host == VirtualAddress.localhost || address.port == 7
+    }
+
+    private var missingServers: [VirtualAddress] {
+        refusedAddresses.filter { !simulated.isInside($0) }.sorted { $0.text < $1.text }
+    }
+
+    var gaps: [String] { missingServers.filter { !Self.mayBeClosed($0) }.map(\.text).map(Self.gap) }
+
+    var notes: [String] {
+        missingServers.filter(Self.mayBeClosed).map {
+            "\($0.text) has refused a connection: if the program needs a server there, start it in the same command"
+        }
+    }
 }
 #endif

@@ -27,26 +27,33 @@ extension Tracee {
     }
 
     func createSocket() throws -> SystemCall.Action {
+        let (type, transport) = (int(1), int(2))
         let family = int(0)
         guard ![AF_UNIX, AF_NETLINK, AF_ALG].contains(family) else { return .proceed }
         guard family == AF_INET || family == AF_INET6 else { throw SystemError(EAFNOSUPPORT) }
 
-        let flags = int(1) & (O_NONBLOCK | O_CLOEXEC)
-        let socket: InternetSocket =
-            switch (__socket_type(UInt32(bitPattern: int(1) ^ flags)), Int(int(2))) {
-            case (SOCK_STREAM, 0), (SOCK_STREAM, IPPROTO_TCP): StreamSocket(family: family, of: program)
-            case (SOCK_DGRAM, 0), (SOCK_DGRAM, IPPROTO_UDP): DatagramSocket(family: family, of: program)
-            // Runtimes try Multipath TCP first.
-            case (SOCK_STREAM, _): throw SystemError(EPROTONOSUPPORT)
-            default: throw unsupported("another protocol than TCP and UDP")
-            }
+        let flags = type & (O_NONBLOCK | O_CLOEXEC)
+        let socket: InternetSocket
+        switch (__socket_type(UInt32(bitPattern: type ^ flags)), Int(transport)) {
+        case (SOCK_STREAM, 0), (SOCK_STREAM, IPPROTO_TCP):
+            socket = StreamSocket(family: family, of: program)
+        case (SOCK_DGRAM, 0), (SOCK_DGRAM, IPPROTO_UDP):
+            socket = DatagramSocket(family: family, of: program)
+        case (SOCK_RAW, _), (SOCK_DGRAM, IPPROTO_ICMP), (SOCK_DGRAM, IPPROTO_ICMPV6):
+            tracer.recordNote("\(name) was denied a raw or ICMP socket, like a user without privileges")
+            throw SystemError(EPERM)
+        default:
+            // Runtimes try Multipath TCP and SCTP.
+            throw SystemError(EPROTONOSUPPORT)
+        }
         return .result(try tracer.channels.open(socket, in: self, flags: flags))
     }
 
     func bindSocket() throws -> SystemCall.Action {
+        let (pointer, length) = (self[1], int(2))
         guard let socket = channel as? InternetSocket else { return .proceed }
 
-        try socket.bind(to: address(at: self[1], length: int(2)))
+        try socket.bind(to: address(at: pointer, length: length))
         return .result(0)
     }
 
@@ -58,7 +65,8 @@ extension Tracee {
     }
 
     func acceptConnection(flags: Int32) throws -> SystemCall.Action {
-        guard let file = file(int(0)) else { return .proceed }
+        let (buffer, length) = (self[1], self[2])
+        guard let file = file(descriptor) else { return .proceed }
 
         var call = socketCall(on: file.st_ino, timeout: SO_RCVTIMEO)
         guard let listener = tracer.channels[file] as? StreamSocket else { return .observe(call) }
@@ -72,7 +80,7 @@ extension Tracee {
 
             let socket = listener.backlog.removeFirst()
             do {
-                try write(socket.encode(socket.peer ?? socket.anyAddress), to: self[1], lengthAt: self[2])
+                try write(socket.encode(socket.peer ?? socket.anyAddress), to: buffer, lengthAt: length)
                 let descriptor = try tracer.channels.open(socket, in: self, flags: flags)
                 tracer.channels.timeouts[socket.inode] = tracer.channels.timeouts[listener.inode]
                 return descriptor
@@ -85,48 +93,54 @@ extension Tracee {
     }
 
     func getSocketName(ofPeer: Bool) throws -> SystemCall.Action {
+        let (buffer, length) = (self[1], self[2])
         guard let socket = channel as? InternetSocket else { return .proceed }
 
         let state = (socket as? StreamSocket)?.state ?? .connected
         let peer = state == .connected ? socket.peer : nil
         guard let address = ofPeer ? peer : socket.local ?? socket.anyAddress else { throw SystemError(ENOTCONN) }
 
-        try write(socket.encode(address), to: self[1], lengthAt: self[2])
+        try write(socket.encode(address), to: buffer, lengthAt: length)
         return .result(0)
     }
 
     /// Asks a real socket about the network interfaces, because a Unix socket doesn't know their addresses.
     func controlDevice() throws -> SystemCall.Action {
-        guard [SIOCGIFADDR, SIOCGIFDSTADDR, SIOCGIFBRDADDR, SIOCGIFNETMASK].contains(int(1)) else { return .proceed }
+        let (operation, pointer) = (int(1), self[2])
+        let cloneFile: Int32 = 0x4004_9409
+        guard operation != cloneFile else { return try change(.init(descriptor: 0)) }
+        guard [SIOCGIFADDR, SIOCGIFDSTADDR, SIOCGIFBRDADDR, SIOCGIFNETMASK].contains(operation) else { return .proceed }
 
         let descriptor = socket(AF_INET, Int32(SOCK_DGRAM.rawValue) | O_CLOEXEC, 0)
         defer { closeDescriptor(descriptor) }
 
-        var request = try bytes(MemoryLayout<ifreq>.size, at: self[2])
+        var request = try bytes(MemoryLayout<ifreq>.size, at: pointer)
         let result = request.withUnsafeMutableBytes {
-            systemCall(SYS_ioctl, Int(descriptor), Int(int(1)), Int(bitPattern: $0.baseAddress))
+            systemCall(SYS_ioctl, Int(descriptor), Int(operation), Int(bitPattern: $0.baseAddress))
         }
-        try write(bytes: request, to: self[2])
+        try write(bytes: request, to: pointer)
         return .result(result)
     }
 
     // MARK: Connecting
 
     func connectSocket() throws -> SystemCall.Action {
+        let (pointer, length) = (self[1], int(2))
         guard let socket = channel as? InternetSocket else { return try connectUnixSocket() }
 
-        if try read(sa_family_t.self, at: self[1]) == AF_UNSPEC {
+        if try read(sa_family_t.self, at: pointer) == AF_UNSPEC {
             socket.peer = nil
             socket.inputEnded(isReset: true)
         } else if let socket = socket as? StreamSocket {
             return try connect(socket)
         } else {
-            try socket.connect(to: address(at: self[1], length: int(2)))
+            try socket.connect(to: address(at: pointer, length: length))
         }
         return .result(0)
     }
 
     private func connect(_ socket: StreamSocket) throws -> SystemCall.Action {
+        let (pointer, length) = (self[1], int(2))
         func outcome() throws -> Int {
             socket.isConnectPending = false
             guard socket.state == .connected else { throw SystemError(socket.error.take() ?? ECONNABORTED) }
@@ -140,13 +154,13 @@ extension Tracee {
             }
             guard socket.state == .unconnected else { throw SystemError(EISCONN) }
 
-            try socket.connect(to: address(at: self[1], length: int(2)))
+            try socket.connect(to: address(at: pointer, length: length))
             socket.isConnectPending = true
         }
         guard socket.state == .connecting else { return .result(try outcome()) }
 
         // Within a machine, Linux has the outcome before even a non-blocking call returns.
-        let isNonblocking = status.isNonblocking(int(0))
+        let isNonblocking = status.isNonblocking(descriptor)
         if isNonblocking, socket.peer.map(socket.network.destination)?.host != VirtualAddress.localhost {
             try pad(socket)
             throw SystemError(isFirst ? EINPROGRESS : EALREADY)
@@ -168,7 +182,7 @@ extension Tracee {
             }
             return result == 0 || isNonblocking ? -Int(EINPROGRESS) : result
         }
-        socket.onConnect = { [weak self] in self?.pending?.deadline = socket.tracer.testbed.now }
+        socket.onConnect = { [weak self] in self?.makeDue() }
         return .observe(call)
     }
 
@@ -180,18 +194,19 @@ extension Tracee {
         socket.hasPadding = true
         try inject(
             SYS_setsockopt,
-            self[0],
+            Int(descriptor),
             Int(SOL_SOCKET),
             Int(SO_SNDBUF),
             scratch([UInt8](contentOf: Int32(size))),
             4
         )
-        try inject(SYS_sendto, self[0], process.scratch, size / 2, MSG_DONTWAIT | MSG_NOSIGNAL)
+        try inject(SYS_sendto, Int(descriptor), process.scratch, size / 2, MSG_DONTWAIT | MSG_NOSIGNAL)
     }
 
     /// Refuses a connection to another replica's server, or to an untraced one, for which the clock would not wait.
     private func connectUnixSocket() throws -> SystemCall.Action {
-        let address = try bytes(Int(int(2)), at: self[1])
+        let (pointer, size) = (self[1], int(2))
+        let address = try bytes(Int(size), at: pointer)
         guard SocketAddress(bytes: address).family == AF_UNIX else { return .proceed }
 
         let path = String(decoding: address.dropFirst(2).drop { $0 == 0 }.prefix { $0 != 0 }, as: UTF8.self)
@@ -203,15 +218,16 @@ extension Tracee {
             guard result == 0 else { return result }
 
             let length = try scratch([UInt8](contentOf: 8))
-            try inject(SYS_getsockopt, self[0], Int(SOL_SOCKET), Int(SO_PEERCRED), length + 8, length)
+            try inject(SYS_getsockopt, Int(descriptor), Int(SOL_SOCKET), Int(SO_PEERCRED), length + 8, length)
             let (server, user) = try read((pid_t, uid_t).self, at: length + 8)
             // A datagram socket, as for syslog, has no peer.
             guard user != .max, tracer.agentsByProcess[server] != program.launch.agent else { return 0 }
 
             tracer.recordGap(
-                "the server at \(path) is not on the program's simulated machine: start it in the same command, with its socket in $TMPDIR"
+                "the server at \(path) is not on the program's simulated machine: start it in the same command, with its socket in $TMPDIR",
+                voiding: ClientRule.needingOtherServers
             )
-            try inject(SYS_shutdown, self[0], SHUT_RDWR)
+            try inject(SYS_shutdown, Int(descriptor), SHUT_RDWR)
             throw SystemError(ECONNREFUSED)
         }
     }
@@ -219,7 +235,9 @@ extension Tracee {
     // MARK: Options
 
     private var option: InternetSocket.Option { .init(level: int(1), name: int(2)) }
-    private var isTimeoutOption: Bool { int(1) == SOL_SOCKET && [SO_RCVTIMEO, SO_SNDTIMEO].contains(int(2)) }
+    private var isTimeoutOption: Bool {
+        option.level == SOL_SOCKET && [SO_RCVTIMEO, SO_SNDTIMEO].contains(option.name)
+    }
 
     /// Returns the program's own call, with the deadline that one of the socket's options sets.
     func socketCall(on inode: ino_t, timeout option: Int32) -> PendingCall {
@@ -227,30 +245,39 @@ extension Tracee {
     }
 
     func setSocketOption() throws -> SystemCall.Action {
-        guard let file = file(int(0)), file.isSocket else { return .proceed }
+        let (value, length) = (self[3], int(4))
+        guard let file = file(descriptor), file.isSocket else { return .proceed }
 
         if isTimeoutOption {
-            let timeout = try duration(.timeval, at: self[3])
-            tracer.channels.timeouts[file.st_ino, default: [:]][int(2)] = timeout > .zero ? timeout : nil
+            let timeout = try duration(.timeval, at: value)
+            tracer.channels.timeouts[file.st_ino, default: [:]][option.name] = timeout > .zero ? timeout : nil
             return .result(0)
         }
         guard let socket = tracer.channels[file] as? InternetSocket else { return .proceed }
 
-        socket.options[option] = try bytes(Int(min(int(4), 256)), at: self[3])
+        guard option.isSupported || option.ignoredTimeout != nil else {
+            tracer.recordNote(
+                "\(name) was denied the socket option \(option.name) at level \(option.level), which is not simulated"
+            )
+            throw SystemError(ENOPROTOOPT)
+        }
+
+        socket.options[option] = try bytes(Int(min(length, 256)), at: value)
         (socket as? StreamSocket)?.applyKeepAlive()
-        if let timeout = socket.option(IPPROTO_TCP, TCP_USER_TIMEOUT), timeout > 0 {
-            tracer.recordNote("the socket option TCP_USER_TIMEOUT has no effect: check a missing timeout in real time")
+        if let timeout = option.ignoredTimeout, socket.option(option.level, option.name) != 0 {
+            tracer.recordNote("the socket option \(timeout) has no effect: check a missing timeout in real time")
         }
         return .result(0)
     }
 
     func getSocketOption() throws -> SystemCall.Action {
-        guard let file = file(int(0)), file.isSocket else { return .proceed }
+        let (buffer, length) = (self[3], self[4])
+        guard let file = file(descriptor), file.isSocket else { return .proceed }
 
-        let capacity = Int(min(try read(UInt32.self, at: self[4]), 256))
+        let capacity = Int(min(try read(UInt32.self, at: length), 256))
         if isTimeoutOption, capacity >= MemoryLayout<timeval>.size {
             return .then { [self] result in
-                try write(tracer.channels.timeouts[file.st_ino]?[int(2)] ?? .zero, as: .timeval, to: self[3])
+                try write(tracer.channels.timeouts[file.st_ino]?[option.name] ?? .zero, as: .timeval, to: buffer)
                 return result
             }
         }
@@ -259,7 +286,7 @@ extension Tracee {
             let value = try socket.options[option] ?? defaultValue(of: socket).map({ [UInt8](contentOf: $0) })
         else { return .proceed }
 
-        try write(Array(value.prefix(capacity)), to: self[3], lengthAt: self[4])
+        try write(Array(value.prefix(capacity)), to: buffer, lengthAt: length)
         return .result(0)
     }
 

@@ -28,9 +28,10 @@ extension Tracee {
     // MARK: Receiving
 
     func receive(_ transfer: Transfer) throws -> SystemCall.Action {
-        guard let file = file(int(0)) else { return .proceed }
+        let (buffer, count) = (self[1], self[2])
+        guard let file = file(descriptor) else { return .proceed }
         if transfer == .buffer, file.st_mode & S_IFMT == S_IFCHR, Self.randomDevices.contains(file.st_rdev) {
-            return .result(try writeRandomBytes(self[2], to: self[1]))
+            return .result(try writeRandomBytes(count, to: buffer))
         }
         guard file.isSocket else { return .proceed }
 
@@ -41,11 +42,11 @@ extension Tracee {
         case let socket as InternetSocket:
             try prepare(&call, toReceive: transfer, from: socket)
         case let timer as TimerChannel:
-            guard transfer != .buffer || self[2] >= 8 else { throw SystemError(EINVAL) }
+            guard transfer != .buffer || count >= 8 else { throw SystemError(EINVAL) }
             call.finish = { [self] result in
                 if result == 8 {
                     defer { timer.expirations = 0 }
-                    try write(timer.expirations, to: transfer == .buffer ? self[1] : read(at: self[1]))
+                    try write(timer.expirations, to: transfer == .buffer ? buffer : read(at: buffer))
                 }
                 return result
             }
@@ -55,9 +56,14 @@ extension Tracee {
         return .observe(call)
     }
 
+    func splice() throws -> SystemCall.Action {
+        file(descriptor)?.isSocket == true ? try receive(.file) : try change(.init(descriptor: 2))
+    }
+
     func pollDescriptors() throws -> SystemCall.Action {
-        guard int(2) == 0 else { return try TimedWait(2, .milliseconds).begin(in: self) }
-        guard int(1) == 1, let file = file(try read(at: self[0])), let socket = tracer.channels[file] as? StreamSocket
+        let (list, count, timeout) = (self[0], int(1), int(2))
+        guard timeout == 0 else { return try TimedWait(2, .milliseconds).begin(in: self) }
+        guard count == 1, let file = file(try read(at: list)), let socket = tracer.channels[file] as? StreamSocket
         else { return .proceed }
 
         let now = tracer.testbed.now
@@ -81,6 +87,7 @@ extension Tracee {
     }
 
     private func prepare(_ call: inout PendingCall, toReceive transfer: Transfer, from socket: InternetSocket) throws {
+        let (header, source, sourceLength) = (self[1], self[4], self[5])
         let flags = flags(of: transfer)
         guard flags & MSG_ERRQUEUE == 0 else { throw SystemError(EAGAIN) }
         guard ![.unconnected, .listening].contains((socket as? StreamSocket)?.state) else {
@@ -89,8 +96,8 @@ extension Tracee {
 
         let name: (buffer: Int, length: Int) =
             switch transfer {
-            case .addressed: (self[4], self[5])
-            case .message, .messages: (try read(at: self[1]), self[1] &+ 8)
+            case .addressed: (source, sourceLength)
+            case .message, .messages: (try read(at: header), header &+ 8)
             default: (0, 0)
             }
         let capacity: UInt32 = name.buffer == 0 ? 0 : try read(at: name.length)
@@ -117,7 +124,7 @@ extension Tracee {
             try write(sender, to: name.buffer, lengthAt: name.length, capacity: capacity)
 
             guard transfer == .messages else { return result }
-            try write(UInt32(result), to: self[1] &+ Self.messageLengthOffset)
+            try write(UInt32(result), to: header &+ Self.messageLengthOffset)
             return 1
         }
     }
@@ -125,8 +132,11 @@ extension Tracee {
     // MARK: Sending
 
     func send(_ transfer: Transfer) throws -> SystemCall.Action {
-        guard let file = file(int(0)) else { return .proceed }
-        guard file.isSocket else { return file.st_mode & S_IFMT == S_IFREG ? writeFile() : .proceed }
+        let destination = self[4]
+        guard let file = file(descriptor) else { return .proceed }
+        guard file.isSocket else {
+            return file.st_mode & S_IFMT == S_IFREG ? try change(.init(descriptor: 0)) : .proceed
+        }
 
         var call = socketCall(on: file.st_ino, timeout: SO_SNDTIMEO)
         if let socket = tracer.channels[file] as? DatagramSocket {
@@ -145,10 +155,11 @@ extension Tracee {
             // TCP ignores an address.
             call.arguments = transfer == .addressed ? [4: 0, 5: 0] : [:]
         }
-        return call.deadline == nil && (call.arguments.isEmpty || self[4] == 0) ? .proceed : .observe(call)
+        return call.deadline == nil && (call.arguments.isEmpty || destination == 0) ? .proceed : .observe(call)
     }
 
     private func send(_ transfer: Transfer, on socket: DatagramSocket) throws -> Int {
+        let (pointer, size, count, destination, destinationLength) = (self[1], self[2], int(2), self[4], int(5))
         func send(_ parts: [iovec], to name: Int = 0, length: Int32 = 0) throws -> Int {
             var data: [UInt8] = []
             for part in parts {
@@ -165,15 +176,15 @@ extension Tracee {
             return try send(parts, to: Int(bitPattern: header.msg_name), length: Int32(bitPattern: header.msg_namelen))
         }
 
-        let buffer = [iovec(iov_base: UnsafeMutableRawPointer(bitPattern: self[1]), iov_len: self[2])]
+        let buffer = [iovec(iov_base: UnsafeMutableRawPointer(bitPattern: pointer), iov_len: size)]
         switch transfer {
         case .buffer: return try send(buffer)
-        case .vector: return try send(vector(Int(int(2)), at: self[1]))
-        case .addressed: return try send(buffer, to: self[4], length: int(5))
-        case .message: return try sendMessage(at: self[1])
+        case .vector: return try send(vector(Int(count), at: pointer))
+        case .addressed: return try send(buffer, to: destination, length: destinationLength)
+        case .message: return try sendMessage(at: pointer)
         case .file: throw SystemError(EINVAL)
         case .messages:
-            let headers = (0..<Int(min(max(0, int(2)), UIO_MAXIOV))).map { self[1] &+ $0 * Self.messageStride }
+            let headers = (0..<Int(min(max(0, count), UIO_MAXIOV))).map { pointer &+ $0 * Self.messageStride }
             for header in headers {
                 try write(UInt32(sendMessage(at: header)), to: header &+ Self.messageLengthOffset)
             }

@@ -89,52 +89,59 @@ extension Tracee {
     }
 
     func set(_ timer: ProgramTimer?) throws -> SystemCall.Action {
+        let (flags, new, old) = (int(1), self[2], self[3])
         guard let timer else { return .proceed }
 
-        try set(timer, .timespec, new: self[2], old: self[3], isAbsolute: int(1) & TIMER_ABSTIME != 0)
+        try set(timer, .timespec, new: new, old: old, isAbsolute: flags & TIMER_ABSTIME != 0)
         return .result(0)
     }
 
     func get(_ timer: ProgramTimer?, as format: TimeFormat = .timespec) throws -> SystemCall.Action {
+        let buffer = self[1]
         guard let timer else { return .proceed }
 
-        try write(timer, as: format, to: self[1])
+        try write(timer, as: format, to: buffer)
         return .result(0)
     }
 
     func setAlarm() -> SystemCall.Action {
+        let seconds = int(0)
         let old = process.alarm.remainder
-        process.alarm.set(.seconds(UInt32(bitPattern: int(0))))
+        process.alarm.set(.seconds(UInt32(bitPattern: seconds)))
         return .result(old == .zero ? 0 : max(1, Int(old.inSeconds.rounded())))
     }
 
     func setIntervalTimer() throws -> SystemCall.Action {
-        guard int(0) == ITIMER_REAL.rawValue else { return .proceed }
+        let (kind, new, old) = (int(0), self[1], self[2])
+        guard kind == ITIMER_REAL.rawValue else { return .proceed }
 
-        try set(process.alarm, .timeval, new: self[1], old: self[2])
+        try set(process.alarm, .timeval, new: new, old: old)
         return .result(0)
     }
 
     func getIntervalTimer() throws -> SystemCall.Action {
-        try get(int(0) == ITIMER_REAL.rawValue ? process.alarm : nil, as: .timeval)
+        let kind = int(0)
+        return try get(kind == ITIMER_REAL.rawValue ? process.alarm : nil, as: .timeval)
     }
 
     /// The kernel checks the arguments and chooses the ID, but its timer is never armed.
     func createPOSIXTimer() throws -> SystemCall.Action {
-        guard let origin = tracer.clock.origin(of: int(0)) else { return .proceed }
+        let (clock, settings, buffer) = (int(0), self[1], self[2])
+        guard let origin = tracer.clock.origin(of: clock) else { return .proceed }
 
         typealias SignalEvent = (value: Int, signal: Int32, notification: Int32, thread: pid_t)
-        let event = self[1] == 0 ? nil : try read(SignalEvent.self, at: self[1])
+        let event = settings == 0 ? nil : try read(SignalEvent.self, at: settings)
         return .then { [self] result in
             guard result == 0 else { return result }
 
-            let timer: Int32 = try read(at: self[2])
+            let timer: Int32 = try read(at: buffer)
             let notification = event.map { Int($0.notification) }
             let thread = notification == SIGEV_THREAD_ID ? event?.thread ?? 0 : 0
             let value = event?.value ?? Int(timer)
-            process.posixTimers[timer] = ProgramTimer(of: program, origin: origin) { [id = process.id] _ in
+            process.posixTimers[timer] = ProgramTimer(of: program, origin: origin) { [id = process.id, program] _ in
                 if notification != SIGEV_NONE {
                     tracer_signal_timer(id, thread, event?.signal ?? SIGALRM, timer, value)
+                    program.tracer.recordSignal()
                 }
             }
             return 0
@@ -147,11 +154,12 @@ extension Tracee {
     }
 
     func createTimerDescriptor() throws -> SystemCall.Action {
-        guard let origin = tracer.clock.origin(of: int(0)) else { throw SystemError(EINVAL) }
+        let (clock, flags) = (int(0), int(1))
+        guard let origin = tracer.clock.origin(of: clock) else { throw SystemError(EINVAL) }
 
         let channel = TimerChannel(of: program)
         channel.timer = ProgramTimer(of: program, origin: origin) { [weak channel] in channel?.add(expirations: $0) }
-        return .result(try tracer.channels.open(channel, in: self, flags: int(1)))
+        return .result(try tracer.channels.open(channel, in: self, flags: flags))
     }
 
     func setTimerDescriptor() throws -> SystemCall.Action {
@@ -159,7 +167,7 @@ extension Tracee {
 
         if channel.expirations > 0 {
             do {
-                try inject(SYS_recvfrom, self[0], process.scratch, 8, MSG_DONTWAIT)
+                try inject(SYS_recvfrom, Int(descriptor), process.scratch, 8, MSG_DONTWAIT)
                 channel.expirations = 0
             } catch is SystemError {
                 // Another thread is just reading it.

@@ -51,8 +51,7 @@ final class SharedClock {
     var isAhead: Bool { shared.pointee.time > shared.pointee.limit }
 
     func advance(to now: Instant) {
-        shared.pointee.time = max(shared.pointee.time, Int(now.nanoseconds))
-        shared.pointee.limit = Int((now + Self.maxLead).nanoseconds)
+        tracer_advance_clock(shared, Int(now.nanoseconds), Int((now + Self.maxLead).nanoseconds))
     }
 
     func read() -> Instant {
@@ -111,35 +110,38 @@ extension Tracee {
         let clock = tracer.clock
         guard clock.isAhead else { return .result(try finish(clock.read())) }
 
-        let call = PendingCall(number: SYS_pause, deadline: clock.time, restart: .always, isPollingClock: true) {
+        let call = PendingCall(number: SYS_pause, deadline: clock.time, restart: .always, isSpinning: true) {
             $0 == 0 ? try finish(clock.read()) : $0
         }
         return .observe(call)
     }
 
     func getClockTime() throws -> SystemCall.Action {
-        guard let origin = tracer.clock.origin(of: int(0)) else { return .proceed }
+        let (clock, buffer) = (int(0), self[1])
+        guard let origin = tracer.clock.origin(of: clock) else { return .proceed }
 
         return try readClock { [self] now in
-            try write(now - origin, as: .timespec, to: self[1])
+            try write(now - origin, as: .timespec, to: buffer)
             return 0
         }
     }
 
     func getTimeOfDay() throws -> SystemCall.Action {
-        try readClock { [self] now in
-            try write(.nanoseconds(now.nanoseconds), as: .timeval, to: self[0])
-            if self[1] != 0 {
-                try write(0, to: self[1])
+        let (buffer, zone) = (self[0], self[1])
+        return try readClock { [self] now in
+            try write(.nanoseconds(now.nanoseconds), as: .timeval, to: buffer)
+            if zone != 0 {
+                try write(0, to: zone)
             }
             return 0
         }
     }
 
     func getSeconds() throws -> SystemCall.Action {
-        try readClock { [self] now in
-            if self[0] != 0 {
-                try write(now.seconds, to: self[0])
+        let buffer = self[0]
+        return try readClock { [self] now in
+            if buffer != 0 {
+                try write(now.seconds, to: buffer)
             }
             return Int(now.seconds)
         }
@@ -150,8 +152,9 @@ extension Tracee {
     }
 
     func getUptime() -> SystemCall.Action {
-        .then { [self] result in
-            try write((tracer.clock.time - tracer.clock.boot).components.seconds, to: self[0])
+        let buffer = self[0]
+        return .then { [self] result in
+            try write((tracer.clock.time - tracer.clock.boot).components.seconds, to: buffer)
             return result
         }
     }

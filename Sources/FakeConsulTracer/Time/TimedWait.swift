@@ -110,4 +110,38 @@ struct TimedWait {
         }
     }
 }
+
+/// The system calls with which threads wait for each other. They tell `IdleDetector` which ones can have woken.
+extension Tracee {
+    func useFutex() throws -> SystemCall.Action {
+        let (address, operation, timeout) = (self[0], int(1), self[3])
+        switch operation & ~(FUTEX_PRIVATE_FLAG | FUTEX_CLOCK_REALTIME) {
+        case FUTEX_WAIT, FUTEX_WAIT_BITSET:
+            futex = operation & FUTEX_PRIVATE_FLAG == 0 ? nil : address
+        case FUTEX_WAKE, FUTEX_WAKE_BITSET:
+            tracer.recordWakeUp(at: address)
+        default:
+            tracer.recordWakeUp(at: nil)
+        }
+        return timeout == 0 ? .proceed : try TimedWait(3, error: ETIMEDOUT, kind: .futex).begin(in: self)
+    }
+
+    func sendSignal() -> SystemCall.Action {
+        tracer.recordSignal()
+        return .proceed
+    }
+
+    /// A thread that keeps yielding waits for another one, which may in turn wait for the clock.
+    func yield() -> SystemCall.Action {
+        let now = tracer.testbed.now
+        guard !yields.needsSleep(at: now) else {
+            yields = BusyWait()
+            let deadline = deadline(after: .microseconds(1))
+            return .observe(PendingCall(number: SYS_pause, deadline: deadline, isSpinning: true) { _ in 0 })
+        }
+
+        yields.recordCheck(isEmpty: true, at: now)
+        return .result(0)
+    }
+}
 #endif

@@ -56,7 +56,7 @@ final class Calibration: ReplicaObserver {
         replicas.start(for: self, restart: .onFailure, then: observe)
     }
 
-    var needsStates: Bool { !exam.stateCommand.isEmpty }
+    var needsStates: Bool { exam.state != nil }
 
     func tick() {}
 
@@ -117,7 +117,10 @@ final class Calibration: ReplicaObserver {
             return ("the program sent no request: " + advice, false)
         }
         if needsStates, !hasFinished, samples.suffix(Self.samplesPerPhase).allSatisfy({ $0 == nil }) {
-            return ("without any fault, the state command fails with " + replica.stateError, true)
+            return ("without any fault, reading the state fails with " + replica.stateError, true)
+        }
+        if exam.trafficURL != nil, let error = replica.trafficError {
+            return ("without any fault, all requests of -traffic fail with " + error, true)
         }
         return nil
     }
@@ -418,7 +421,12 @@ final class Calibration: ReplicaObserver {
             signature.alternatives = healthyInstances(of: change.source).flatMap(DataSwitch.markers)
         }
         model.indicators.append(
-            Indicator(change: change, signature: signature, isExercised: verb != nil && isWatched(change.source))
+            Indicator(
+                change: change,
+                signature: signature,
+                isExercised: verb != nil && isWatched(change.source),
+                isDetail: experiment.isDetail
+            )
         )
         if let verb {
             model.learned.append("\(signature.name) \(verb) \(change.subject)")

@@ -9,6 +9,7 @@ final class CallObserver {
     private unowned let run: ExamRun
     /// The times during which Consul has reported a previously healthy instance as unhealthy.
     private var unhealthyPeriods: [Period] = []
+    private var indexes: [UInt64] = []
     private var healthy: Set<String> = []
 
     /// Random selection practically never misses one of three instances this many times.
@@ -22,6 +23,9 @@ final class CallObserver {
     }
 
     func tick() {
+        guard indexes != run.data.indexes else { return }
+
+        indexes = run.data.indexes
         let current = Set(run.data.instances.values.joined().filter(\.isPassing).map(\.name))
         unhealthyPeriods += healthy.subtracting(current).sorted().map { ($0, now, nil) }
         for (index, period) in unhealthyPeriods.enumerated() where period.to == nil && current.contains(period.instance)
@@ -38,7 +42,7 @@ final class CallObserver {
         let rules = replicas.log.rules
         guard !services.isEmpty, replicas.settings.schedule.faults != nil,
             outages.count <= (rules.hasHadOtherFaults ? 1 : 2),
-            replicas.all[0].process?.incarnation == 1, replicas.all[0].lastExit == nil, !rules.hasHadProcessFaults
+            replicas.all[0].lastExit == nil, !rules.hasHadProcessFaults
         else { return resume() }
 
         let deadline = now + run.reactionTimeout

@@ -40,6 +40,7 @@ final class ClaimObserver {
     var isPending: Bool {
         !hasReported && records.values.contains { $0.unprotectedSince != nil || $0.idleSince != nil }
     }
+    var isSettled: Bool { !hasReported && !isPending }
     var hasSeenClaim: Bool { records.values.contains(where: \.hasClaimed) }
 
     func isClaimed(by replica: Replica) -> Bool {
@@ -104,7 +105,7 @@ final class ClaimObserver {
             run.report(
                 .keepsLostLock,
                 .notChecked,
-                "the state command of the leader \(replica.name) has failed: " + advice
+                "reading the state of the leader \(replica.name) has failed: " + advice
             )
         }
     }

@@ -84,13 +84,24 @@ final class DataSwitch {
     private var original: [DataSource: [Instance]] = [:]
     /// The latest form of each instance, even if it is gone.
     private var known: [String: Instance] = [:]
-    private var indexes: [UInt64] = []
+    /// The Raft index of each datacenter at the latest update.
+    private(set) var indexes: [UInt64] = []
 
     init(on testbed: Testbed, for usage: ProgramUsage) {
         self.testbed = testbed
         self.usage = usage
         update()
         original = instances
+    }
+
+    /// Takes the instances' current addresses for the user's. Returns false if the data differs in another way.
+    func acceptMoves() -> Bool {
+        update()
+        let summary = { (instance: Instance) in [instance.name, instance.id, "\(instance.port) \(instance.isPassing)"] }
+        guard instances.allSatisfy({ $1.map(summary) == original[$0]?.map(summary) }) else { return false }
+
+        original = instances
+        return changedSources.isEmpty
     }
 
     static func markers(of instance: String) -> [String] {

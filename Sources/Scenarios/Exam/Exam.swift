@@ -4,6 +4,13 @@ import FakeConsul
 
 /// The settings of `fake-consul exam`, which checks how a program behaves when Consul fails. `ExamSearch` runs it.
 package struct Exam: Sendable {
+    /// The way to read the program's current state. A URL or a path may contain `$EXAM_PORT` and `$TMPDIR`.
+    package enum StateSource: Sendable {
+        case url(String)
+        case file(String)
+        case command(String)
+    }
+
     package let command: [String]
     /// The names of the test cases to run.
     package var testCases = TestCase.all.map(\.name)
@@ -11,13 +18,15 @@ package struct Exam: Sendable {
     package var schedules: [(name: String, schedule: RunSchedule)] = []
     /// The seeds of the search; nil to run only the named schedules.
     package var searchSeeds: ClosedRange<UInt64>?
+    /// The real time after the calibration within which the search may start runs; nil for no limit.
+    package var timeBudget: Duration?
     /// The seed from which those of the calibration and the test cases follow.
     package var seed: UInt64 = 1
     package var replicas = 1
     package var isVirtual = true
     /// The maximum number of concurrent runs.
     package var jobs = 1
-    /// Each run starts the program again, so shrinking gets fewer than in a simulation test.
+    /// Each rerun starts the program again, so shrinking gets fewer than in a simulation test.
     var shrinkBudget = 30
     package var disabledRules: Set<ClientRule> = []
     /// The measurements from which these rules are violated.
@@ -30,8 +39,9 @@ package struct Exam: Sendable {
     package var baselineDuration = Duration.seconds(15)
     /// A shell command that runs before the program, to load the data that it needs into Consul.
     package var setupCommand = ""
-    /// A shell command that prints the program's current state.
-    package var stateCommand = ""
+    package var state: StateSource?
+    /// A URL of the program that gets a request every second.
+    package var trafficURL: String?
     /// The ACL rules of the program's `CONSUL_HTTP_TOKEN`, in HCL or JSON. Nil for the management token.
     package var tokenRules: String?
     /// Further environment variables of all commands, as `NAME=value`.
@@ -39,6 +49,7 @@ package struct Exam: Sendable {
 
     package static let replicaRange = 1...10
     package static let defaultRuns: UInt64 = 100
+    package static let defaultTimeBudget = Duration.seconds(300)
     /// The rules that can have a limit.
     package static let measuredRules: [ClientRule] = [
         .exits, .noTimeout, .doesNotReacquireItsLock, .forgetsState, .missesUpdates, .callsDeadInstances,

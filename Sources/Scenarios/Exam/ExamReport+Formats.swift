@@ -130,7 +130,7 @@ extension ExamReport: CustomStringConvertible {
                 "message": .string(testCase.message),
                 "findings": .array(findings),
                 "states": .array(testCase.states),
-                "history": testCase.history,
+                "history": JSONValue.reading(Array(testCase.history.utf8)) ?? .null,
             ]
         }
 

@@ -17,7 +17,8 @@ package struct ExamReport: Sendable {
         var measurements: [Measurement] = []
         var hasRun = false
         var duration = Duration.zero
-        var history = JSONValue.null
+        /// The data of its diagram, as JSON text, which needs far less memory than values.
+        var history = "null"
         var states: [JSONValue] = []
 
         private static let maxPermissions = 10
@@ -50,7 +51,7 @@ package struct ExamReport: Sendable {
             hasRun = true
             guard name != TestCase.searchName else { return }
 
-            (history, states) = (outcome.history, run.states)
+            (history, states) = (outcome.history.compact, run.states)
             setEvidence(outcome.evidence, gap: outcome.gaps.isEmpty ? nil : outcome.gaps.unique.joined(separator: "; "))
         }
 
@@ -119,7 +120,6 @@ package struct ExamReport: Sendable {
     var calibration = Calibration.Result(problem: interruption)
     package internal(set) var testCases: [Entry] = []
     var duration = Duration.zero
-    var isInterrupted = false
     /// The limits of the runs, which don't change the verdict.
     package var notes: [String] = []
     /// True if the JUnit report lists inconclusive test cases as skipped, and not as errors.
@@ -225,10 +225,12 @@ package struct ExamReport: Sendable {
             return hasApplied ? .failed("no longer applies, because " + entry.message) : nil
         }
 
+        // The test cases that show a finding depend on which of them have shared a start.
+        let known = baseline.flatMap { $0.list("findings") }
         let new = entry.findings.filter { finding in
             let accepted = [finding.severity.rawValue, RuleFinding.Severity.violation.rawValue]
             return finding.severity != .notChecked
-                && !old.list("findings").contains {
+                && !known.contains {
                     $0.text("rule") == finding.rule.name && accepted.contains($0.text("severity"))
                 }
         }

@@ -6,11 +6,27 @@ import FakeConsul
 ///
 /// After the faults and the recovery, the data changes, which the state must still follow.
 final class ExamRun: ReplicaObserver {
+    struct Request: Sendable {
+        var name: String
+        var settings: RunSettings
+        var replicas = 1
+        /// The rules that need no further example.
+        var skippedRules: Set<ClientRule> = []
+    }
+
     struct Result: Sendable {
         var outcome: SimulationOutcome
         let measurements: [ExamReport.Measurement]
         /// The changes of the first replica's state, as `[seconds, text]`.
         let states: [JSONValue]
+        /// True if the recovery has ended before a rule could decide.
+        let isUndecided: Bool
+
+        mutating func confirm(by other: Self) {
+            outcome.confirmedRules = Set(outcome.violations.map(\.rule)).intersection(
+                other.outcome.violations.map(\.rule)
+            )
+        }
     }
 
     let replicas: ReplicaSet
@@ -26,7 +42,14 @@ final class ExamRun: ReplicaObserver {
     private(set) var hasImpairedInstances = false
 
     private let finish: (Result) -> Void
+    private let handover: ProgramStart.Handover
     private let faults: [Fault]
+    /// The beginning of the first schedule's faults since the program's start, and the time from then to this one's.
+    private var firstFaults: Instant?
+    private var delay = Duration.zero
+    /// Nil until the schedule is complete.
+    private var result: Result?
+    private var parsed: [String: (text: String, indexes: [UInt64], state: ProgramState)] = [:]
     private lazy var calls = CallObserver(in: self)
     private lazy var features = (model.indicators.map(\.signature) + [model.claim].compactMap { $0 }).flatMap(
         \.counts.keys
@@ -44,7 +67,7 @@ final class ExamRun: ReplicaObserver {
     private var indexes: [String: UInt64] = [:]
     private var hasGotLowerIndex = false
 
-    static let lackOfTime = #"real time is too short to tell "never" from "late": use -virtual-time, or -limit"#
+    static let lackOfTime = #"real time is too short to tell "never" from "late": use virtual time, or -limit"#
     private static let minFaultPeriod = Duration.seconds(120)
     /// Covers Consul's default wait of five minutes, or in real time one of a minute, with the jitter.
     private static let maxAwaitedWait = (virtual: Duration.seconds(320), real: Duration.seconds(65))
@@ -58,12 +81,31 @@ final class ExamRun: ReplicaObserver {
     private var now: Instant { testbed.now }
     var reactionTimeout: Duration { usage.reactionTimeout + model.settlingTime }
 
-    init(_ replicas: ReplicaSet, _ usage: ProgramUsage, _ model: StateModel, finish: @escaping (Result) -> Void) {
+    private init(
+        _ request: Request,
+        on replicas: ReplicaSet,
+        _ plan: TestCase.Planner,
+        handover: @escaping ProgramStart.Handover,
+        finish: @escaping (Result) -> Void
+    ) {
         self.replicas = replicas
-        self.usage = usage
-        self.model = model
+        self.handover = handover
         self.finish = finish
-        faults = replicas.settings.schedule.faults?.map(\.injection.fault) ?? []
+        usage = plan.usage
+        model = plan.model
+        faults = request.settings.schedule.faults?.map(\.injection.fault) ?? []
+    }
+
+    /// Starts the replicas, and performs their first schedule.
+    ///
+    /// - Parameter finish: gets the result of their last one.
+    convenience init(
+        _ replicas: ReplicaSet,
+        _ plan: TestCase.Planner,
+        handover: @escaping ProgramStart.Handover,
+        finish: @escaping (Result) -> Void
+    ) {
+        self.init(replicas.request, on: replicas, plan, handover: handover, finish: finish)
         replicas.start(for: self, restart: usage.lifetime == nil ? .always : .onFailure, then: warmUp)
     }
 
@@ -86,7 +128,7 @@ final class ExamRun: ReplicaObserver {
 
     func recordLackOfState(of replica: Replica) {
         doubt =
-            "although Consul is healthy, the state command of \(replica.name) fails with " + replica.stateError
+            "although Consul is healthy, reading the state of \(replica.name) fails with " + replica.stateError
     }
 
     // MARK: Observing
@@ -105,7 +147,8 @@ final class ExamRun: ReplicaObserver {
         guard hasBegunFaults else { return }
 
         data.update()
-        impairedInstances = data.instances.values.joined().map(\.name).filter {
+        let suspects = rules.hasActiveFaults ? data.instances.values.flatMap { $0.map(\.name) } : []
+        impairedInstances = suspects.filter {
             testbed.state.isImpaired(instance: $0, from: replicas.all.map(\.agent))
         }
         hasImpairedInstances = hasImpairedInstances || !impairedInstances.isEmpty
@@ -123,7 +166,12 @@ final class ExamRun: ReplicaObserver {
     }
 
     private func state(of replica: Replica) -> ProgramState? {
-        replica.state.map { ProgramState($0, aliases: data.aliases) }
+        guard let text = replica.state else { return nil }
+
+        if parsed[replica.name]?.text != text || parsed[replica.name]?.indexes != data.indexes {
+            parsed[replica.name] = (text, data.indexes, ProgramState(text, aliases: data.aliases))
+        }
+        return parsed[replica.name]?.state
     }
 
     func sampled() {
@@ -187,7 +235,12 @@ final class ExamRun: ReplicaObserver {
     // MARK: Faults
 
     private func warmUp() {
-        let usual = max(replicas.exam.baselineDuration, max(usage.round, usage.startupTime) + .seconds(5))
+        // A running program only has to show its usual calls.
+        let needsRound = firstFaults == nil || usage.services.contains(where: \.isCalled) && usage.rate < 0.5
+        let usual = max(
+            replicas.exam.baselineDuration,
+            needsRound ? max(usage.round, usage.startupTime) + .seconds(5) : .zero
+        )
         replicas.wait(min(usual, (usage.lifetime ?? usual * 3) / 3)) { [self] in
             isWarm = true
             replicas.recordEvent()
@@ -225,6 +278,8 @@ final class ExamRun: ReplicaObserver {
         }
 
         hasBegunFaults = true
+        delay = now - (firstFaults ?? now)
+        firstFaults = now - delay
         rules.activitiesWithoutFaults = usage.activities.union(rules.activitiesWithoutFaults ?? [])
         rules.maxAwaitedWait = usage.isVirtual ? Self.maxAwaitedWait.virtual : Self.maxAwaitedWait.real
         testbed.omitSetupFromTimeline()
@@ -237,29 +292,48 @@ final class ExamRun: ReplicaObserver {
         }
 
         let period = usage.isVirtual ? max(Self.minFaultPeriod, usage.outage + .seconds(45)) : usage.outage
-        let ends = schedule.faults?.map { fault in
-            (fault.injection.lifetime ?? fault.length).map { fault.at + $0 } ?? max(period, fault.at + .seconds(1))
+        func end(of fault: ScheduledFault, orElse time: Duration) -> Duration {
+            (fault.injection.lifetime ?? fault.length).map { fault.at + $0 } ?? max(time, fault.at + .seconds(1))
         }
-        let length = ends?.max() ?? period
+
+        let length = schedule.faults?.map { end(of: $0, orElse: period) }.max() ?? period
+        // A fault for a single request needs no more time once it has met that.
+        let isOfRequests = !faults.contains(where: \.isVariation)
+        let minLength =
+            schedule.faults?.map { end(of: $0, orElse: isOfRequests ? $0.at + .seconds(30) : period) }.max() ?? period
         replicas.stopOnError { try replicas.log.playDefaultFaults(for: max(period, length)) }
 
-        // A poll that has stopped is only late after more than a round.
-        let (start, end) = (now, now + length + usage.round * 2 + .seconds(10))
+        let start = now
+        let areOver = { [self] in now >= start + minLength && !rules.hasActiveFaults }
         let canChange = { [self] in now - start >= .seconds(10) && !changesDuringFaults.isEmpty }
         let steps: [ReplicaSet.Step] = [
-            { self.replicas.wait(length, orUntil: canChange, then: $0) },
+            { self.replicas.wait(length, orUntil: { areOver() || canChange() }, then: $0) },
             { self.exercise(self.changesDuringFaults[...], then: $0) },
-            { self.replicas.wait(end - self.now, then: $0) },
-            { self.calls.check(self.faults, during: start...(start + length), then: $0) },
+            { self.replicas.wait(start + length - self.now, orUntil: areOver, then: $0) },
+        ]
+        replicas.perform(steps) { [self] in check(after: start...min(now, start + length)) }
+    }
+
+    private func check(after window: ClosedRange<Instant>) {
+        // A poll that has stopped is only late after more than a round. If that is long, the data changes meanwhile.
+        let end = window.upperBound + usage.round * 2 + .seconds(10)
+        let overlaps = usage.round > .seconds(60) && !faults.isEmpty && !rules.hasHadInstanceFaults
+        let steps: [ReplicaSet.Step] = [
+            { self.replicas.wait(overlaps ? .seconds(30) : end - self.now, then: $0) },
+            { self.calls.check(self.faults, during: window, then: $0) },
             recover,
             exerciseChanges,
         ]
-        replicas.perform(steps + lifeOfKeys) { [self] in replicas.stop() }
+        let awaitPolls: ReplicaSet.Step = { [self] next in
+            rules.recordUnusualData()
+            replicas.wait(end - now, then: next)
+        }
+        replicas.perform(steps + (overlaps ? [awaitPolls, recover] : lifeOfKeys), then: complete)
     }
 
     /// The changes that the state has followed. Each seed starts with another one.
     private var changes: [DataChange] {
-        let all = model.indicators.filter(\.isExercised).map(\.change)
+        let all = model.indicators.filter { $0.isExercised && (!$0.isDetail || schedule.faults == []) }.map(\.change)
         let first = Int(schedule.seed / 2 % UInt64(max(1, all.count)))
         return (all[first...] + all[..<first]).filter { data.isOn($0) == false }
     }
@@ -273,6 +347,7 @@ final class ExamRun: ReplicaObserver {
             return rules.outageEnd.map { $0 - now <= .seconds(3) } == true ? Array(changes.prefix(1)) : []
         }
         let isUntidy = !testbed.state.variations.isEmpty
+        guard isUntidy || usage.services.contains(where: { observer.isSpared($0.source) }) else { return [] }
         return Array(changes.filter { isUntidy || observer.isSpared($0.source) }.prefix(Self.maxChangesAfterFaults))
     }
 
@@ -316,10 +391,16 @@ final class ExamRun: ReplicaObserver {
 
         var nextCheck = now + .seconds(2)
         let exitDeadline = now + rules.retryTime
+        let roundEnd = now + usage.round + usage.longestWait + .seconds(30)
         let hasRecovered = { [self] in
             guard now >= nextCheck else { return false }
             if let time = replicas.log.continueRecovery() {
                 nextCheck = now + time
+                return false
+            }
+            // The rules don't wait for a skipped one, but that is cheaper than another start.
+            if !replicas.request.skippedRules.isEmpty, now < roundEnd, rules.hasStalledClient {
+                nextCheck = now + .seconds(5)
                 return false
             }
             guard crashingReplica == nil else { return now > exitDeadline }
@@ -334,7 +415,10 @@ final class ExamRun: ReplicaObserver {
                 )
                 return replicas.stop()
             }
-            rules.hasStalledClient ? replicas.stop() : resume()
+            // Without that rule, the recovery doesn't wait for a request that never ends.
+            let isWaiting =
+                rules.disabledRules.contains(.noTimeout) && replicas.all.contains { rules.isWaiting(process: $0.name) }
+            rules.hasStalledClient || isWaiting ? replicas.stop() : resume()
         }
     }
 
@@ -418,13 +502,65 @@ final class ExamRun: ReplicaObserver {
     }
 
     func stopped(because gap: String?) {
+        finish(result ?? makeResult(gap: gap))
+    }
+
+    private func makeResult(gap: String?) -> Result {
         if gap == nil, replicas.log.flood == nil {
             addFinalFindings()
         }
 
-        var outcome = replicas.log.finishExam(evidence: evidence, isInRealTime: !usage.isVirtual)
+        var outcome = replicas.log.finishExam(
+            evidence: evidence,
+            exposure: replicas.exposure,
+            isInRealTime: !usage.isVirtual
+        )
+        outcome.faults.delay = delay
         let lackOfData = outcome.violations.isEmpty ? replicas.exposure.lackOfSuccess ?? doubt : nil
         outcome.add(gaps: [gap ?? lackOfData].compactMap { $0 })
-        finish(Result(outcome: outcome, measurements: measurements, states: states))
+        let isUndecided = outcome.violations.isEmpty && !rules.unmet.isEmpty
+        return Result(outcome: outcome, measurements: measurements, states: states, isUndecided: isUndecided)
+    }
+
+    // MARK: The next schedule
+
+    /// Hands the program over to the next schedule if it is as it was before the faults. Otherwise stops it.
+    private func complete() {
+        let result = makeResult(gap: nil)
+        self.result = result
+        // Only the setup can restore all data. A state that a fault has kept from following may stay that way.
+        let isDamaged = rules.hasHadOtherFaults && observers.values.contains(where: \.hasReported)
+        guard usage.isVirtual, usage.lifetime == nil, !usage.activities.isEmpty,
+            !isDamaged, result.outcome.gaps.isEmpty, !has(.startsEmpty), !result.outcome.faults.leavesVariation
+        else { return replicas.stop() }
+
+        _ = try? testbed.perform(.heal)
+        let isRestored = { [self] in
+            data.acceptMoves() && testbed.state.variations.isEmpty && !rules.isInOutage
+                && replicas.all.allSatisfy { $0.runningSince != nil }
+                && usage.hasAllLocks(replicas.all[0]) && claims.isSettled && observers.values.allSatisfy(\.agrees)
+        }
+        replicas.wait(usage.round + .seconds(30), orUntil: isRestored) { [self] in
+            let known = result.outcome.violations.map(\.rule)
+            if rules.findings().contains(where: { $0.severity == .violation && !known.contains($0.rule) }) {
+                self.result = nil
+            }
+            guard self.result != nil, isRestored(), !replicas.host.hasGaps,
+                rules.endSchedule(longestPause: usage.round + usage.longestWait), let request = handover(result)
+            else { return replicas.stop() }
+
+            let next = ExamRun(
+                request,
+                on: replicas,
+                .init(usage: usage, model: model),
+                handover: handover,
+                finish: finish
+            )
+            next.data = data
+            next.indexes = indexes
+            next.firstFaults = firstFaults
+            replicas.resume(with: request, for: next)
+            next.warmUp()
+        }
     }
 }

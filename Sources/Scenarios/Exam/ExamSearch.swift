@@ -23,6 +23,7 @@ package final class ExamSearch: Sendable {
         var findings: [SeedSearch.Finding] = []
         var announced: Set<ClientRule> = []
         var completedRuns = 0
+        var isInterrupted = false
         var runningJobs = 0
         var error: FakeConsulError?
     }
@@ -44,8 +45,8 @@ package final class ExamSearch: Sendable {
 
     /// True once the exam must end. The driver must then end its runs, and `run` returns what is known so far.
     package var isInterrupted: Bool {
-        get { state { $0.report.isInterrupted } }
-        set { state { $0.report.isInterrupted = newValue } }
+        get { state { $0.isInterrupted } }
+        set { state { $0.isInterrupted = newValue } }
     }
 
     /// Blocks until the exam has ended.
@@ -62,8 +63,12 @@ package final class ExamSearch: Sendable {
         if let usage = calibration.usage {
             let plan = TestCase.Planner(usage: usage, model: calibration.model)
             let runs = try makeSearch(plan)
-            try work(jobs: exam.jobs) { [self] job in
-                defer { collectFindings(of: runs) }
+            try work(jobs: exam.jobs) { [self] number in
+                let job = makeJob(number, plan)
+                defer {
+                    job.end()
+                    collectFindings(of: runs)
+                }
                 try runs.work { run in
                     collectFindings(of: runs)
                     return try perform(run, plan, as: job)
@@ -106,10 +111,10 @@ package final class ExamSearch: Sendable {
         var settings = RunSettings(RunSchedule([], seed: exam.seed))
         settings.recordsProfile = true
         settings.knownRules = Set(ClientRule.floods)
-        var (result, gaps) = try start("calibration", settings, replicas: 1, as: 0, Calibration.init)
+        var (result, remarks) = try start(.init(name: "calibration", settings: settings), as: 0, Calibration.init)
         // The runs report a gap themselves, unless it keeps the program from working.
-        if result.usage == nil, !gaps.isEmpty {
-            result.problem = (gaps + [result.problem]).unique.joined(separator: "; ")
+        if result.usage == nil, !remarks.gaps.isEmpty {
+            result.problem = (remarks.gaps + [result.problem]).unique.joined(separator: "; ")
             result.isError = false
         }
         return result
@@ -120,10 +125,14 @@ package final class ExamSearch: Sendable {
         options.skipsSeeds = exam.searchSeeds == nil
         options.diagnosesEachFailure = true
         options.stopsAtGap = true
+        options.skipsSimilarReads = true
+        options.timeBudget = exam.timeBudget
         options.shrinkBudget = exam.isVirtual ? exam.shrinkBudget : 0
 
         var entries: [ExamReport.Entry] = []
-        for (index, testCase) in TestCase.all.enumerated() where exam.testCases.contains(testCase.name) {
+        let rank = { (testCase: TestCase) in TestCase.mostPromising.firstIndex(of: testCase.name) ?? .max }
+        let ordered = TestCase.all.enumerated().sorted { rank($0.element) < rank($1.element) }
+        for (index, testCase) in ordered where exam.testCases.contains(testCase.name) {
             var entry = ExamReport.Entry(name: testCase.name, summary: testCase.summary)
             do {
                 // With an odd seed, the first replica leads.
@@ -158,27 +167,28 @@ package final class ExamSearch: Sendable {
 
     /// Starts a cluster and its replicas, and returns the result of their observer with the gaps of the driver.
     private func start<Result>(
-        _ name: String,
-        _ settings: RunSettings,
-        replicas count: Int,
+        _ request: ExamRun.Request,
         as job: Int,
         _ observe: @escaping (ReplicaSet, @escaping (Result) -> Void) -> any ReplicaObserver
-    ) throws -> (Result, gaps: [String]) {
+    ) throws -> (Result, RunRemarks) {
         while !isInterrupted {
-            let folders = try (0..<count).map { _ in try TemporaryFolder(modeForRoot: 0o1777) }
+            let folders = try (0..<request.replicas).map { _ in try TemporaryFolder(modeForRoot: 0o1777) }
             defer { folders.forEach { $0.remove() } }
 
             var result: Result?
-            var remarks = try driver(job, settings.schedule.seed) { [self] host, done in
-                guard host.testbed.agents(for: nil).count >= count else {
+            var remarks = try driver(job, request.settings.schedule.seed) { [self] host, done in
+                let datacenters = host.testbed.agents(for: nil).prefix(exam.replicas).map {
+                    host.testbed.agents[$0].datacenter
+                }
+                guard datacenters.count == exam.replicas, Set(datacenters).count == 1 else {
                     done()
                     return { _ in }
                 }
 
-                let variables = folders.map { exam.variables + ["EXAM_CASE=" + name, "TMPDIR=" + $0.path] }
-                let replicas = ReplicaSet(of: exam, settings, on: host, variables: variables)
+                let variables = folders.map { exam.variables + ["EXAM_CASE=" + request.name, "TMPDIR=" + $0.path] }
+                let replicas = ReplicaSet(of: exam, request, on: host, variables: variables)
                 state { $0.report.describeCluster(host.testbed.state) }
-                showProgress(of: (settings.isRerun ? "confirming " : "") + name, on: host.testbed, after: .zero)
+                showProgress(of: replicas, after: .zero)
                 _ = observe(replicas) {
                     result = $0
                     host.terminateAll(done)
@@ -187,58 +197,122 @@ package final class ExamSearch: Sendable {
             }
             guard !remarks.needsRepetition, !isInterrupted else { continue }
             guard let result else {
-                remarks.gaps.append("each replica needs a client agent: use fewer replicas, or a larger cluster")
+                remarks.gaps.append(
+                    "each replica needs a client agent in the same datacenter: use fewer replicas, or a larger cluster"
+                )
                 throw FakeConsulError(remarks.gaps[0])
             }
 
             state { $0.report.notes = Array(($0.report.notes + remarks.notes).unique.sorted().prefix(Self.maxNotes)) }
-            return (result, remarks.gaps)
+            return (result, remarks)
         }
         throw CancellationError()
     }
 
-    private func showProgress(of name: String, on testbed: Testbed, after time: Duration) {
+    private func showProgress(of replicas: ReplicaSet, after time: Duration) {
+        let name = (replicas.settings.isRerun ? "shrinking " : "") + replicas.request.name
+        let interval = Duration.seconds(exam.isVirtual ? 30 : 5)
         output.progress(state { $0.completedRuns }, "\(name) at \(time.roughText)")
-        testbed.after(.seconds(5)) { [self, weak testbed] in
-            testbed.map { showProgress(of: name, on: $0, after: time + .seconds(5)) }
+        replicas.testbed.after(interval) { [self, weak replicas] in
+            replicas.map { showProgress(of: $0, after: time + interval) }
         }
     }
 
-    private func perform(
-        _ name: String,
-        _ settings: RunSettings,
-        _ plan: TestCase.Planner,
-        as job: Int
-    ) throws -> ExamRun.Result {
-        var (result, gaps) = try start(name, settings, replicas: exam.replicas, as: job) {
-            ExamRun($0, plan.usage, plan.model, finish: $1)
+    private func makeJob(_ number: Int, _ plan: TestCase.Planner) -> ExamJob {
+        ExamJob { [self] request, handover in
+            var (result, remarks) = try start(request, as: number) { ExamRun($0, plan, handover: handover, finish: $1) }
+            result.outcome.add(gaps: remarks.gaps, voiding: remarks.voidedRules)
+            if result.outcome.violations.contains(where: { $0.rule == .neverBecomesHealthy }) {
+                result.outcome.add(gaps: remarks.closedPorts, voiding: [.neverBecomesHealthy])
+            }
+            return result
         }
-        result.outcome.add(gaps: gaps)
-        return result
     }
 
     private func position(ofRun id: Int) -> Int {
         state { id < $0.positions.count ? $0.positions[id] : $0.report.testCases.count - 1 }
     }
 
-    private func perform(_ run: SeedSearch.Run, _ plan: TestCase.Planner, as job: Int) throws -> SimulationOutcome {
-        let (position, start) = (position(ofRun: run.id), ContinuousClock.now)
-        var settings = run.settings
+    private func request(_ name: String, _ settings: RunSettings, for usage: ProgramUsage) -> ExamRun.Request {
+        var request = ExamRun.Request(name: name, settings: settings)
+        if usage.hasSharedData || exam.claim != nil || settings.isSupplied || TestCase.withAllReplicas.contains(name) {
+            request.replicas = exam.replicas
+        }
+        if name == TestCase.searchName {
+            request.skippedRules = settings.knownRules
+        }
+        // A later schedule needs to know the holders of locks.
+        request.settings.recordsProfile = settings.recordsProfile || usage.has(\.isOnSessions)
         // Real time can't afford to start a run again after a flood has ended it.
-        settings.knownRules.formUnion(exam.isVirtual ? [] : ClientRule.floods)
-        let result = try perform(state { $0.report.testCases[position].name }, settings, plan, as: job)
+        request.settings.knownRules.formUnion(exam.isVirtual ? [] : ClientRule.floods)
+        return request
+    }
 
+    private func perform(_ run: SeedSearch.Run, _ plan: TestCase.Planner, as job: ExamJob) throws -> SimulationOutcome {
+        guard !isInterrupted else { throw CancellationError() }
+
+        let (position, start, settings) = (position(ofRun: run.id), ContinuousClock.now, run.settings)
+        let request = request(state { $0.report.testCases[position].name }, settings, for: plan.usage)
+        guard !settings.isRerun else { return try job.perform(request, fromStart: true).outcome }
+
+        let isAboutTheStart =
+            settings.schedule.faults == [] || request.replicas > 1 && settings.schedule.startsAllAtOnce
+        var result = try job.perform(
+            request,
+            fromStart: isAboutTheStart || settings.isSupplied || TestCase.fromStart.contains(request.name)
+        )
+        if job.scheduleCount > 1 {
+            result = try repeatAlone(result, of: request, at: position, as: job)
+        } else if exam.isVirtual, exam.shrinkBudget > 0, !settings.isSupplied, !unconfirmedRules(of: result).isEmpty {
+            result.confirm(by: try job.perform(request, fromStart: true))
+        }
+
+        record(result, at: position)
         state { state in
             state.report.testCases[position].duration += .now - start
-            if !settings.isRerun {
-                state.report.testCases[position].add(result, repeatedBy: output.command)
-                state.completedRuns += result.outcome.isCutShort ? 0 : 1
-            }
-        }
-        for violation in result.outcome.violations where !exam.isVirtual {
-            announce(violation, at: position)
+            state.completedRuns += result.outcome.isCutShort ? 0 : 1
         }
         return result.outcome
+    }
+
+    private func unconfirmedRules(of result: ExamRun.Result) -> Set<ClientRule> {
+        Set(result.outcome.violations.map(\.rule)).subtracting(state { $0.announced })
+    }
+
+    /// Replaces the result of a schedule that has followed others, if it is in doubt or has a new violation. If that
+    /// needs the others, the result is that of the whole sequence, which the search then shrinks.
+    private func repeatAlone(
+        _ first: ExamRun.Result,
+        of request: ExamRun.Request,
+        at position: Int,
+        as job: ExamJob
+    ) throws -> ExamRun.Result {
+        let (rules, sequence) = (unconfirmedRules(of: first), job.sequence)
+        let lacksEvidence = request.name != TestCase.searchName && !first.outcome.evidence.isPass
+        guard !rules.isEmpty || lacksEvidence || first.isUndecided || !first.outcome.gaps.isEmpty else { return first }
+
+        var request = request
+        request.settings.schedule.faults = first.outcome.faults.schedule.faults ?? request.settings.schedule.faults
+        var alone = try job.perform(request, fromStart: true)
+        alone.confirm(by: first)
+        let missing = rules.subtracting(alone.outcome.confirmedRules)
+        guard !missing.isEmpty else { return alone }
+
+        request.settings.schedule = sequence
+        var whole = try job.perform(request, fromStart: true)
+        whole.confirm(by: first)
+        let hasRepeated = !missing.isDisjoint(with: whole.outcome.confirmedRules)
+        // An unconfirmed violation makes its test case inconclusive.
+        record(hasRepeated ? alone : first, at: position)
+        return hasRepeated ? whole : alone
+    }
+
+    private func record(_ result: ExamRun.Result, at position: Int) {
+        state { $0.report.testCases[position].add(result, repeatedBy: output.command) }
+        for violation in result.outcome.violations
+        where !exam.isVirtual || result.outcome.confirmedRules.contains(violation.rule) {
+            announce(violation, at: position)
+        }
     }
 
     // MARK: Findings
@@ -266,6 +340,7 @@ package final class ExamSearch: Sendable {
         if exam.searchSeeds != nil, !isInterrupted {
             report.testCases[report.testCases.count - 1].conclude(search)
             report.notes += (search.coverage.map { ["the search's runs were " + $0] } ?? []) + runs.notes
+            report.notes += limits(of: search, runs.runCount, in: report)
         }
         for finding in findings {
             let cause = ExamReport.Cause(
@@ -285,6 +360,23 @@ package final class ExamSearch: Sendable {
         state { $0.report = report }
     }
 
+    /// Returns the notes on what the search has left out.
+    private func limits(of search: SeedSearch, _ runCount: Int?, in report: ExamReport) -> [String] {
+        let hasKnownRules = report.testCases.dropLast().contains { !$0.violatedRules.isEmpty }
+        var notes = hasKnownRules ? ["the search has skipped the rules that a test case had already shown to fail"] : []
+        if let runCount, search.gap == nil, (1..<runCount).contains(search.passedCount),
+            let entry = report.testCases.last
+        {
+            let left = runCount - search.passedCount
+            let time = entry.duration * left / (search.passedCount * exam.jobs)
+            notes.append(
+                "the time budget has left out \(left) of the search's \(runCount) runs, which would take about "
+                    + "\(time.roughText): to run all, pass -seeds \(runCount)"
+            )
+        }
+        return notes
+    }
+
     /// Shrinking leaves one variation, which can hide another bug. So this tries each one alone.
     private func separateVariations(_ plan: TestCase.Planner) throws {
         let entries = state { $0.report.testCases }
@@ -295,16 +387,15 @@ package final class ExamSearch: Sendable {
         let others = entries.prefix(position).flatMap(\.violatedRules)
         let rules = entries[position].violatedRules.filter { !others.contains($0) }
         let faults = rules.isEmpty ? nil : try TestCase.all.first { $0.name == entries[position].name }?.faults(plan)
+        let job = makeJob(0, plan)
+        defer { job.end() }
+
         var names: [ClientRule: [String]] = [:]
         for fault in faults ?? [] {
             guard case .vary(let variation, _) = fault.injection.fault else { continue }
 
-            let result = try perform(
-                variation.rawValue,
-                RunSettings(RunSchedule([fault], seed: exam.seed)),
-                plan,
-                as: 0
-            )
+            let settings = RunSettings(RunSchedule([fault], seed: exam.seed))
+            let result = try job.perform(request(variation.rawValue, settings, for: plan.usage), fromStart: false)
             for rule in result.outcome.violations.map(\.rule).unique {
                 names[rule, default: []].append(variation.rawValue)
             }

@@ -10,6 +10,7 @@ struct Experiment {
     var newWords: [String] = []
     /// The number of keys or instances without and with the change.
     var count: (off: Int, on: Int)?
+    var isDetail = false
 
     private static let maxMadeUpValues = 3
 
@@ -90,7 +91,12 @@ struct Experiment {
 
     static func port(of instance: DataSwitch.Instance, in service: DataSource) -> Self {
         let change = DataChange(source: service, kind: .port(of: instance.name, from: instance.port))
-        return Self(change: change, oldWords: ["\(instance.port)"], newWords: ["\(DataChange.otherPort)"])
+        return Self(
+            change: change,
+            oldWords: ["\(instance.port)"],
+            newWords: ["\(DataChange.otherPort)"],
+            isDetail: true
+        )
     }
 
     func isVisible(in state: ProgramState) -> Bool {
@@ -131,6 +137,11 @@ extension Experiment {
         let head = value.utf8.dropLast(tokens.reduce(0) { $0 + $1.word.utf8.count + $1.separator.utf8.count })
         let tail = tokens.map { ($0.word == word && $0.isLabel == isLabel ? new : $0.word) + $0.separator }
         let kind = DataChange.Kind.value(from: value, to: String(decoding: head, as: UTF8.self) + tail.joined())
-        self.init(change: DataChange(source: key.source, kind: kind), oldWords: [word], newWords: [new])
+        self.init(
+            change: DataChange(source: key.source, kind: kind),
+            oldWords: [word],
+            newWords: [new],
+            isDetail: isLabel
+        )
     }
 }

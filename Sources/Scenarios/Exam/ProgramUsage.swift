@@ -30,6 +30,7 @@ struct ProgramUsage: Sendable {
     private(set) var keys: [Key] = []
     /// The prefixes that it lists, and below which it never writes.
     private(set) var folders: [DataSource] = []
+    private let looksUpItself: Bool
     let activities: Set<ClientActivity>
     /// The requests and calls per second.
     let rate: Double
@@ -64,6 +65,7 @@ struct ProgramUsage: Sendable {
 
         let called = Set(calls.map(\.agent))
         let own = replicas.services.registered
+        looksUpItself = replicas.services.lookedUp.contains { own.contains($0.name) }
         for source in replicas.services.lookedUp {
             let health = testbed.state.health(of: source.name, in: source.datacenter)
             let names = health.filter { $0.isSimulated && $0.isPassing }.map(\.name).sorted()
@@ -73,6 +75,9 @@ struct ProgramUsage: Sendable {
                 startupTime = max(startupTime, (requests.first(where: source.isRead)?.at ?? start) - start)
             }
         }
+        // A program that lists all services, and then asks for some by name, has no use for the others.
+        let used = services.filter { $0.isCalled || requests.contains(where: $0.source.isRead) }
+        services = used.isEmpty ? services : used
         services = services.filter(\.isCalled) + services.filter { !$0.isCalled }
 
         for datacenter in accesses.map(\.datacenter).unique {
@@ -125,6 +130,11 @@ struct ProgramUsage: Sendable {
 
     func has(_ condition: (DataOperation) -> Bool) -> Bool {
         accesses.contains { $0.has(condition) }
+    }
+
+    /// True if replicas can affect each other: through locks, keys, or the lookups of their own service.
+    var hasSharedData: Bool {
+        looksUpItself || accesses.contains { !$0.isRead && !$0.has { $0.registersWithAgent || $0.isHeartbeat } }
     }
 
     func hasAllLocks(_ replica: Replica) -> Bool {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import FakeConsulLibC
 
 /// One copy of the program on its own machine, with its supervisor and the exam's commands.
 final class Replica {
@@ -14,9 +15,11 @@ final class Replica {
     private(set) var hasLeftChildren = false
     /// The number of exits in a row that came soon after a start.
     private(set) var quickExits = 0
-    /// The latest output of the state command; nil if that has failed, or the program doesn't run.
+    /// The latest state; nil if reading it has failed, or the program doesn't run.
     private(set) var state: String?
     private(set) var stateError = ""
+    /// Nil once a request of `-traffic` has got a response.
+    private(set) var trafficError: String? = "no response"
     var firstRequest: Instant?
     /// The first successful request since its latest start.
     var firstSuccess: Instant?
@@ -28,12 +31,15 @@ final class Replica {
     private let testbed: Testbed
     private let variables: [String]
     private var handle: (any ProgramHandle)?
+    private var hasPatientRequest = false
+    private var expansions: [String: String] = [:]
     /// The first and the last lines since its latest start.
     private var lines: [String] = []
 
     /// A process that lasts this long has started successfully.
     static let minUptime = Duration.seconds(30)
     private static let maxLines = 16
+    private static let stateTimeout = Duration.seconds(5)
 
     /// - Parameter number: counts from 1.
     init(_ number: Int, of exam: Exam, on host: any ProgramHost, variables: [String]) {
@@ -120,14 +126,68 @@ final class Replica {
         _ = try? testbed.perform(.exitApplication(name, status: Int(status), reason: reason))
     }
 
-    func queryState(completion: @escaping () -> Void) {
-        run(exam.stateCommand, as: .state, within: .seconds(5)) { [self, asked = process] status, output in
-            state = status == 0 && process == asked ? output : nil
-            if status != 0 {
-                stateError = "status \(status) and the output \(GoQuote.quote(String(output.suffix(200))))"
-            }
+    /// Forgets the events of an earlier schedule.
+    func forgetFailures() {
+        lastExit = nil
+        lastFailure = nil
+        quickExits = 0
+    }
+
+    // MARK: The state and the traffic
+
+    func queryState(from source: Exam.StateSource, completion: @escaping () -> Void) {
+        let finish = { [self, asked = process] (text: String?, error: String) in
+            state = process == asked ? text : nil
+            stateError = text == nil ? error : stateError
             completion()
         }
+
+        switch source {
+        case .url(let url):
+            host.fetch(ProbeRequest(page: expanding(url), timeout: Self.stateTimeout), at: agent) {
+                finish($0.page, $0.output)
+            }
+        case .file(let path):
+            finish(Self.read(expanding(path)), "a missing file, " + path)
+        case .command(let script):
+            run(script, as: .state, within: Self.stateTimeout) { status, output in
+                guard status != 0 else { return finish(output, "") }
+                finish(nil, "status \(status) and the output \(GoQuote.quote(String(output.suffix(200))))")
+            }
+        }
+    }
+
+    /// A pipe would block the simulation.
+    private static func read(_ path: String) -> String? {
+        var status = stat()
+        guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG else { return nil }
+        return (try? Files.read(path, limit: 1 << 20)).map { String(decoding: $0, as: UTF8.self) }
+    }
+
+    /// A client that gives up can hide a proxy's missing timeout, so one request at a time has none to speak of.
+    func sendTraffic() {
+        guard let url = exam.trafficURL, runningSince != nil else { return }
+
+        let isPatient = !hasPatientRequest
+        hasPatientRequest = true
+        host.fetch(ProbeRequest(page: expanding(url), timeout: .seconds(isPatient ? 900 : 10)), at: agent) {
+            [weak self] result in
+            guard let self else { return }
+            hasPatientRequest = hasPatientRequest && !isPatient
+            trafficError = result.page == nil && trafficError != nil ? result.output : nil
+        }
+    }
+
+    private func expanding(_ text: String) -> String {
+        if let known = expansions[text] {
+            return known
+        }
+
+        let expanded = variables.compactMap { $0.cut(at: "=") }.reduce(text) { text, variable in
+            text.replacing("${\(variable.0)}", with: variable.1).replacing("$" + variable.0, with: variable.1)
+        }
+        expansions[text] = expanded
+        return expanded
     }
 
     func run(

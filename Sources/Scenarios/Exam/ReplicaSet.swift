@@ -9,7 +9,7 @@ final class ReplicaSet {
     typealias Step = (_ next: @escaping () -> Void) -> Void
 
     let exam: Exam
-    let settings: RunSettings
+    private(set) var request: ExamRun.Request
     let testbed: Testbed
     let all: [Replica]
     let datacenter: String
@@ -22,12 +22,13 @@ final class ReplicaSet {
     /// True while the state is about to change, so that it is worth more samples.
     var expectsChange = false
 
-    private let host: any ProgramHost
+    let host: any ProgramHost
     private var observer: (any ReplicaObserver)?
     private var waiter: (deadline: Instant, condition: () -> Bool, resume: () -> Void)?
-    private var lastRequestOfSetup: UInt64 = 0
-    private var exposureOfSetup = Exposure()
+    private var lastEarlierRequest: UInt64 = 0
+    private var earlierExposure = Exposure()
     private var sessionsOfSetup: [String] = []
+    private var indexOfLocks: UInt64?
     private var pendingQueries = 0
     private var lastEvent: Instant
 
@@ -37,14 +38,15 @@ final class ReplicaSet {
     private static let firstIndex: UInt64 = 10_000
 
     var now: Instant { testbed.now }
-    var requests: [JournalEntry] { testbed.journal.requests(after: lastRequestOfSetup) }
-    var exposure: Exposure { testbed.journal.exposure.since(exposureOfSetup) }
-    var calls: [JournalEntry] { testbed.journal.calls(after: lastRequestOfSetup) }
+    var settings: RunSettings { request.settings }
+    var requests: [JournalEntry] { testbed.journal.requests(after: lastEarlierRequest) }
+    var exposure: Exposure { testbed.journal.exposure.since(earlierExposure) }
+    var calls: [JournalEntry] { testbed.journal.calls(after: lastEarlierRequest) }
 
     /// - Parameter variables: those of each replica. The cluster must have an agent for each.
-    init(of exam: Exam, _ settings: RunSettings, on host: any ProgramHost, variables: [[String]]) {
+    init(of exam: Exam, _ request: ExamRun.Request, on host: any ProgramHost, variables: [[String]]) {
         self.exam = exam
-        self.settings = settings
+        self.request = request
         self.host = host
         testbed = host.testbed
         all = variables.enumerated().map { Replica($0 + 1, of: exam, on: host, variables: $1) }
@@ -80,14 +82,30 @@ final class ReplicaSet {
         }
     }
 
+    /// Begins another schedule, without stopping the replicas.
+    func resume(with request: ExamRun.Request, for observer: any ReplicaObserver) {
+        self.request = request
+        self.observer = observer
+        testbed.raiseIndexes(to: Self.firstIndex)
+        log = RunLog(testbed, settings, after: log)
+        beginSchedule()
+        for replica in all {
+            replica.forgetFailures()
+        }
+    }
+
+    private func beginSchedule() {
+        lastEarlierRequest = testbed.journal.newestRequest
+        earlierExposure = testbed.journal.exposure
+        // The calibration has shown that the program starts, so a crash loop violates `exits`.
+        log.rules.disabledRules = exam.disabledRules.union(request.skippedRules).union([.neverStarts])
+    }
+
     private func observeCluster() {
-        lastRequestOfSetup = testbed.journal.newestRequest
-        exposureOfSetup = testbed.journal.exposure
+        beginSchedule()
         sessionsOfSetup = testbed.state.locks(in: datacenter).map(\.session)
         log.rules.hasConstantLoad = true
         log.rules.acceptsLongTimeouts = true
-        // The calibration has shown that the program starts, so a crash loop violates `exits`.
-        log.rules.disabledRules = exam.disabledRules.union([.neverStarts])
         (testbed as? EmbeddedTestbed)?.socketNetwork.throttleFloods(provenBy: log.rules)
 
         testbed.holdRequests { [weak self, weak services] access in
@@ -114,8 +132,8 @@ final class ReplicaSet {
 
         stopOnError { try testbed.addProgram(replica.name, at: replica.agent, restart: restart) }
         let startNext = { [self] in start(waiting.dropFirst(), restart: restart, then: resume) }
-        // With a head start, the first replica wins the election in real time too. Some seeds try the race instead.
-        guard waiting.count > 1, settings.schedule.seed % 4 != 0 else { return startNext() }
+        // With a head start, the first replica wins the election in real time too.
+        guard waiting.count > 1, !settings.schedule.startsAllAtOnce else { return startNext() }
 
         wait(Self.maxHeadStart, orUntil: { replica.firstRequest != nil }) { [self] in wait(.seconds(1), then: startNext)
         }
@@ -157,7 +175,7 @@ final class ReplicaSet {
         step { [self] in perform(Array(steps.dropFirst()), until: isDone, then: resume) }
     }
 
-    /// The state command is expensive, so it runs every second only right after an event.
+    /// Reading the state is expensive, so that happens every second only right after an event.
     func recordEvent() {
         lastEvent = now
     }
@@ -168,18 +186,23 @@ final class ReplicaSet {
         if all[0].process != nil {
             updateLocks()
             observer.tick()
+            for replica in all {
+                replica.sendTraffic()
+            }
         }
         if let (deadline, condition, resume) = waiter, now >= deadline || condition() {
             waiter = nil
             resume()
         }
-        testbed.after(.milliseconds(500), sampleIfDue)
+        if self.observer?.needsStates == true {
+            testbed.after(.milliseconds(500), sampleIfDue)
+        }
         testbed.after(.seconds(1), tick)
     }
 
     private func sampleIfDue() {
         let interval = min(.seconds(30), (now - lastEvent) / (expectsChange ? 12 : 3))
-        guard observer?.needsStates == true, pendingQueries == 0, now - sampledAt >= interval else { return }
+        guard observer != nil, let source = exam.state, pendingQueries == 0, now - sampledAt >= interval else { return }
 
         let running = all.filter { $0.runningSince != nil }
         sampledAt = now
@@ -188,7 +211,7 @@ final class ReplicaSet {
             observer?.sampled()
         }
         for replica in running {
-            replica.queryState { [weak self] in
+            replica.queryState(from: source) { [weak self] in
                 self?.pendingQueries -= 1
                 if self?.pendingQueries == 0 {
                     self?.updateLocks()
@@ -199,6 +222,10 @@ final class ReplicaSet {
     }
 
     private func updateLocks() {
+        let index = testbed.state.index(of: datacenter)
+        guard index != indexOfLocks else { return }
+
+        indexOfLocks = index
         let foreign = sessionsOfSetup + rivals.compactMap(\.session)
         let locks = testbed.state.locks(in: datacenter).filter { !foreign.contains($0.session) }
         for replica in all {
@@ -233,6 +260,11 @@ final class ReplicaSet {
         }
         observer?.record(request, of: replica)
     }
+}
+
+extension RunSchedule {
+    /// True if the replicas race for their locks.
+    var startsAllAtOnce: Bool { seed % 4 == 0 }
 }
 
 protocol ReplicaObserver: AnyObject {

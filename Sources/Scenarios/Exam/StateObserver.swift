@@ -33,9 +33,18 @@ final class StateObserver {
         }
     }
 
+    /// Everything on which the expectations depend.
+    private struct Inputs: Equatable {
+        let indexes: [UInt64]
+        let change: DataChange?
+        let variations: [DataVariation]
+        let impaired: [String]
+    }
+
     private unowned let run: ExamRun
     private let replica: Replica
     private var items: [Item] = []
+    private var inputs: Inputs?
     private var incarnation: Int?
     private var aliases: [String: String]
     /// The latest failure of a lookup of each service, by its lowercased name, and under nil of any other request.
@@ -78,6 +87,8 @@ final class StateObserver {
     var isPending: Bool {
         run.usage.hasAllLocks(replica) && items.contains { $0.isOn != nil && !$0.agrees && !$0.isReported }
     }
+    /// True if the state is right, even if it was wrong before.
+    var agrees: Bool { !mustFollow || items.allSatisfy { $0.agrees || $0.isOn == nil } }
     var hasReported: Bool { items.contains(where: \.isReported) }
 
     /// Returns true if the lookups of another service have failed recently, and nothing else has.
@@ -98,8 +109,13 @@ final class StateObserver {
 
         // An injected answer to a DNS query can be empty without an error.
         let isFalse = request.isAffected && (request.isEmptyResult || request.method == "DNS" && rules.isInOutage)
-        let listsServices = isFalse && request.access?.operations == [.readServices]
-        for item in items where item.change.source.isRead(by: request) || listsServices {
+        let listsServices = request.access?.operations == [.readServices]
+        for item in items {
+            // A program doesn't ask for a service that the list lacks, and a computed value can depend on any data.
+            let isIndirect =
+                listsServices ? isFalse || !hasOriginalData(request, of: item) : isFalse && !item.signature.hasMarkers
+            guard isIndirect || item.change.source.isRead(by: request) else { continue }
+
             let wasOriginal = item.read?.isNew != true || item.read?.isOriginal == true
             item.read = (now, true, wasOriginal && !isFalse && hasOriginalData(request, of: item))
         }
@@ -120,15 +136,23 @@ final class StateObserver {
             outage = (currentOutageStart ?? now)...now
         }
 
-        let changed = run.data.changedSources
         let variations = run.replicas.testbed.state.variations
-        let haveMoved = aliases.contains { run.data.aliases[$0] != $1 }
+        let latest = Inputs(
+            indexes: run.data.indexes,
+            change: run.data.current,
+            variations: variations,
+            impaired: run.impairedInstances
+        )
+        let changed = latest == inputs ? nil : run.data.changedSources
+        inputs = latest
+
+        let haveMoved = changed != nil && aliases.contains { run.data.aliases[$0] != $1 }
         let hasRestarted = replica.process?.incarnation != incarnation
         aliases = run.data.aliases
         incarnation = replica.process?.incarnation
 
         for item in items {
-            let isOn = expectation(of: item, changed: changed, variations: variations)
+            let isOn = changed.map { expectation(of: item, changed: $0, variations: variations) } ?? item.isOn
             if isOn != item.isOn || haveMoved {
                 item.isOn = isOn
                 item.changedAt = now
@@ -175,8 +199,17 @@ final class StateObserver {
             !variations.contains(where: Self.ambiguousVariations.contains)
         else { return nil }
 
+        // The experiments for all services use the same port.
+        if case .port = item.change.kind, !others.isEmpty {
+            return nil
+        }
+
         let isPresent = isOn == (item.change.instance == nil)
         if isPresent, isImpaired(item) {
+            return nil
+        }
+        // The address of a node may stay in the state for another service.
+        if source.isService, !isPresent, variations.contains(.noAddress) {
             return nil
         }
         // With a further instance, a program may use only some of the others.
@@ -198,7 +231,7 @@ final class StateObserver {
 
     /// - Parameter state: nil if the state command has failed.
     func compare(_ state: ProgramState?) {
-        for item in items where !item.isReported && run.replicas.sampledAt >= item.changedAt {
+        for item in items where run.replicas.sampledAt >= item.changedAt {
             let agreed = item.agrees
             if let state {
                 let isLost = item.signature.isLost(in: state, knownPlaces: run.model.places)
@@ -206,13 +239,15 @@ final class StateObserver {
                 item.agrees = item.isOn == true ? item.signature.hasFollowed(in: state) : isOriginal
                 // Only the next tick finds out whether a new response explains the loss.
                 let isUndecided = item.hasShownOriginal && item.read?.isNew == true
-                if isLost, item.hasShownOriginal, !isUndecided, replica.process?.incarnation == incarnation {
+                if isLost, !item.isReported, item.hasShownOriginal, !isUndecided,
+                    replica.process?.incarnation == incarnation
+                {
                     checkLoss(of: item)
                 }
                 item.hasShownOriginal = isUndecided || !isLost && item.readsOriginalSince != nil
             }
 
-            guard let isOn = item.isOn, mustFollow else { continue }
+            guard let isOn = item.isOn, mustFollow, !item.isReported else { continue }
 
             let time = now - max(item.changedAt, item.hinderedAt ?? item.changedAt)
             if item.agrees, !agreed {

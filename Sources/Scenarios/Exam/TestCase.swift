@@ -26,6 +26,16 @@ package struct TestCase: Sendable {
 
     package static let all = ofRequests + ofAgents + ofData + ofInstances
 
+    /// These run first, because each shows a common bug. After a deployment, later outages also reveal old addresses.
+    static let mostPromising = [
+        baselineName, "no-leader", "dead-node", "agent-replaced", "frozen", "session-gone", "index-goes-back",
+        "dns-silence", "deployment",
+    ]
+    /// These start the program again, because its first connection can lack the timeout that later ones have.
+    static let fromStart = ["frozen"]
+    /// In these, a further replica matters even if it shares no data: it must start, and it keeps its service listed.
+    static let withAllReplicas = [baselineName, "unknown-service"]
+
     private static let ofRequests: [Self] = [
         Self(baselineName, "There are no faults. Each key is changed, emptied, deleted and created again.") { _ in [] },
         Self("no-leader", "Consul has no leader, and requests fail immediately.") {
@@ -287,7 +297,7 @@ extension TestCase {
         func calledService() throws -> ProgramUsage.Service {
             try require(
                 service().isCalled,
-                "does not call the services that it looks up. For a proxy, start a loop of requests in the same command"
+                "does not call the services that it looks up. For a proxy, pass -traffic URL"
             )
             return try service()
         }

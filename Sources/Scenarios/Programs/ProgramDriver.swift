@@ -13,14 +13,31 @@ package typealias ProgramWork = (any ProgramHost, _ done: @escaping () -> Void) 
 package struct RunRemarks: Sendable {
     /// The reasons why the run says nothing about the program, each with its advice.
     package var gaps: [String]
+    /// The rules whose violations the gaps can have caused.
+    package var voidedRules: Set<ClientRule>
     /// The circumstances that rarely matter.
     package var notes: [String] = []
+    /// The notes about refused connections, which are gaps only if the program stays unhealthy.
+    package var closedPorts: [String] = []
     /// True if another attempt may have no gap.
     var needsRepetition = false
 
     package init(gaps: [String] = []) {
         self.gaps = gaps
+        voidedRules = gaps.isEmpty ? [] : Set(ClientRule.all)
     }
+}
+
+extension ClientRule {
+    /// A missing server can make a program stop, exit or start over. It doesn't change the requests themselves.
+    package static let needingOtherServers = all.filter {
+        ![.noTimeout, .ignoresAnIndexThatGoesBack, .losesUpdates, .breaksALock, .waitsForSilentInstance].contains($0)
+    }
+    /// A check with a wrong status can keep a service unhealthy, and end sessions.
+    package static let needingHealthChecks: [Self] = [
+        .neverBecomesHealthy, .doesNotRestoreItsChecks, .doesNotReacquireItsLock, .missesRenewals,
+        .sendsFailingRequests, .exits,
+    ]
 }
 
 extension Scenario {

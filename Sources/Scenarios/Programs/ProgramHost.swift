@@ -5,9 +5,13 @@ import FakeConsul
 /// Runs commands on the machines of a simulation, in real or in virtual time. Confined to the simulation's thread.
 package protocol ProgramHost: AnyObject {
     var testbed: Testbed { get }
+    /// True if the driver will report a gap.
+    var hasGaps: Bool { get }
 
     @discardableResult
     func start(_ launch: ProgramLaunch) -> any ProgramHandle
+    /// Sends a request from an agent's machine.
+    func fetch(_ request: ProbeRequest, at agent: Int, completion: @escaping (ProbeResult) -> Void)
     func terminateAll(_ done: @escaping () -> Void)
 }
 
@@ -112,11 +116,15 @@ package struct ProgramOutput {
 final class RealTimeHost: ProgramHost {
     let launcher: ProgramLauncher
     let testbed: Testbed
+    let hasGaps = false
 
+    private let tasks: ExternalTasks
+    private var fetchCount: UInt64 = 0
     private let environment: () -> [String]
 
     init(on testbed: Testbed, _ loop: EventLoop, environment: @escaping () -> [String]) {
         launcher = ProgramLauncher(on: loop, environment: environment)
+        tasks = ExternalTasks(loop: loop)
         self.testbed = testbed
         self.environment = environment
     }
@@ -136,7 +144,13 @@ final class RealTimeHost: ProgramHost {
         )
     }
 
+    func fetch(_ request: ProbeRequest, at agent: Int, completion: @escaping (ProbeResult) -> Void) {
+        fetchCount += 1
+        tasks.start(request, as: ProbeID(fetchCount), completion)
+    }
+
     func terminateAll(_ done: @escaping () -> Void) {
+        tasks.cancelAll()
         launcher.terminateAll(done)
     }
 }

@@ -45,8 +45,8 @@ private enum ExamRunner {
         guard !report.couldNotRun else { throw CommandError("The exam could not run.") }
 
         let note = { (text: String) in call.isJSON ? Terminal.printError(text) : Terminal.print(text) }
-        if exam.stateCommand.isEmpty {
-            note("To also check the program's own state, add: -state COMMAND")
+        if exam.state == nil {
+            note("To also check the program's own state, add: -state URL")
         }
         if reports.isEmpty {
             note("For an HTML report with a diagram of each test case, add: -report exam.html")
@@ -60,9 +60,10 @@ private enum ExamRunner {
     /// Returns the command line without the flags that select runs. In real time, -jobs 1 gives it the usual ports.
     private static func commandLine(of exam: Exam, _ call: CommandCall, on cluster: ClusterOptions) -> String {
         let own = [
-            "setup", "state", "claim", "baseline-duration", "replicas", "token-rules", "value", "limit", "disable-rule",
+            "setup", "state", "traffic", "claim", "baseline-duration", "replicas", "token-rules", "value", "limit",
+            "disable-rule",
         ]
-        let mode = (exam.isVirtual ? ["-virtual-time"] : []) + (exam.isVirtual || exam.jobs == 1 ? ["-jobs", "1"] : [])
+        let mode = (exam.isVirtual ? [] : ["-real-time"]) + (exam.isVirtual || exam.jobs == 1 ? ["-jobs", "1"] : [])
         let flags = mode + cluster.arguments + own.flatMap { flag in call.list(flag).flatMap { ["-" + flag, $0] } }
         return (["fake-consul", "exam"] + flags.map(ScenarioRun.quoted) + ["--", exam.name]).joined(separator: " ")
     }
@@ -84,7 +85,7 @@ private enum ExamRunner {
     }
 
     private static func list() {
-        let search = [TestCase.searchName, TestCase.searchSummary + " It needs -virtual-time."]
+        let search = [TestCase.searchName, TestCase.searchSummary + " It needs virtual time."]
         Terminal.table(TestCase.all.map { [$0.name, $0.summary] } + [search]).forEach(Terminal.print)
     }
 
@@ -113,7 +114,7 @@ private enum ExamRunner {
         let hasSearch = exam.testCases.contains(TestCase.searchName)
         guard hasSearch || seeds != nil else { return }
         guard exam.isVirtual else {
-            throw CommandError("-\(hasSearch ? "only search" : "seeds"): requires -virtual-time")
+            throw CommandError("-\(hasSearch ? "only search" : "seeds"): requires virtual time")
         }
         guard hasSearch else {
             throw CommandError("-seeds: applies only to the test case search, so add that to -only")
@@ -121,10 +122,49 @@ private enum ExamRunner {
 
         let first = min(exam.seed, .max - Exam.defaultRuns)
         exam.searchSeeds = seeds ?? first...(first + Exam.defaultRuns - 1)
+        exam.timeBudget = seeds == nil && Environment["FAKE_CONSUL_SEEDS"] == nil ? Exam.defaultTimeBudget : nil
+    }
+
+    private static func canTrace() throws -> Bool {
+        do throws(TracingError) {
+            try TracedRun.selfTest()
+            return true
+        } catch {
+            guard case .unsupportedPlatform = error else {
+                throw CommandError("Virtual time \(error). Pass -real-time to run the exam without it.")
+            }
+
+            Terminal.printError("Virtual time \(error). The exam runs in real time, and finds less.")
+            return false
+        }
+    }
+
+    private static func url(_ text: String, of flag: String) throws -> String {
+        guard text.hasPrefix("http://") else {
+            throw CommandError("-\(flag): a URL must begin with http://, as in http://localhost:8080/")
+        }
+        return text
+    }
+
+    private static func stateSource(_ text: String) throws -> Exam.StateSource {
+        guard !text.contains(" ") else { return .command(text) }
+
+        if text.contains("://") || text.hasPrefix("localhost:") {
+            return .url(try url(text, of: "state"))
+        }
+        if text.hasPrefix("$TMPDIR/") || text.hasPrefix("${TMPDIR}/") {
+            return .file(text)
+        }
+        guard text.contains("$") || !text.contains(where: "/.".contains) || access(text, X_OK) == 0 else {
+            throw CommandError(
+                "-state: \(text) is not executable. A file must be each copy's own, as in '$TMPDIR/state' with single quotes"
+            )
+        }
+        return .command(text)
     }
 
     private static func configure(_ exam: inout Exam, from call: CommandCall) throws {
-        exam.isVirtual = call.isOn("virtual-time")
+        exam.isVirtual = try !call.isOn("real-time") && canTrace()
         exam.replicas = try call.integer("replicas") ?? 1
         guard Exam.replicaRange.contains(exam.replicas) else {
             throw CommandError("-replicas: must be from 1 to \(Exam.replicaRange.upperBound)")
@@ -144,10 +184,11 @@ private enum ExamRunner {
         }
 
         exam.setupCommand = call.values["setup"] ?? ""
-        exam.stateCommand = call.values["state"] ?? ""
+        exam.state = try call.values["state"].map(stateSource)
+        exam.trafficURL = try call.values["traffic"].map { try url($0, of: "traffic") }
         exam.claim = call.values["claim"]
-        guard exam.claim == nil || !exam.stateCommand.isEmpty && exam.claim != "" else {
-            throw CommandError("-claim: must be a text that the command of -state prints")
+        guard exam.claim == nil || exam.state != nil && exam.claim != "" else {
+            throw CommandError("-claim: must be a text that -state shows")
         }
 
         exam.tokenRules = try call.values["token-rules"].map {
@@ -192,7 +233,7 @@ private enum ExamRunner {
         var exam = exam
         exam.variables = certificates.map { ["CONSUL_CACERT=" + $0.files.authority] } ?? []
         let isCancelled = Locked(false)
-        let driver = try driver(for: exam, on: cluster, certificates) { isCancelled { $0 } }
+        let driver = driver(for: exam, on: cluster, certificates) { isCancelled { $0 } }
 
         let named = TestCase.all.count { exam.testCases.contains($0.name) } + exam.schedules.count
         let total = Environment["FAKE_CONSUL_TIME"] == nil ? named + (exam.searchSeeds?.count ?? 0) : nil
@@ -213,7 +254,7 @@ private enum ExamRunner {
         on cluster: Scenario,
         _ certificates: ExamCertificates?,
         isCancelled: @escaping @Sendable () -> Bool
-    ) throws -> ProgramDriver {
+    ) -> ProgramDriver {
         guard exam.isVirtual else {
             let driver = RealTimeDriver(
                 cluster,
@@ -226,18 +267,13 @@ private enum ExamRunner {
         }
 
         TracedRun.prepareProcess()
-        do throws(TracingError) {
-            try TracedRun.selfTest()
-        } catch {
-            throw CommandError("-virtual-time \(error). Omit the flag to run the exam in real time.")
-        }
-
         return { [files = SharedFiles(), tls = certificates?.material] job, seed, begin in
             var run = TracedRun()
             run.processor = job
             run.maxBusyTime = max(.seconds(2), exam.baselineDuration * 2)
             run.tls = tls ?? run.tls
             run.sharedFiles = files
+            run.logPath = Environment["FAKE_CONSUL_TRACER_LOG"]
             run.isCancelled = isCancelled
 
             var abort: ((String?) -> Void)?

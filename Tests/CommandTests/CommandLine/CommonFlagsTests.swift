@@ -108,7 +108,7 @@ struct CommonFlagsTests {
         ("topology source.json", "use -from source.json"),
         ("scenario run short.hcl -report a.txt", "must end with"),
         ("run -seeds 10 -- true", "; use -sim-seed,"),
-        ("exam -seeds 10 -- false", "-seeds: requires -virtual-time"),
+        ("exam -real-time -seeds 10 -- false", "-seeds: requires virtual time"),
         ("replay a -consul-version 2.0", "but you can use"),
         ("run -seed 1 -- true", "; use -sim-seed"),
         ("agent -from source.json", "; use -sim-from"),

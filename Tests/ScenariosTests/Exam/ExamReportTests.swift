@@ -49,6 +49,7 @@ struct ExamReportTests {
     @Test(arguments: [true, false])
     func runWithAGap_isInconclusiveInEveryFormat(hasTimeout: Bool) throws {
         var script = poller(hasTimeout: hasTimeout, in: ["frozen"])
+        script.hasGaps = true
         script.remarks = { RunRemarks(gaps: ["the machine was overloaded"]) }
 
         let report = try script.run()
@@ -58,9 +59,21 @@ struct ExamReportTests {
         try expectEqual(compare(report, with: report.json).verdict.name, "inconclusive")
     }
 
+    @Test func gap_voidsOnlyTheFindingsThatItCanCause() throws {
+        var script = poller(hasTimeout: false, in: ["frozen"])
+        script.hasGaps = true
+        script.remarks = {
+            var remarks = RunRemarks(gaps: ["a health check did not run"])
+            remarks.voidedRules = Set(ClientRule.needingHealthChecks)
+            return remarks
+        }
+        try expectOutcome(script.run(), "no timeout")
+    }
+
     @Test func overloadedRun_isRepeated() throws {
         var runs = 0
         var script = poller(in: ["rpc-limit"])
+        script.hasGaps = true
         script.remarks = {
             runs += 1
             var remarks = RunRemarks(gaps: runs == 2 ? ["the machine was overloaded"] : [])
@@ -93,13 +106,16 @@ struct ExamReportTests {
 
     @Test func interruptedExam_keepsTheFindingsThatItHasAnnounced() throws {
         let lines = Locked<[String]>([])
-        weak var running: ExamSearch?
+        let running = Locked<ExamSearch?>(nil)
+        defer { running { $0 = nil } }
         var script = poller(hasTimeout: false, in: ["baseline", "frozen", "late-agent"])
-        script.output.announce = { line in lines { $0.append(line) } }
-        script.prepare = { _ in running?.isInterrupted = lines { !$0.isEmpty } }
+        script.output.announce = { line in
+            lines { $0.append(line) }
+            running { $0?.isInterrupted = true }
+        }
 
         let search = try script.makeSearch()
-        running = search
+        running { $0 = search }
         let report = try search.run()
         expectEqual(lines { $0.map { $0.hasPrefix("FAIL: no timeout (frozen)") } }, [true])
         expectEqual(report.testCases.map { $0.verdict?.name }, ["passed", "failed", "inconclusive"])

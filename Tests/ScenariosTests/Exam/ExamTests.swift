@@ -34,6 +34,14 @@ struct ExamTests {
         expectEqual(statuses, [["NOERROR"]])
     }
 
+    @Test func addedInstance_reachesTheCatalogAtOnce() throws {
+        let testbed = try EmbeddedTestbed(simulation: ["servers": .number(3)], configuration: "", seed: 1)
+        testbed.advance(by: .seconds(20))
+        _ = testbed.addInstance(of: "web", in: "dc1")
+        testbed.advance(by: .seconds(1))
+        expectEqual(testbed.state.passingCount("web", in: "dc1"), 1)
+    }
+
     @Test func serviceWithOnlyCriticalInstances_getsNoNewOnes() throws {
         var counts: Set<Int> = []
         var script = ScriptedExam(["baseline"]) { program in
@@ -161,7 +169,7 @@ struct ExamTests {
     @Test(arguments: [
         ("program", "the program exits with status 3 (no such port)"),
         ("setup", "the setup command exited with status 3: no such port"),
-        ("state", "the state command fails with status 7"),
+        ("state", "reading the state fails with status 7"),
     ])
     func exam_cannotRun_whenACommandFailsWithoutFaults(role: String, reason: String) throws {
         var script = ScriptedExam(["baseline"], showsState: true) { program in

@@ -19,14 +19,16 @@ struct ScriptedExam: @unchecked Sendable {
     var prepare: (EmbeddedTestbed) throws -> Void = { _ in }
     /// The command of `-setup`, which must exit.
     var setup: (ScriptedProgram) -> Void = { $0.exit(0) }
-    /// Called after each run.
+    /// Called when a start of the program has ended.
     var remarks: () -> RunRemarks = { RunRemarks() }
+    /// Must be true if `remarks` has gaps.
+    var hasGaps = false
     let main: (ScriptedProgram) -> Void
 
     init(_ testCases: [String], showsState: Bool = false, _ main: @escaping (ScriptedProgram) -> Void) {
         expectEqual(Set(testCases).subtracting(exam.testCases), [])
         exam.testCases = testCases
-        exam.stateCommand = showsState ? "state" : ""
+        exam.state = showsState ? .command("state") : nil
         exam.shrinkBudget = 0
         self.main = main
     }
@@ -76,6 +78,7 @@ struct ScriptedExam: @unchecked Sendable {
 
 private final class ScriptedHost: ProgramHost {
     let testbed: Testbed
+    var hasGaps: Bool { script.hasGaps }
 
     private let script: ScriptedExam
     private let network: ClientNetwork
@@ -103,6 +106,10 @@ private final class ScriptedHost: ProgramHost {
             }
         }
         return command
+    }
+
+    func fetch(_ request: ProbeRequest, at agent: Int, completion: @escaping (ProbeResult) -> Void) {
+        (testbed as? EmbeddedTestbed)?.fetch(request, at: agent, completion: completion)
     }
 
     func terminateAll(_ done: @escaping () -> Void) {

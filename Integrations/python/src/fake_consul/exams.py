@@ -47,13 +47,13 @@ def exam(
     state: str = "",
     options: Sequence[str] = (),
 ) -> ExamReport:
-    """Runs a program in about 40 test cases, each against its own simulated Consul.
+    """Runs a program in about 40 test cases against a simulated Consul.
 
-    It takes several minutes. On Linux, `options=["-virtual-time"]` finds more.
+    It takes several minutes. On Linux on x86-64, it uses virtual time, and finds more.
 
     The program finds Consul through `CONSUL_HTTP_ADDR`. `only` names test cases.
-    `state` is a shell command that prints the program's state. `options` are additional flags for
-    `fake-consul exam`.
+    `state` is a URL, a file or a shell command with the program's state. `options` are additional
+    flags for `fake-consul exam`.
 
     Raises `FakeConsulError` if the exam could not run, as when the program can't start.
     """

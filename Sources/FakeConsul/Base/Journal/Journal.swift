@@ -439,6 +439,13 @@ final class Journal {
         number > dropped && number >= base ? records[position(of: number)] : nil
     }
 
+    /// Drops the records before the oldest open one.
+    func dropEndedRequests() {
+        let usual = capacity
+        resize(to: Int(total + 1 - (open.values.min() ?? total)))
+        resize(to: usual)
+    }
+
     /// Changes the capacity and keeps the newest records.
     func resize(to capacity: Int) {
         let capacity = min(max(0, capacity), Self.maxCapacity)

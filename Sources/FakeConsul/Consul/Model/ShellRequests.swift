@@ -35,6 +35,19 @@ package struct ProbeRequest: Hashable, Sendable {
     static let defaultOutputSize = 4096
 }
 
+extension ProbeRequest {
+    /// Creates a request whose result has a `page`.
+    package init(page url: String, timeout: Duration) {
+        let headers = [("Accept", "*/*"), ("Accept-Encoding", "identity"), ("User-Agent", "fake-consul")]
+        let probe = HTTPProbe(
+            url: url,
+            headers: headers.map { HTTPProbeHeader(name: $0, values: [$1]) },
+            keepsPage: true
+        )
+        self.init(kind: .http(probe), timeout: timeout, outputMaxSize: 1 << 20)
+    }
+}
+
 struct HTTPProbe: Hashable, Sendable {
     var url: String
     /// Empty for GET.
@@ -45,6 +58,7 @@ struct HTTPProbe: Hashable, Sendable {
     var disablesRedirects = false
     /// The TLS settings for `https` URLs.
     var tls = ProbeTLS()
+    var keepsPage = false
 }
 
 struct ProbeTLS: Hashable, Sendable {
@@ -69,6 +83,8 @@ package struct ProbeResult: Hashable, Sendable {
     package var output: String
     /// True if an HTTP response has failed the check. Only the rules need that, so recordings leave it out.
     var isErrorResponse = false
+    /// The body of a complete HTTP response. Only the exam needs that.
+    package var page: String?
 }
 
 /// Identifies one run of a `consul exec` command.

@@ -8,6 +8,7 @@ package final class EmbeddedTestbed: Testbed {
     private let probes: VirtualProbes
 
     package override var healthCheckGaps: [String] { probes.gaps }
+    package var healthCheckNotes: [String] { probes.notes }
 
     /// Starts a cluster without sockets, whose clock moves only on request. When this returns, the cluster has leaders.
     ///
@@ -60,6 +61,7 @@ package final class EmbeddedTestbed: Testbed {
         testbed.journal.assumeNoSockets()
         testbed.socketNetwork.startDNS()
         testbed.probes.advice = "let the program listen there, or start that server in the same command"
+        testbed.probes.approximatesHTTP2 = true
         // A program may register a check at the address of a real interface.
         for address in interfaceAddresses {
             testbed.socketNetwork.hosts[address] = "localhost"
@@ -130,6 +132,11 @@ package final class EmbeddedTestbed: Testbed {
         } else if !probes.perform(effect) {
             socketNetwork.perform(effect)
         }
+    }
+
+    /// Sends a request from an agent's machine, whether that agent runs or not.
+    package func fetch(_ request: ProbeRequest, at agent: Int, completion: @escaping (ProbeResult) -> Void) {
+        probes.fetch(request, at: agent, completion: completion)
     }
 
     /// Writes out the rest of the recording, if there is one.

@@ -63,7 +63,7 @@ package final class SharedSearch: Sendable {
         notes = variables.reproductionNote.map { [$0] } ?? changes
         let seedCount = options.reproduction == nil ? options.seeds.count : 1
         runCount = options.isOpenEnded ? nil : seedCount
-        deadline = budget.map { .now + $0 }
+        deadline = (budget ?? options.timeBudget).map { .now + $0 }
         state = Locked(SeedSearch(options))
     }
 
@@ -83,7 +83,7 @@ package final class SharedSearch: Sendable {
         if let deadline, .now >= deadline {
             search.stop()
         }
-        if includingReruns, let rerun = search.nextRerun() {
+        if includingReruns, !search.hasNamedRunsLeft, let rerun = search.nextRerun() {
             return rerun
         }
         return search.nextRun()

@@ -11,6 +11,12 @@ final class VirtualProbes {
     fileprivate var refusedTargets: Set<VirtualAddress> = []
     /// The first check that could not run, with its agent.
     private var skipped: String?
+    /// True to run gRPC and HTTP/2 checks as TCP checks, which `notes` then says.
+    var approximatesHTTP2 = false
+    private(set) var notes: [String] = []
+    /// The completions of the probes that belong to no check. Their IDs count down, to differ from the core's.
+    fileprivate var fetches: [ProbeID: (ProbeResult) -> Void] = [:]
+    private var lastFetch = UInt64.max
 
     private static let limits = "only HTTP and TCP checks without TLS are simulated: use fake-consul exam in real time"
 
@@ -25,20 +31,29 @@ final class VirtualProbes {
     /// Performs an effect if it concerns a probe. Otherwise returns false.
     func perform(_ effect: Effect) -> Bool {
         switch effect {
-        case .probe(let id, let request): start(request, as: id)
+        case .probe(let id, let request): start(request, as: id, by: driver.world.cluster.probes.purpose(of: id)?.agent)
         case .cancelProbe(let id): cancel(id)
         default: return false
         }
         return true
     }
 
-    private func start(_ request: ProbeRequest, as id: ProbeID) {
-        guard let agent = driver.world.cluster.probes.purpose(of: id)?.agent else { return }
+    func fetch(_ request: ProbeRequest, at agent: Int, completion: @escaping (ProbeResult) -> Void) {
+        lastFetch -= 1
+        fetches[ProbeID(lastFetch)] = completion
+        start(request, as: ProbeID(lastFetch), by: agent)
+    }
+
+    private func start(_ request: ProbeRequest, as id: ProbeID, by agent: Int?) {
+        guard let agent else { return }
 
         let context = Context(id, by: agent, timeout: request.effectiveTimeout, in: self)
         switch request.kind {
         case .http(let probe): running[id] = HTTPProbeRun(probe, request.outputMaxSize, context)
         case .tcp(let address, let tls): running[id] = TCPProbe(address, tls, context)
+        case .grpc(let target, _) where approximatesHTTP2, .h2Ping(let target, _) where approximatesHTTP2:
+            notes = ["gRPC and HTTP/2 checks pass if their port accepts a connection"]
+            running[id] = TCPProbe(String(target.prefix { $0 != "/" }), nil, context)
         case .udp, .script, .h2Ping, .grpc: skip(id)
         }
 
@@ -72,6 +87,9 @@ final class VirtualProbes {
     /// Ends a probe that can't run. Its check keeps its status, and its output says why.
     fileprivate func skip(_ id: ProbeID) {
         cancel(id)
+        guard fetches[id] == nil else {
+            return report(ProbeResult(status: .critical, output: "HTTPS is not simulated"), of: id)
+        }
         guard let purpose = driver.world.cluster.probes.purpose(of: id) else { return }
 
         let agent = driver.world.cluster.agents[purpose.agent]
@@ -87,7 +105,11 @@ final class VirtualProbes {
         // A probe may end during `start`, while the world's effects are being performed.
         driver.after(.zero) { [self] in
             running[id] = nil
-            driver.world.report(.probe(id, result))
+            if let completion = fetches.removeValue(forKey: id) {
+                completion(result)
+            } else {
+                driver.world.report(.probe(id, result))
+            }
         }
     }
 }
@@ -140,7 +162,7 @@ private final class Context: TaskContext {
                 dial.firstBytes.map { socket?.send(.data($0)) }
                 onEvent(.ready)
             case .failed(let failure) where source == nil:
-                if failure == .refused {
+                if failure == .refused, probes.fetches[id] == nil {
                     probes.refusedTargets.insert(address)
                 }
                 failed("dial tcp \(target): connect: \(failure.rawValue)")

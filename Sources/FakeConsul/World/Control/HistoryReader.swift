@@ -104,7 +104,7 @@ struct HistoryReader {
 
     private func write(_ intervals: [IntervalLog.Interval], as name: StaticString, to json: inout JSONWriter) {
         json.array(name) { json in
-            for interval in intervals {
+            for interval in intervals where (interval.to ?? .latest) >= origin {
                 json.object { json in
                     json.member("id", interval.id)
                     json.member("what", interval.kind)
@@ -324,7 +324,7 @@ struct LoadReader {
             count(record, isNew: false)
         }
 
-        for record in journal.after(seen) {
+        for record in journal.after(seen) where record.at >= origin {
             count(record, isNew: true)
         }
 

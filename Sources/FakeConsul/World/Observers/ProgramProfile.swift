@@ -63,6 +63,19 @@ struct ProgramProfile: Sendable {
     /// The most requests that have followed each other without a delay.
     var longestBatch = 0
 
+    /// Keeps one of the reads that differ only by their key or name, and that come about equally often.
+    mutating func removeSimilarReads() {
+        for (index, client) in clients.enumerated() where !client.requests.contains(where: \.writesKeys) {
+            clients[index].requests = client.requests.enumerated().filter { position, read in
+                !client.requests.prefix(position).contains {
+                    read.isRead && $0.kind.generalized == read.kind.generalized
+                        && abs($0.times.count - read.times.count) <= 1
+                        && $0.accesses.first?.wait == read.accesses.first?.wait
+                }
+            }.map(\.element)
+        }
+    }
+
     /// Returns a client's holdings, without the key that every contender of Consul's semaphore recipe locks.
     func holdings(of client: Client) -> [Holding] {
         let semaphores = Set(clients.flatMap(\.holdings).filter(\.isSlot).map(\.key.folder))
@@ -91,6 +104,14 @@ final class ProfileRecorder {
     private static let maxSessions = 100
     /// A longer TTL is meant for cleaning up, not for a failover.
     private static let maxExpiryTime = Duration.seconds(3_600)
+
+    /// Continues with the locks and TTLs that an earlier schedule has seen.
+    func inherit(from earlier: ProfileRecorder) {
+        profile = earlier.profile
+        for index in profile.clients.indices {
+            profile.clients[index].requests = []
+        }
+    }
 
     /// Records a request that has ended, or that still waits at the end of the run.
     func record(_ record: JournalRecord, in cluster: Cluster) {

@@ -50,6 +50,7 @@ struct RequestRows {
         // The reads of helpers and invariants have no effect on the code under test.
         let records = cluster.journal.inOrder.filter {
             $0.details?.isListed == true && !($0.isOwn && $0.method == .get) && $0.at <= end
+                && ($0.endedAt ?? end) >= start
         }
         droppedCount = max(0, records.count - Journal.defaultCapacity)
 

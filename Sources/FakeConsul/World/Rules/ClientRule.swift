@@ -257,7 +257,7 @@ extension ClientRule {
 
 /// The rules that need a program's state, or its calls during one known outage.
 extension ClientRule {
-    static let ofExams: [Self] = [
+    package static let ofExams: [Self] = [
         .twoLeaders, .keepsLostLock, .forgetsState, .missesUpdates, .stopsAtOneFailure, .trustsDeadInstances,
         .ignoresHealthChecks,
         .callsDeadInstances, .callsOneInstance, .forgetsReturnedInstances, .waitsForSilentInstance,

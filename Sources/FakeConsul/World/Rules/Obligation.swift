@@ -74,7 +74,7 @@ struct Rhythm {
     let first: Instant
     private(set) var last: Instant
     /// The longest time between two repetitions without a failure in between.
-    private(set) var interval = Duration.zero
+    var interval = Duration.zero
     private var count = 1
 
     init(at now: Instant) {

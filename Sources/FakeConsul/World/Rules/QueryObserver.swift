@@ -106,6 +106,12 @@ final class QueryObserver {
         }
     }
 
+    func forgetPauses(above limit: Duration) {
+        for query in all {
+            query.rhythm.interval = min(query.rhythm.interval, limit)
+        }
+    }
+
     func interruptAll() {
         lostConnectionAt = now
         for query in all where !query.isCancelled {

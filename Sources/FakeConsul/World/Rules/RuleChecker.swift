@@ -46,6 +46,7 @@ package final class RuleChecker {
     private var permissions = PermissionObserver()
     /// The agents that have got a request of a client.
     private var usedAgents: Set<Int> = []
+    private lazy var datacenters = cluster.serverAgents.map(\.identity.datacenter).unique
     private var lastOutage: Instant
     private(set) var recoveryStart: Instant?
 
@@ -241,11 +242,20 @@ package final class RuleChecker {
     /// The time since which Consul has been healthy. During an outage, that is now.
     package var healthySince: Instant { isInOutage ? now : lastOutage }
 
+    /// False once all faults have ended, or have met their requests.
+    package var hasActiveFaults: Bool {
+        !cluster.faults.restarts.isEmpty
+            || cluster.faults.active.contains { fault in
+                !fault.fault.isSchedule
+                    && !cluster.faults.rules.entries.contains { $0.serial == fault.ruleSerial && $0.isExhausted }
+            }
+    }
+
     package var isInOutage: Bool {
         let state = ClusterInspector(driver: driver)
         return cluster.faults.active.contains(where: isOutage)
             || cluster.faults.restarts.keys.contains(where: isAgent)
-            || cluster.serverAgents.contains { state.leader(of: $0.identity.datacenter) == nil }
+            || datacenters.contains { state.leader(of: $0) == nil }
     }
 
     private func isAgent(_ number: Int) -> Bool {
@@ -330,6 +340,26 @@ package final class RuleChecker {
         hasHadUnusualData = true
         recoveryStart = nil
         maxAwaitedWait = .zero
+    }
+
+    /// Forgets the faults and the findings so far, so that another schedule can follow.
+    ///
+    /// - Parameter longestPause: that between two requests without faults. A longer one would excuse a later silence.
+    /// - Returns: false if a fault, an obligation or a violation remains, even of a disabled rule.
+    package func endSchedule(longestPause: Duration) -> Bool {
+        disabledRules = []
+        reported = []
+        for client in clients {
+            client.timeouts.forgetSlowestWait()
+            client.queries.forgetPauses(above: longestPause)
+        }
+        guard cluster.faults.active.isEmpty, !isInOutage, unmet.isEmpty, !hasStalledClient else { return false }
+
+        hasHadInstanceFaults = false
+        hasHadProcessFaults = false
+        hasHadOtherFaults = false
+        recoveryStart = nil
+        return !findings().contains { $0.severity == .violation }
     }
 
     /// Returns the findings so far, in the order of the rules.

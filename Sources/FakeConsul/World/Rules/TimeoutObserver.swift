@@ -36,6 +36,10 @@ final class TimeoutObserver {
         slowest.map { ($0.start, $0.time, $0.record.summary, $0.record.wakeReason == .hangUp) }
     }
 
+    func forgetSlowestWait() {
+        slowest = nil
+    }
+
     func started(_ request: ObservedRequest) {
         if request.access.isBlocking {
             longestWait = max(longestWait, request.access.wait)

@@ -22,8 +22,29 @@ package struct RunFaults: Sendable {
     var injected: [Injected] = []
     var stepCount = 0
     var profile: ProgramProfile?
+    /// The time that earlier schedules have taken on the same start of a program.
+    package var delay = Duration.zero
 
     package var reports: [SimulationReport.InjectedFault] { injected.map(\.report) }
+
+    /// True if a variation has changed the data for good.
+    package var leavesVariation: Bool {
+        (schedule.faults ?? []).contains {
+            if case .vary(let variation, _) = $0.injection.fault { variation.span == .run } else { false }
+        }
+    }
+
+    /// The faults as a part of one schedule with those earlier ones.
+    package var inSequence: [ScheduledFault] {
+        (schedule.faults ?? []).map { fault in
+            var fault = fault
+            if fault.injection.fault.takesLifetime {
+                fault.injection.lifetime = fault.injection.lifetime ?? periods[fault.period].duration - fault.at
+            }
+            fault.at += delay
+            return fault
+        }
+    }
 
     /// Returns the schedule with only these faults.
     func schedule(with sources: [Injected.Source]) -> RunSchedule {
@@ -46,7 +67,7 @@ package final class FaultLog {
 
     private let driver: any WorldDriver
     private let settings: RunSettings
-    private let profiler: ProfileRecorder?
+    let profiler: ProfileRecorder?
     private var faults: RunFaults
     /// The triggers that wait for their requests.
     private var armed: [FaultID: (source: RunFaults.Injected.Source, prefix: String)] = [:]
@@ -77,11 +98,11 @@ package final class FaultLog {
     package func observeWorld() {
         armed = [:]
         driver.world.onTrigger = { [weak self] in self?.recordTrigger($0, firedBy: $1, at: $2) }
-        if let profiler {
+        if profiler != nil {
             driver.world.recordAccesses()
             cluster.journal.outcomeObservers.append { [weak self] record in
                 if let self {
-                    profiler.record(record, in: cluster)
+                    profiler?.record(record, in: cluster)
                 }
             }
         }

@@ -20,17 +20,21 @@ package final class RunLog {
     private var cluster: Cluster { driver.world.cluster }
     private var elapsed: Duration { cluster.now - start }
 
-    init(on driver: any WorldDriver, _ settings: RunSettings) {
+    /// - Parameter earlier: the log of the previous schedule of the same programs, whose obligations go on.
+    init(on driver: any WorldDriver, _ settings: RunSettings, after earlier: RunLog? = nil) {
         self.driver = driver
         self.settings = settings
         retries = RetryStormDetector(maxRetries: settings.schedule.maxRetries)
         faults = FaultLog(on: driver, settings)
         start = driver.world.cluster.now
         evidence = SimulationEvidence(driver.world.cluster)
-        commits = CommitTracker(driver.world.cluster)
-        rules = RuleChecker(on: driver, commits: commits)
+        commits = earlier?.commits ?? CommitTracker(driver.world.cluster)
+        rules = earlier?.rules ?? RuleChecker(on: driver, commits: commits)
         rules.activitiesWithoutFaults = settings.activities
         rules.reproducedActivity = settings.schedule.activity
+        if let recorder = earlier?.faults.profiler {
+            faults.profiler?.inherit(from: recorder)
+        }
         if settings.recordsTimeline {
             driver.world.history.enable(in: driver.world.cluster)
             driver.world.recordTimeline(listsInProcessClients: true)
@@ -44,12 +48,17 @@ package final class RunLog {
     }
 
     /// Creates the log of a run of programs, which `Testbed.addProgram` starts.
-    package convenience init(_ testbed: Testbed, _ settings: RunSettings) {
+    package convenience init(_ testbed: Testbed, _ settings: RunSettings, after earlier: RunLog? = nil) {
         let hasAllRefusals = testbed.cluster.journal.hasAllRefusals
-        self.init(on: testbed.driver, settings)
+        if earlier != nil {
+            testbed.driver.world.timeline = nil
+            testbed.cluster.journal.details = nil
+            testbed.cluster.journal.dropEndedRequests()
+        }
+        self.init(on: testbed.driver, settings, after: earlier)
 
         cluster.journal.hasAllRefusals = hasAllRefusals
-        for (key, _) in testbed.state.plainKeys(in: testbed.agents[0].datacenter) {
+        for (key, _) in testbed.state.plainKeys(in: testbed.agents[0].datacenter) where earlier == nil {
             cluster.faults.fixtures.add(key: key)
         }
         cluster.journal.onPortChange = { [weak self] agent in
@@ -84,9 +93,10 @@ package final class RunLog {
     /// Ends a run of programs. It has no trace, because the kernel orders their threads.
     ///
     /// - Parameter evidence: passed if the programs have received the faults.
-    package func finishExam(evidence: Verdict, isInRealTime: Bool) -> SimulationOutcome {
+    package func finishExam(evidence: Verdict, exposure: Exposure, isInRealTime: Bool) -> SimulationOutcome {
         var outcome = finish(hasTrace: false)
         outcome.evidence = evidence
+        outcome.summary.exposure = exposure
         outcome.isInRealTime = isInRealTime
         return outcome.focused(on: outcome.violations.first.map { .rule($0.rule) })
     }

@@ -7,7 +7,7 @@ package struct RunSettings: Sendable {
     /// because it may not permit those of the schedule. Nil to play the schedule in any case.
     var fingerprints: [String]?
     /// True if the user has supplied the schedule. The run is then inconclusive if that doesn't fit the test.
-    var isSupplied = false
+    package internal(set) var isSupplied = false
     /// True to collect a `ProgramProfile`.
     package var recordsProfile = false
     /// The clients' activities at the end of the run without faults; nil if there was none.

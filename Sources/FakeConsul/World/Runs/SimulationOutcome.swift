@@ -10,7 +10,7 @@ package struct SimulationOutcome: Sendable {
     package internal(set) var gaps: [String]
     /// Nil unless the run has recorded its timeline.
     var details: TimelineRecorder.Details?
-    var faults: RunFaults
+    package var faults: RunFaults
     package internal(set) var violations: [RuleFinding] = []
     /// The findings that don't change the verdict.
     package internal(set) var warnings: [RuleFinding] = []
@@ -27,6 +27,8 @@ package struct SimulationOutcome: Sendable {
     var limitations: [String] = []
     /// True for a run of a command, which is slow and has no trace that could repeat.
     var isInRealTime = false
+    /// The rules that another run with these faults has violated too.
+    package var confirmedRules: Set<ClientRule> = []
     /// Nil if the run has passed or is inconclusive.
     var failure: SimulationFailure? {
         didSet {
@@ -93,15 +95,18 @@ extension SimulationOutcome {
     /// The first line of the failure's message.
     var headline: String { String(failure?.message.prefix { $0 != "\n" } ?? "") }
 
-    /// Makes the run inconclusive. Its violations become warnings, because the gaps may have caused them.
-    package mutating func add(gaps added: [String]) {
+    /// Makes the run inconclusive, unless it has a violation that the gaps can't have caused.
+    ///
+    /// - Parameter rules: their violations become warnings.
+    package mutating func add(gaps added: [String], voiding rules: Set<ClientRule> = Set(ClientRule.all)) {
         guard !added.isEmpty else { return }
 
         gaps = added + gaps
-        warnings += violations.map(\.asWarning)
-        violations = []
+        warnings += violations.filter { rules.contains($0.rule) }.map(\.asWarning)
+        violations.removeAll { rules.contains($0.rule) }
         failure = nil
-        isCutShort = false
+        isCutShort = isCutShort && !violations.isEmpty
+        self = focused(on: violations.first.map { .rule($0.rule) })
     }
 
     /// Returns the lines about the run's other violations, its missing permissions, and what it has not simulated.

@@ -45,7 +45,7 @@ struct FaultPlanner {
     private static let maxAimedPeriods = 16
 
     /// Returns nil if the run without faults leaves nothing to aim at.
-    init?(baseline: RunFaults, shard: SeedSearch.Shard) {
+    init?(baseline: RunFaults, shard: SeedSearch.Shard, skipsSimilarReads: Bool = false) {
         let periods = baseline.periods
         guard let profile = baseline.profile, !periods.contains(where: \.hasOwnSeed) else { return nil }
 
@@ -53,7 +53,11 @@ struct FaultPlanner {
         let longest = periods.indices.sorted { periods[$0].duration > periods[$1].duration }.prefix(
             Self.maxAimedPeriods
         )
-        let lists = longest.map { SingleFaults(in: periods[$0], index: $0, for: profile, seed: seed) }
+        var targets = profile
+        if skipsSimilarReads {
+            targets.removeSimilarReads()
+        }
+        let lists = longest.map { SingleFaults(in: periods[$0], index: $0, for: targets, seed: seed) }
         outages = shard.share(of: Self.merge(lists.map(\.outages)))[...]
         requestFaults = shard.share(of: Self.merge(lists.map(\.requestFaults)))[...]
 

@@ -51,7 +51,10 @@ struct RecoveryFaults {
         var additions = holder.map { Self.handovers(from: $0, after: last, in: period) } ?? []
         for client in profile.clients {
             for requests in client.requests {
-                additions += failures(of: requests, by: client, during: period.start + last.at..<period.end, in: period)
+                let start = period.start + last.at
+                if isNew(requests.kind, for: client, in: start - run.delay..<period.end - run.delay) {
+                    additions += failures(of: requests, by: client, during: start..<period.end, in: period)
+                }
                 if faults.count == 1,
                     let late = Self.lateResponse(to: requests, by: client, in: profile, after: last, in: period)
                 {
@@ -123,7 +126,7 @@ struct RecoveryFaults {
         let kind = requests.kind
         let key = "\(client.name) \(kind.text)"
         let count = counts[key, default: 0]
-        guard count < Self.maxRunsPerRequest, isNew(kind, for: client, in: time) else { return [] }
+        guard count < Self.maxRunsPerRequest else { return [] }
 
         let times = requests.times.filter(time.contains)
         guard let first = times.min().map(period.time), let last = times.max().map(period.time) else { return [] }

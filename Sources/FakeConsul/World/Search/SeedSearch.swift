@@ -27,6 +27,10 @@ package struct SeedSearch {
         package var stopsAtGap = false
         /// True to diagnose each failure as soon as it is found, instead of only the main one at the end.
         package var diagnosesEachFailure = false
+        /// True to aim faults at only one of several reads that the program sends alike.
+        package var skipsSimilarReads = false
+        /// The real time after which no further seed starts. `FAKE_CONSUL_TIME` replaces it.
+        package var timeBudget: Duration?
         /// The part of a larger search that this one is. The seeds must already be its own.
         package var shard = Shard(index: 0, count: 1)
         /// The number of runs for shrinking.
@@ -86,7 +90,9 @@ package struct SeedSearch {
         /// The ID of the run that has found it.
         package let run: Int
         /// The faults and the timeline.
-        package let lines: [String]
+        package var lines: [String] { diagnosis.failureReport.cause }
+
+        fileprivate let diagnosis: Diagnosis
     }
 
     /// The reason why only reruns can follow.
@@ -162,12 +168,15 @@ package struct SeedSearch {
     private var hasBaseline: Bool { options.reproduction == nil && (options.seeds.count > 1 || options.isOpenEnded) }
     private var isSearching: Bool { endReason == nil && failures.activeIndex == nil }
 
+    /// They come before any shrinking, because each may show another bug.
+    var hasNamedRunsLeft: Bool { endReason == nil && startedCount < min(limit, options.named.count) }
+
     // MARK: Starting runs
 
     /// Returns nil if no run can start before another one has ended, or if only reruns are left.
     mutating func nextRun() -> Run? {
         let id = startedCount
-        guard isSearching, id < limit, countedCount >= prerequisiteCount(of: id),
+        guard isSearching || hasNamedRunsLeft, id < limit, countedCount >= prerequisiteCount(of: id),
             !uncounted.values.contains(where: \.outcome.hasOwnFailure)
         else {
             return nil
@@ -311,7 +320,11 @@ package struct SeedSearch {
         let hasPeriods = !outcome.faults.periods.isEmpty
         if run.kind == .baseline, hasPeriods {
             baseline = (outcome.faults.schedule, outcome.activities)
-            planner = FaultPlanner(baseline: outcome.faults, shard: options.shard)
+            planner = FaultPlanner(
+                baseline: outcome.faults,
+                shard: options.shard,
+                skipsSimilarReads: options.skipsSimilarReads
+            )
             tally.isAimed = true
         } else if run.kind == .seed {
             planner?.record(outcome, at: run.id - examples.count)
@@ -336,8 +349,12 @@ package struct SeedSearch {
     private mutating func diagnose(at index: Int) {
         let run = failures.entries[index].run
         var outcome = failures.entries[index].outcome
+        // A named schedule with a single fault explains itself.
+        let isExplained =
+            run.kind == .named && outcome.report.faults.count <= 1
+            && outcome.failure?.rule.map(outcome.confirmedRules.contains) == true
         // The run that the report describes must be the last, because it leaves its output and its cluster behind.
-        if run.id + 1 < startedCount {
+        if run.id + 1 < startedCount, !isExplained {
             outcome.details = nil
         }
 
@@ -356,7 +373,7 @@ package struct SeedSearch {
         var diagnosis = Diagnosis(
             of: ScheduleShrinker(outcome, passed: passed, otherSeeds: otherSeeds),
             named: run.name,
-            budget: run.settings.isSupplied ? 0 : options.shrinkBudget
+            budget: run.settings.isSupplied || isExplained ? 0 : options.shrinkBudget
         )
         if run.kind == .remembered, let remembered = options.remembered {
             diagnosis.compare(with: remembered)
@@ -400,7 +417,7 @@ package struct SeedSearch {
                 isRepeatable: diagnosis.isRepeatable,
                 schedule: diagnosis.schedule,
                 run: entry.run.id,
-                lines: diagnosis.failureReport.cause
+                diagnosis: diagnosis
             )
         }
     }

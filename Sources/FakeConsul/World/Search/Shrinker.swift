@@ -9,7 +9,7 @@
 ///             shrinker.accept(candidate)
 ///         }
 ///     }
-package struct Shrinker {
+package struct Shrinker: Sendable {
     /// The smallest list that is known to fail.
     private(set) var parts: [Int]
     private var tried: Set<[Int]> = []

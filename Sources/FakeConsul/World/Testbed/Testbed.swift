@@ -179,11 +179,17 @@ extension Testbed {
 
 /// Changes of Consul's data that are no faults. Like `write`, they are not recorded.
 extension Testbed {
-    /// Registers or deregisters a simulated instance, which keeps running.
+    /// Registers or deregisters a simulated instance, which keeps running. Faults skip it while it is deregistered.
     package func setRegistered(_ isRegistered: Bool, instance name: String) {
         guard let instance = cluster.instances.named(name), instance.isRegistered != isRegistered else { return }
 
+        instance.exists = isRegistered
         if isRegistered {
+            // Its machine may have restarted without it.
+            if cluster.links[instance.machine] == .dead, instance.start == nil, !instance.faults.isDown {
+                cluster.setPower(true, of: [instance.number])
+                cluster.markReady(instance)
+            }
             cluster.register(instance, status: "passing")
         } else {
             cluster.deregister(instance)
@@ -219,8 +225,11 @@ extension Testbed {
         else { return nil }
 
         let instance = cluster.addInstance(of: settings, at: agent, like: model, isRunning: true)
-        instance.tags = model?.tags
-        cluster.register(instance, status: "passing")
+        // An agent takes an equal second registration for synced, so the first would wait for a full sync.
+        if instance.tags != model?.tags {
+            instance.tags = model?.tags
+            cluster.register(instance, status: "passing")
+        }
         driver.perform()
         return instance.name
     }

@@ -16,11 +16,11 @@ struct LeftoverScheduleTests {
     }
 
     @Test(arguments: [
-        ("-only", "exam -virtual-time -only no-leader -- true"),
         ("-only", "exam -only no-leader -- true"),
-        ("-also", "exam -virtual-time -also no-leader -- true"),
-        ("-seeds", "exam -virtual-time -seeds 20 -- true"),
-        ("-baseline", "exam -virtual-time -baseline exam.json -- true"),
+        ("-only", "exam -real-time -only no-leader -- true"),
+        ("-also", "exam -also no-leader -- true"),
+        ("-seeds", "exam -seeds 20 -- true"),
+        ("-baseline", "exam -baseline exam.json -- true"),
         ("-seeds", "scenario run leader-loss -seeds 20"),
         ("-seeds", "scenario run leader-loss -seeds 20 -- true"),
     ])

@@ -7,7 +7,7 @@ import Testing
 @testable import FakeConsul
 @testable import FakeConsulHarness
 
-/// Examines shell scripts with `exam -virtual-time`.
+/// Examines shell scripts in virtual time.
 @Suite(
     .liveOverlapping,
     .enabled(if: TestSystem.permitsTracing, "needs Linux on x86-64, with ptrace and seccomp"),
@@ -30,7 +30,7 @@ struct VirtualExamTests {
         _ script: String
     ) async throws -> (status: Int32, report: JSONValue) {
         let arguments =
-            ["exam", "-virtual-time", "-json"] + flags.split(separator: " ").map(String.init)
+            ["exam", "-json"] + flags.split(separator: " ").map(String.init)
             + (state.map { ["-state", $0] } ?? [])
         let outcome = try await BuiltCommand.run(
             arguments + ["--", "sh", "-c", script],
@@ -74,7 +74,7 @@ struct VirtualExamTests {
     @Test func flood_endsItsRun() async throws {
         let script = "curl -sm5 'localhost:8500/v1/kv/a#[1-100000]'"
         let outcome = try await BuiltCommand.run(
-            ["exam", "-virtual-time", "--", "sh", "-c", script],
+            ["exam", "--", "sh", "-c", script],
             environment: ["FAKE_CONSUL_SCHEDULE": #"{"seed":1,"faults":[]}"#, "no_proxy": "*"]
         )
         expect(outcome.output, contains: "<- sends too many requests")
@@ -106,7 +106,7 @@ struct VirtualExamTests {
         let schedule = #"{"seed":1,"faults":[{"at":"5s","kind":"crash","selector":"replica-2","for":"5s"}]}"#
         let outcome = try await BuiltCommand.run(
             [
-                "exam", "-virtual-time", "-json", "-replicas", "2", "-claim", "leader", "-state", "cat $TMPDIR/s", "--",
+                "exam", "-json", "-replicas", "2", "-claim", "leader", "-state", "cat $TMPDIR/s", "--",
                 "sh", "-c", script,
             ],
             environment: ["FAKE_CONSUL_SCHEDULE": schedule, "no_proxy": "*"]
@@ -128,7 +128,7 @@ struct VirtualExamTests {
             {"at":"5s","kind":"crash","selector":"replica-1","for":"1s"},{"at":"9s","kind":"crash","selector":"c1","for":"15s"}]}
             """
         let outcome = try await BuiltCommand.run(
-            ["exam", "-virtual-time", "--", "sh", "-c", script],
+            ["exam", "--", "sh", "-c", script],
             environment: ["FAKE_CONSUL_SCHEDULE": schedule, "no_proxy": "*"]
         )
         expectEqual(Int(outcome.status), status, outcome.output)
@@ -163,7 +163,7 @@ struct VirtualExamTests {
 
     @Test func leftoverSchedule_isNamedInTheReport() async throws {
         let outcome = try await BuiltCommand.run(
-            ["exam", "-virtual-time", "--", "sh", "-c", Self.poller],
+            ["exam", "--", "sh", "-c", Self.poller],
             environment: ["FAKE_CONSUL_SCHEDULE": #"{"seed":1,"faults":[]}"#, "no_proxy": "*"]
         )
         expect(outcome.output, contains: "Note: FAKE_CONSUL_SCHEDULE is set, so only that run was performed.")
@@ -176,11 +176,11 @@ struct VirtualExamTests {
             state: state,
             "(sleep 60; [ $EXAM_CASE = calibration ] || touch $TMPDIR/late) & " + Self.poller
         )
-        expect(report.compact, contains: "the state command of the leader replica-1 has failed")
+        expect(report.compact, contains: "reading the state of the leader replica-1 has failed")
     }
 
     @Test func replicaThatFinishesEarly_isNamed() async throws {
-        let (_, report) = try await exam("-only search -seeds 2 -replicas 2", "[ $EXAM_REPLICA = 2 ] || " + Self.poller)
+        let (_, report) = try await exam("-only baseline -replicas 2", "[ $EXAM_REPLICA = 2 ] || " + Self.poller)
         expect(report.compact, contains: "replica-2 exits with status 0, but sends no request")
     }
 
@@ -202,6 +202,29 @@ struct VirtualExamTests {
         let (status, report) = try await exam("-only \(testCase)", "curl -s 192.0.2.1:5432; " + Self.serviceWithTwoBugs)
         expectEqual(status, 3)
         expect(reasons(in: report), contains: "192.0.2.1:5432, which is outside the simulation")
+    }
+
+    @Test func closedLocalPort_andGRPCCheck_voidNoFinding() async throws {
+        let script =
+            "curl -s localhost:5432; "
+            + Self.serviceWithTwoBugs.replacing(
+                #""Check""#,
+                with: #""Checks":[{"CheckID":"g","GRPC":"127.0.0.1:8500/web","Interval":"5s"}],"Check""#
+            )
+        let (status, report) = try await exam(
+            "-only unknown-service",
+            script.replacing(#"{"TTL""#, with: #"{"CheckID":"service:web","TTL""#)
+        )
+        expectEqual(status, 2, reasons(in: report))
+        expect(report.compact, contains: "127.0.0.1:5432 has refused a connection")
+        expect(report.compact, contains: "gRPC and HTTP/2 checks pass if")
+    }
+
+    @Test(arguments: ["-state", "-traffic"])
+    func urlThatNeverResponds_endsTheExam(flag: String) async throws {
+        let (status, report) = try await exam(flag + " http://localhost:$EXAM_PORT/", Self.poller)
+        expectEqual(status, 1)
+        expect(report.text("reason"), contains: "connection refused")
     }
 
     @Test func failure_isInconclusive_unlessItRepeats() async throws {
@@ -232,7 +255,7 @@ struct VirtualExamTests {
         // The reader ends when the last process that has the pipe is gone.
         let script = """
             mkfifo pipe; cat pipe &
-            "$0" exam -virtual-time -- sh -c 'exec > pipe; setsid tail -f /dev/null & sleep 1; echo started; kill -9 $PPID; wait'
+            "$0" exam -- sh -c 'exec > pipe; setsid tail -f /dev/null & sleep 1; echo started; kill -9 $PPID; wait'
             wait
             """
         let outcome = try await TestProcess(
@@ -244,9 +267,10 @@ struct VirtualExamTests {
     }
 
     @Test(arguments: [
-        ("-limit exits", "must be RULE=DURATION"), ("-claim leader", "that the command of -state prints"),
-        ("-only froze", "did you mean frozen"), ("-only search", "requires -virtual-time"),
-        ("-virtual-time -replicas 0", "must be from 1 to 10"),
+        ("-limit exits", "must be RULE=DURATION"), ("-claim leader", "that -state shows"),
+        ("-only froze", "did you mean frozen"), ("-real-time -only search", "requires virtual time"),
+        ("-state /no/state.json", "each copy's own"), ("-traffic localhost", "must begin with http://"),
+        ("-replicas 0", "must be from 1 to 10"),
     ])
     func invalidFlags_areRejected(flags: String, message: String) async throws {
         let outcome = try await BuiltCommand.run("exam \(flags) -- true".split(separator: " ").map(String.init))

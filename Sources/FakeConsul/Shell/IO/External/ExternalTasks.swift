@@ -72,7 +72,7 @@ package final class ExternalTasks {
         running.removeValue(forKey: id)?.cancel()
     }
 
-    func cancelAll() {
+    package func cancelAll() {
         for task in running.values {
             task.cancel()
         }

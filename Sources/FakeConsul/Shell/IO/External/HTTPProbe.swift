@@ -67,7 +67,7 @@ final class HTTPProbeRun<Run: TaskContext<ProbeResult>>: ExternalTask {
 
     private func fail(_ message: String) {
         // If the body is cut short, the output is the part that arrived. Consul only logs the error.
-        if let head = exchange.head {
+        if let head = exchange.head, !probe.keepsPage {
             return finish(head)
         }
         run.finish(.critical, exchange.requestError(message))
@@ -84,7 +84,14 @@ final class HTTPProbeRun<Run: TaskContext<ProbeResult>>: ExternalTask {
             default: .critical
             }
         let output = "HTTP \(method) \(probe.url): \(head.status) Output: \(body.text)"
-        run.finish(ProbeResult(status: status, output: output, isErrorResponse: status == .critical))
+        run.finish(
+            ProbeResult(
+                status: status,
+                output: output,
+                isErrorResponse: status == .critical,
+                page: probe.keepsPage ? body.text : nil
+            )
+        )
     }
 }
 
