@@ -162,7 +162,11 @@ extension JournalEntry {
     /// The service that it looks up.
     var service: String? { access?.operations.last?.service }
     /// True if the request got no successful response. A client that disconnects is assumed to have timed out.
-    var hasFailed: Bool { isError || status == nil && dnsStatus == nil && duration != nil }
+    var hasFailed: Bool {
+        // A transaction gets this status for a missing key.
+        guard status != 409 || access?.isRead != true else { return false }
+        return isError || status == nil && dnsStatus == nil && duration != nil
+    }
     /// True for a successful read that has found nothing.
     var isEmptyResult: Bool {
         !hasFailed

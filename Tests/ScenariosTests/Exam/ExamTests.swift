@@ -100,6 +100,19 @@ struct ExamTests {
         expectOutcome(report, outcome)
     }
 
+    @Test func transactionThatFindsNoKey_mayDropItsValue() throws {
+        let report = try examine("starts-empty", showsState: true) { program in
+            program.every(5) {
+                program.send("PUT /v1/txn", #"[{"KV": {"Verb": "get", "Key": "color"}}]"#) { response in
+                    if [200, 409].contains(response.status) {
+                        program.show(response.json.list("Results").first?["KV"]?.text("Value") ?? "none")
+                    }
+                }
+            }
+        }
+        expectOutcome(report, "passed")
+    }
+
     @Test func writerThatStopsAtAnError_fails() throws {
         let report = try examine("one-rejection") { program in
             program.poll("PUT /v1/kv/a") { program.setFrozen($0.status != 200) }
