@@ -125,7 +125,7 @@ final class StateObserver {
     private func hasOriginalData(_ read: JournalEntry, of item: Item) -> Bool {
         run.data.update()
         let readAt = read.at + (read.blockedFor ?? .zero)
-        return read.outdatedFor == .zero && item.changedAt <= readAt + .seconds(1)
+        return read.outdatedFor == .zero && !mayBeDisplaced(item) && item.changedAt <= readAt + .seconds(1)
             && run.data.isOn(item.change) == false && (item.signature.hasMarkers || run.data.changedSources.isEmpty)
     }
 
@@ -190,6 +190,13 @@ final class StateObserver {
         return run.impairedInstances.contains(name)
     }
 
+    /// With a further instance, a program may use only some of the others. After an outage, that one can appear late.
+    private func mayBeDisplaced(_ item: Item) -> Bool {
+        let addition = DataChange(source: item.change.source, kind: .addition)
+        guard addition.source.isService, item.change != addition else { return false }
+        return run.data.current?.kind == .addition || run.data.isOn(addition) != false
+    }
+
     /// Returns whether the state must show the change; nil if the calibration hasn't covered this data.
     private func expectation(of item: Item, changed: [DataSource], variations: [DataVariation]) -> Bool? {
         let source = item.change.source
@@ -212,8 +219,7 @@ final class StateObserver {
         if source.isService, !isPresent, variations.contains(.noAddress) {
             return nil
         }
-        // With a further instance, a program may use only some of the others.
-        if source.isService, item.change.kind != .addition, run.data.current?.kind == .addition {
+        if mayBeDisplaced(item) {
             return nil
         }
         guard !item.signature.hasMarkers else {

@@ -113,7 +113,9 @@ package struct TestCase: Sendable {
             try $0.lowerIndex(.indexGoesBack)
         },
         Self("starts-empty", "The servers restart without their data, and with lower indexes.") {
-            try $0.lowerIndex(.startsEmpty)
+            let usesQueries = $0.usage.has { if case .executeQuery = $0 { true } else { false } }
+            try $0.require(!usesQueries, "uses prepared queries, which the exam can't restore")
+            return try $0.lowerIndex(.startsEmpty)
         },
         Self("empty-list", "Consul returns empty lists of services and instances, although nothing has changed.") {
             try $0.require($0.looksUpOverHTTP, "looks up no other services over HTTP")

@@ -101,7 +101,7 @@ struct ExamTests {
     }
 
     @Test func transactionThatFindsNoKey_mayDropItsValue() throws {
-        let report = try examine("starts-empty", showsState: true) { program in
+        let report = try examine("rpc-limit", "starts-empty", showsState: true) { program in
             program.every(5) {
                 program.send("PUT /v1/txn", #"[{"KV": {"Verb": "get", "Key": "color"}}]"#) { response in
                     if [200, 409].contains(response.status) {

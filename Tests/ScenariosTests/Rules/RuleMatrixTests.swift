@@ -204,6 +204,13 @@ struct RuleMatrixTests {
         }
     }
 
+    /// Only the full matrix would have these combinations.
+    @Test(arguments: [(ReferenceClient.Endpoint.dns, "quorum-loss"), (.preparedQuery, "starts-empty")])
+    func correctBalancer_passes_whenDataIsLateOrLost(endpoint: ReferenceClient.Endpoint, testCase: String) throws {
+        let switches = Switches(role: .balancer, style: .waits10s, endpoint: endpoint, format: .json, flaw: nil)
+        try expectOutcome(exam(of: switches, in: [testCase, "late-agent"]).run(), "passed")
+    }
+
     private static let replicatedRoles: [ReferenceClient.Role] =
         isExhaustive
         ? ReferenceClient.Role.allCases : [.balancer, .ttlService, .leader, .job, .counter, .semaphore, .mutex]
