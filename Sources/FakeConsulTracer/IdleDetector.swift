@@ -23,14 +23,17 @@ struct IdleDetector {
     private static let minPause = 50_000
     private static let maxPause = 2_000_000
 
-    /// The CPUs that this process may use, in an order that spreads concurrent exams over them.
+    /// The CPUs that this process may use, in an order that spreads concurrent exams over them. The first is the one
+    /// that the kernel has chosen, which is likely to be idle.
     static let processors: [Int] = {
         var mask = [UInt8](repeating: 0, count: 1_024)
         _ = mask.withUnsafeMutableBytes {
             systemCall(SYS_sched_getaffinity, Int(getpid()), $0.count, Int(bitPattern: $0.baseAddress))
         }
         let allowed = (0..<mask.count * 8).filter { mask[$0 / 8] & 1 << ($0 % 8) != 0 }
-        return allowed.isEmpty ? [0] : allowed.shuffled()
+        var current = 0
+        withAddress(of: &current) { systemCall(SYS_getcpu, $0) }
+        return [current] + allowed.filter { $0 != current }.shuffled()
     }()
 
     /// Binds the calling thread and its future children to one CPU.

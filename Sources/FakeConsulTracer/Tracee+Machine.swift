@@ -106,9 +106,11 @@ extension Tracee {
             defer { free(real) }
 
             let folder = String(cString: real)
+            guard (folder + "/").hasPrefix(root + "/") else { return result }
+
             let now = clock.read()
             let virtual = timespec(tv_sec: Int(now.seconds), tv_nsec: Int(now.nanoseconds % 1_000_000_000))
-            for name in [path, folder] where (folder + "/").hasPrefix(root + "/") {
+            for name in [path, folder] {
                 var file = stat()
                 if lstat(name, &file) == 0, file.st_mtim.tv_sec >= start, file.st_mtim.tv_sec <= time(nil) + 1 {
                     utimensat(AT_FDCWD, name, [virtual, virtual], AT_SYMLINK_NOFOLLOW)

@@ -71,8 +71,10 @@ final class Tracee {
 
     /// True for a JVM that uses its optimizing compiler.
     var isDefaultJVM: Bool {
+        guard name == "java" else { return false }
+
         let settings = ["cmdline", "environ"].flatMap { (try? Files.read("/proc/\(id)/\($0)")) ?? [] }
-        return name == "java" && !String(decoding: settings, as: UTF8.self).contains("TieredStopAtLevel")
+        return !String(decoding: settings, as: UTF8.self).contains("TieredStopAtLevel")
     }
 
     /// The first argument of most calls.

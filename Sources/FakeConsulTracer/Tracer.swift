@@ -184,8 +184,8 @@ final class Tracer: ProgramHost {
         for gap in testbed.healthCheckGaps {
             recordGap(gap, voiding: ClientRule.needingHealthChecks)
         }
-        (network.notes + simulation.healthCheckNotes).forEach(recordNote)
         result.closedPorts = network.notes
+        (result.closedPorts + simulation.healthCheckNotes).forEach(recordNote)
         killAll()
         return result
     }

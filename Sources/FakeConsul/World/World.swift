@@ -224,10 +224,7 @@ package final class World {
     }
 
     private func receivedDNS(_ packet: [UInt8], id: RequestID, at agent: Int, isTCP: Bool, client: String) {
-        if let isReadyForRequest,
-            let message = try? DNSDecoder.decode(packet), let question = message.questions.first,
-            !isReadyForRequest(dns.access(of: question, in: message, at: cluster.agents[agent]))
-        {
+        if let isReadyForRequest, let access = dns.access(of: packet, at: agent), !isReadyForRequest(access) {
             let record = cluster.journal.continued?.number
             cluster.schedule(after: Self.readinessInterval, owner: self) { world in
                 _ = world.cluster.journal.continuing(record) {

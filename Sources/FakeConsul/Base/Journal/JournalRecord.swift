@@ -98,7 +98,7 @@ extension JournalRecord {
             return endedAt != nil
         }
         if let dnsCode {
-            return ![DNSResponseCode.noError, .nameError].map(\.rawValue).contains(dnsCode)
+            return dnsCode != DNSResponseCode.noError.rawValue && dnsCode != DNSResponseCode.nameError.rawValue
         }
         if status == 0 {
             return endedAt != nil && wakeReason != .hangUp

@@ -49,8 +49,18 @@ final class DNSResponder {
         )
     }
 
+    /// Returns the meaning of a query; nil if it has no question.
+    func access(of packet: [UInt8], at agent: Int) -> RequestAccess? {
+        if let known = cluster.journal.continued?.access {
+            return known
+        }
+
+        guard let message = try? DNSDecoder.decode(packet), let question = message.questions.first else { return nil }
+        return access(of: question, in: message, at: cluster.agents[agent])
+    }
+
     /// Returns the meaning of a question, which follows from the first lookup that its answer needs.
-    func access(of question: DNSQuestion, in request: DNSMessage, at agent: Agent) -> RequestAccess {
+    private func access(of question: DNSQuestion, in request: DNSMessage, at agent: Agent) -> RequestAccess {
         let name = question.name.text
         let settings = settings(of: agent)
         let access = RequestAccess(.dns, path: name, query: QueryParameters(pairs: []), datacenter: settings.datacenter)

@@ -58,8 +58,10 @@ package final class RunLog {
         self.init(on: testbed.driver, settings, after: earlier)
 
         cluster.journal.hasAllRefusals = hasAllRefusals
-        for (key, _) in testbed.state.plainKeys(in: testbed.agents[0].datacenter) where earlier == nil {
-            cluster.faults.fixtures.add(key: key)
+        if earlier == nil {
+            for (key, _) in testbed.state.plainKeys(in: testbed.agents[0].datacenter) {
+                cluster.faults.fixtures.add(key: key)
+            }
         }
         cluster.journal.onPortChange = { [weak self] agent in
             if !hasAllRefusals, let name = self?.driver.world.socketClients[agent] {

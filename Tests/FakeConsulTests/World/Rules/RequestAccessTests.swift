@@ -73,9 +73,10 @@ struct RequestAccessTests {
             ("2.2.0.192.in-addr.arpa", nil, "dc1"),
         ] as [(String, String?, String)]
     )
-    func dnsQuery_namesItsService(name: String, service: String?, datacenter: String) {
+    func dnsQuery_namesItsService(name: String, service: String?, datacenter: String) throws {
         let message = DNSMessage(id: 1, querying: DNSName(name), .srv)
-        let access = lab.world.dns.access(of: message.questions[0], in: message, at: lab.world.cluster.agents[0])
+        let packet = try require(DNSEncoder.encode(message, compresses: false))
+        let access = try require(lab.world.dns.access(of: packet, at: 0))
         expectEqual(access.operations.last?.service, service)
         expectEqual(access.datacenter, datacenter)
     }
