@@ -216,7 +216,11 @@ def load(programs):
     test_cases = ["baseline", "one-rejection", "one-reset", "rpc-limit", "acl-not-found"]
     for language, program in programs.items():
         with check(f"{language}, {LOAD_RUNS} schedules under load"), busy_loops():
-            logs = []
+            # Without faults, a request only fails because the exam deletes keys and sessions.
+            _, logs = examine(language, program, ["-only", "baseline"])
+            outcomes = collections.Counter(request.outcome for log in logs for request in log)
+            expect(set(outcomes) <= {"200", "404"}, f"the outcomes are {dict(outcomes)}")
+
             for seed in range(1, LOAD_RUNS // len(test_cases) + 1):
                 flags = ["-only", ",".join(test_cases), "-seed", str(seed)]
                 logs += examine(language, program, flags)[1]

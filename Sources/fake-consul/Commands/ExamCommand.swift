@@ -146,7 +146,8 @@ private enum ExamRunner {
         return text
     }
 
-    private static func stateSource(_ text: String) throws -> Exam.StateSource {
+    private static func stateSource(_ text: String) throws -> Exam.StateSource? {
+        guard !text.isEmpty else { return nil }
         guard !text.contains(" ") else { return .command(text) }
 
         if text.contains("://") || text.hasPrefix("localhost:") {
@@ -184,7 +185,7 @@ private enum ExamRunner {
         }
 
         exam.setupCommand = call.values["setup"] ?? ""
-        exam.state = try call.values["state"].map(stateSource)
+        exam.state = try call.values["state"].flatMap(stateSource)
         exam.trafficURL = try call.values["traffic"].map { try url($0, of: "traffic") }
         exam.claim = call.values["claim"]
         guard exam.claim == nil || exam.state != nil && exam.claim != "" else {

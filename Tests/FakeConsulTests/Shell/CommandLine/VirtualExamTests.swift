@@ -179,8 +179,16 @@ struct VirtualExamTests {
         expect(report.compact, contains: "reading the state of the leader replica-1 has failed")
     }
 
-    @Test func replicaThatFinishesEarly_isNamed() async throws {
-        let (_, report) = try await exam("-only baseline -replicas 2", "[ $EXAM_REPLICA = 2 ] || " + Self.poller)
+    @Test func emptyState_isNone() async throws {
+        let (status, report) = try await exam("-only baseline -state=", Self.poller)
+        expectEqual(status, 0, reasons(in: report))
+    }
+
+    /// The search starts a second replica only for a program that writes.
+    @Test(arguments: [("baseline", "GET"), ("search -seeds 2", "PUT")])
+    func replicaThatFinishesEarly_isNamed(testCase: String, method: String) async throws {
+        let script = "[ $EXAM_REPLICA = 2 ] && exit; curl -sX \(method) localhost:8500/v1/kv/own; " + Self.poller
+        let (_, report) = try await exam("-only \(testCase) -replicas 2", script)
         expect(report.compact, contains: "replica-2 exits with status 0, but sends no request")
     }
 
