@@ -37,6 +37,8 @@ final class LockObserver {
         var acquisition: (session: SessionUse, at: Instant, isReleased: Bool)?
         /// The longest time in which Consul hands the lock over.
         var handoverTime = Duration.zero
+        /// True once a client has held it together with another lock.
+        var isHeldWithOthers = false
 
         init(_ name: String, in datacenter: String, at now: Instant) {
             self.name = name
@@ -193,7 +195,21 @@ final class LockObserver {
         lock.rhythm.record(at: now, lastFailure: request.client.lastFailure)
         lock.lastUse = now
         if request.record.hasSucceeded, !request.record.isDeclined {
+            if lock.acquisition?.session !== session {
+                recordOtherLocks(of: request.client, besides: lock)
+            }
             lock.acquisition = (session, now, false)
+        }
+    }
+
+    private func recordOtherLocks(of client: ObservedClient, besides lock: Lock) {
+        for other in locks where other !== lock {
+            if let (session, _, isReleased) = other.acquisition, !isReleased, session.client === client,
+                stored(session) != nil
+            {
+                other.isHeldWithOthers = true
+                lock.isHeldWithOthers = true
+            }
         }
     }
 
@@ -345,7 +361,8 @@ final class LockObserver {
             guard let new = other.acquisition, new.at > time, !new.session.users.isDisjoint(with: session.users) else {
                 return false
             }
-            return KVKey(other.name).folder == KVKey(lock.name).folder && checker.isOngoing(other.activity) == false
+            let isAlternative = !lock.isHeldWithOthers || checker.isOngoing(other.activity) == false
+            return KVKey(other.name).folder == KVKey(lock.name).folder && isAlternative
                 && new.session.isRenewed && holders(of: other).contains(new.session.id)
         }
     }
