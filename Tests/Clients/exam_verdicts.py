@@ -206,6 +206,13 @@ CASES = [
         state="",
         checks_baseline=True,
     ),
+    Case(
+        "consul-watch-output",
+        "no-address,empty-list",
+        PASS,
+        tool="consul",
+        command="consul watch -type=service -service=web -passingonly=true 'cat > $TMPDIR/state'",
+    ),
     # Locks
     Case(
         "leader-with-two-flags",

@@ -30,7 +30,8 @@ final class Calibration: ReplicaObserver {
     /// Several states with the user's data.
     private var original: [ProgramState] = []
     private var unread: DataSource?
-    private var hasLostLock = false
+    /// The keys that it has held whenever it gave up another lock; nil until it does.
+    private var keptKeys: Set<String>?
 
     private static let samplesPerPhase = 3
     /// Covers two rounds of five minutes, which is the longest common cache time and Consul's default wait.
@@ -71,7 +72,9 @@ final class Calibration: ReplicaObserver {
     }
 
     func lost(_ locks: [ClusterInspector.HeldLock]) {
-        hasLostLock = hasLostLock || !locks.isEmpty
+        if !locks.isEmpty, original.isEmpty {
+            keptKeys = Set(permanentLocks.map(\.key)).subtracting(locks.map(\.key))
+        }
     }
 
     func stopped(because gap: String?) {
@@ -126,7 +129,8 @@ final class Calibration: ReplicaObserver {
     }
 
     private func learn() {
-        usage.lockCount = hasLostLock ? 0 : replica.locks.count
+        usage.lockCount = permanentLocks.count
+        usage.keptKeys = keptKeys
         if hasFinished, let exit = replica.lastExit {
             usage.lifetime = exit.at - (replica.firstRequest ?? exit.at)
             model.gap = needsStates ? "the program finishes by itself, so its state follows nothing: omit -state" : nil
@@ -146,7 +150,7 @@ final class Calibration: ReplicaObserver {
 
     private func conclude() {
         let hasData = !usage.services.isEmpty || !usage.keys.isEmpty || !usage.folders.isEmpty
-        if model.indicators.isEmpty, model.claim == nil, exam.claim == nil, hasData || usage.has(\.isOnSessions) {
+        if model.indicators.isEmpty, model.claims.isEmpty, exam.claim == nil, hasData || usage.has(\.isOnSessions) {
             model.gap = "the state follows nothing that the exam has changed: see the advice above, or omit -state"
         }
         replicas.stop()
@@ -232,13 +236,42 @@ final class Calibration: ReplicaObserver {
             let name = key.source.name
             let advice =
                 key.value == nil ? "create it with -setup" : "print it, or name a valid one with -value \(name)=VALUE"
-            steps.append(step(experiments, orList: "the value of \(name): \(advice)"))
+            steps.append(
+                step(Array(experiments.prefix(exam.isVirtual ? .max : 3)), orList: "the value of \(name): \(advice)")
+            )
         }
         for folder in usage.folders.unique.prefix(maxKeys) {
             let experiments = [Experiment.newKey(in: folder, among: usage.keys)].compactMap { $0 }
             steps.append(step(experiments, orList: "new keys below \(folder.name): name a valid one with -value"))
         }
-        return steps + [learnFields, learnClaim]
+        return steps + keys.prefix(exam.isVirtual ? maxKeys : 0).flatMap(\.all).map(step(forFurtherWord:))
+            + [learnFields, learnClaims]
+    }
+
+    /// A value can hold several settings. Unlike all of them, a single one may need a restart.
+    private func step(forFurtherWord experiment: Experiment) -> Step {
+        { [self] next in
+            let source = experiment.change.source
+            let known = model.indicators.filter { $0.isExercised && $0.change.source == source }.map(\.change)
+            guard !known.isEmpty, !known.contains(experiment.change), experiment.isVisible(in: original[0]) else {
+                return next()
+            }
+
+            var detail = experiment
+            detail.isDetail = true
+            trial(switching(detail.change, settlingFor: model.settlingTime)) { [self] signature in
+                if let shown = signature.flatMap({ detail.replacements(in: $0, of: original[0]) }) {
+                    add(shown, of: detail, as: "follows")
+                } else if signature == nil {
+                    let part = Signature(
+                        of: detail.oldWords,
+                        at: original[0].features(of: detail.oldWords).map(\.place)
+                    )
+                    model.notShown.append("a change of one word in \(source.name): \(part.name) keeps the old one")
+                }
+                next()
+            }
+        }
     }
 
     private func learnFields(then resume: @escaping () -> Void) {
@@ -276,7 +309,13 @@ final class Calibration: ReplicaObserver {
 
             trial(switching(failure.change, settlingFor: model.settlingTime)) { [self] signature in
                 // A state that doesn't react in another way must treat a critical instance like a removed one.
-                add(signature ?? known.signature, of: failure, as: signature == nil ? nil : "follows")
+                // The trial has only seen the place that the instance happened to have in a selection.
+                let leavesSelection = signature?.vanishing?.places.contains(where: selection.contains) == true
+                add(
+                    leavesSelection ? known.signature : signature ?? known.signature,
+                    of: failure,
+                    as: signature == nil ? nil : "follows"
+                )
                 guard exam.isVirtual, known.signature.alternatives.isEmpty else { return next() }
 
                 let moved = (data.instances[source] ?? []).filter { $0.name == target && known.signature.hasMarkers }
@@ -457,6 +496,9 @@ final class Calibration: ReplicaObserver {
 
     // MARK: Locks
 
+    private var permanentLocks: [ClusterInspector.HeldLock] {
+        replica.locks.filter { keptKeys?.contains($0.key) ?? true }
+    }
     private var holdsLocks: Bool { usage.hasAllLocks(replica) }
 
     private func destroySessions() {
@@ -465,58 +507,99 @@ final class Calibration: ReplicaObserver {
         }
     }
 
-    private func learnClaim(then resume: @escaping () -> Void) {
+    private func learnClaims(then resume: @escaping () -> Void) {
         guard exam.claim == nil, usage.has(\.isOnSessions) else { return resume() }
 
-        let locks = replica.locks.filter { !$0.key.contains($0.session) }
-        let values = locks.flatMap {
-            ProgramState(testbed.state.value(of: $0.key, in: replicas.datacenter) ?? "").values
+        let keys = permanentLocks.filter { !$0.key.contains($0.session) }.map(\.key)
+        let values = keys.flatMap { ProgramState(testbed.state.value(of: $0, in: replicas.datacenter) ?? "").values }
+        let separately: Step = { self.learnElections(for: keys, lockValues: values, then: $0) }
+        // A program that never steps down still starts as a follower.
+        let together: [Step] = [false, true].map { restarts in
+            { [self] next in
+                trial(switchingRivals(for: nil, restarts: restarts)) { [self] signature in
+                    signature.map { addClaim(from: $0, for: keys, among: keys, lockValues: values) }
+                    next()
+                }
+            }
         }
-        let conclude = { [self] (signature: Signature?) in
-            setClaim(from: signature, lockValues: values)
-            if let claim = model.claim {
-                model.learned.append("\(claim.name) follows the lock " + abbreviated(locks, name: \.key))
-            } else {
+
+        let steps = usage.lockCount > 0 && !keys.isEmpty ? [separately] + together : []
+        replicas.perform(steps, until: { !self.model.claims.isEmpty }) { [self] in
+            if model.claims.isEmpty {
                 model.notShown.append(
                     "its locks: print whether it leads, and if it already does, name that text with -claim"
                 )
             }
             resume()
         }
-        guard usage.lockCount > 0, !locks.isEmpty else { return conclude(nil) }
+    }
 
-        trial(switchingRivals(restarts: false)) { [self] signature in
-            // A program that never steps down still starts as a follower.
-            signature == nil ? trial(switchingRivals(restarts: true), then: conclude) : conclude(signature)
+    /// Takes each of several locks alone. If each has its own part of the state, replicas can divide them.
+    private func learnElections(for keys: [String], lockValues: [String], then resume: @escaping () -> Void) {
+        guard (2...(exam.isVirtual ? 8 : 2)).contains(keys.count) else { return resume() }
+
+        var signatures: [Signature] = []
+        let trials: [Step] = keys.map { key in
+            { [self] next in
+                trial(switchingRivals(for: key, restarts: false)) { signature in
+                    signatures += signature?.vanishing.map { [$0] } ?? []
+                    next()
+                }
+            }
+        }
+        replicas.perform(trials) { [self] in
+            let isUnique = { (feature: ProgramState.Feature) in signatures.count { $0.counts[feature] != nil } == 1 }
+            let parts = signatures.compactMap { $0.filter(isUnique) }
+            if parts.count == keys.count {
+                for (key, part) in zip(keys, parts) {
+                    addClaim(from: part, for: [key], among: keys, lockValues: lockValues)
+                }
+                model.mayDropDataWithLock = signatures.contains(where: showsData)
+            }
+            resume()
         }
     }
 
-    private func setClaim(from signature: Signature?, lockValues: [String]) {
-        guard let signature else { return }
+    private func showsData(_ signature: Signature) -> Bool {
+        model.indicators.contains { $0.signature.counts.keys.contains(where: signature.counts.keys.contains) }
+    }
 
+    private func addClaim(from signature: Signature, for keys: [String], among all: [String], lockValues: [String]) {
         let ofData = model.indicators.flatMap(\.signature.counts.keys)
+        model.mayDropDataWithLock = showsData(signature)
+        guard let others = signature.vanishing?.filter({ !ofData.contains($0) }) else { return }
+
         // The places of the data have further words, such as ports. In a plain text, they may have the claim too.
-        let others = signature.vanishing?.filter { !ofData.contains($0) }
-        let vanishing = others?.filter { !ofData.map(\.place).contains($0.place) } ?? others
+        let vanishing = others.filter { !ofData.map(\.place).contains($0.place) } ?? others
         // The leader's name differs between replicas.
-        let general = vanishing?.filter {
+        let general = vanishing.filter {
             !lockValues.contains($0.word) && !Token(word: $0.word, separator: "").isIdentifier
         }
-        model.claim = general ?? vanishing
-        model.claimsByName = general == nil
-        model.mayDropDataWithLock = signature.counts.keys.contains(where: ofData.contains)
+        let claim = Claim(
+            signature: general ?? vanishing,
+            isName: general == nil,
+            keys: keys,
+            unrelatedKeys: all.filter { !keys.contains($0) }
+        )
+        model.claims.append(claim)
+        model.learned.append("\(claim.signature.name) follows the lock " + abbreviated(keys, name: \.self))
     }
 
-    private func switchingRivals(restarts: Bool) -> Switch {
+    /// - Parameter key: nil for all locks.
+    private func switchingRivals(for key: String?, restarts: Bool) -> Switch {
         { [self] isOn, next in
             if isOn {
-                replicas.startRivals(for: replica.locks)
+                replicas.startRivals(for: replica.locks.filter { key == nil || $0.key == key })
                 destroySessions()
             } else {
                 replicas.rivals.forEach { $0.release() }
             }
 
-            let hasChangedHands = { [self] in isOn ? replicas.rivals.allSatisfy(\.hasLock) : holdsLocks }
+            let hasChangedHands = { [self] in
+                guard isOn else { return holdsLocks }
+                return replicas.rivals.allSatisfy(\.hasLock)
+                    && (key == nil || replica.locks.count + 1 >= usage.lockCount)
+            }
             replicas.wait(Self.timeout + usage.round, orUntil: hasChangedHands) { [self] in
                 let needsRestart = hasFinished || (isOn ? restarts : !holdsLocks)
                 needsRestart

@@ -48,7 +48,9 @@ final class CallObserver {
         let deadline = now + run.reactionTimeout
         func awaitCalls() {
             let called = Set(replicas.calls.filter { !$0.hasFailed && $0.at > window.upperBound }.map(\.agent))
-            if now < deadline, unhealthyPeriods.contains(where: { $0.to != nil && !called.contains($0.instance) }) {
+            let isSilent = services.contains { $0.longestPause != nil && called.isDisjoint(with: $0.instances) }
+            let isIncomplete = unhealthyPeriods.contains { $0.to != nil && !called.contains($0.instance) }
+            if now < deadline, isSilent || isIncomplete {
                 return replicas.wait(.seconds(15), then: awaitCalls)
             }
             for service in services {
@@ -75,12 +77,12 @@ final class CallObserver {
         if faults.isEmpty {
             checkBalance(of: connections, to: service)
         } else if case .deploy? = faults.first {
-            checkDeployment(calls, to: service.source.name, during: window)
+            checkDeployment(calls, to: service, during: window)
         } else if !replicas.log.rules.hasHadOtherFaults {
             checkWaits(calls)
             checkRetries(calls, during: window, isHealthSteady: periods.isEmpty)
             for period in periods {
-                checkCalls(calls.filter { $0.agent == period.instance }, in: period)
+                checkCalls(calls, in: period)
                 checkReturn(of: period, among: connections, instanceCount: service.instances.count)
             }
         } else if !replicas.log.rules.hasHadInstanceFaults, !run.hasImpairedInstances, !run.usage.has(\.isOnSessions),
@@ -106,16 +108,22 @@ final class CallObserver {
         }
     }
 
-    /// A call that is rare, or of another kind than those to the healthy instance, probes whether it is back.
+    /// Calls probe whether it is back if they are rare, or have a single path while healthy instances also get others.
     private func checkCalls(_ calls: [JournalEntry], in period: Period) {
         let end = (period.to ?? now) - .seconds(1)
-        let before = calls.filter { $0.at < period.from - .seconds(1) }
-        let late = calls.filter { $0.at > period.from && $0.at < end }
+        let before = calls.filter { $0.agent == period.instance && $0.at < period.from - .seconds(1) }
+        let all = calls.filter { $0.at > period.from && $0.at < end }
+        let late = all.filter { $0.agent == period.instance }
         guard let first = before.first, let last = late.last else { return }
 
         let time = last.at - period.from
         let usualCount = Double(before.count) * (time / (period.from - first.at))
-        let isTraffic = Set(late.map(\.path)).count > 1 || before.contains { $0.path == last.path }
+        // A refused connection has no path.
+        let hasPath = { (call: JournalEntry) in call.method != "TCP" }
+        let paths = late.filter(hasPath).suffix(Self.minSampleSize).map(\.path).unique
+        let path = paths.first ?? first.path
+        let hasOtherPaths = all.count { hasPath($0) && $0.path != path } >= Self.minSampleSize
+        let isTraffic = paths.count > 1 || !hasOtherPaths && before.contains { $0.path == path }
         guard isTraffic, Double(late.count) >= usualCount / 5 else { return }
 
         let isNever = end - period.from >= run.reactionTimeout && time > (end - period.from) * 0.9
@@ -159,7 +167,7 @@ final class CallObserver {
         let refused = calls.indices.filter {
             calls[$0].hasFailed && calls[$0].status == nil && calls[$0].wakeReason != .hangUp
         }
-        guard isHealthSteady, refused.count >= 5 else { return }
+        guard isHealthSteady, !refused.isEmpty else { return }
 
         let before = calls.indices.filter { !calls[$0].hasFailed && calls[$0].at < window.lowerBound }
         let pauses = before.compactMap { next(after: $0)?.pause }.sorted()
@@ -179,19 +187,23 @@ final class CallObserver {
             guard let next = next(after: index), next.instance != calls[index].agent else { return true }
             return next.pause > usual / 2 && next.pause < usual * 3 / 2
         }
-        if share <= 0.9, Double(unretried) > Double(refused.count) * 0.6 {
+        if refused.count >= 5, share <= 0.9, Double(unretried) > Double(refused.count) * 0.6 {
             let message = "the program does not retry \(unretried) of \(counted(refused.count, "failed call")), "
             run.report(.triesNoOtherInstance, .violation, message + "so \(Int(100 - share * 100))% fewer calls succeed")
         }
     }
 
-    private func checkDeployment(_ calls: [JournalEntry], to service: String, during window: ClosedRange<Instant>) {
-        if let (start, time) = longestGap(in: calls, since: window.lowerBound) {
+    private func checkDeployment(
+        _ calls: [JournalEntry],
+        to service: ProgramUsage.Service,
+        during window: ClosedRange<Instant>
+    ) {
+        if let (start, time) = longestGap(in: calls, to: service, since: window.lowerBound) {
             record(
                 .failsInDeployments,
                 time,
                 isNever: start + time == now,
-                "makes no successful call to \(service) for \(time.roughText)"
+                "makes no successful call to \(service.source.name) for \(time.roughText)"
             )
         }
     }
@@ -202,20 +214,25 @@ final class CallObserver {
         to service: ProgramUsage.Service,
         during window: ClosedRange<Instant>
     ) {
-        guard let (start, time) = longestGap(in: calls, since: window.lowerBound) else { return }
+        guard let (start, time) = longestGap(in: calls, to: service, since: window.lowerBound) else { return }
 
         // If the instances' own agent fails, Consul rightly tells the program not to call them.
         let lookups = replicas.requests.filter {
             service.source.isRead(by: $0) && !$0.hasFailed && ($0.endedAt ?? now) < start + time / 2
         }
         let lastLookup = lookups.compactMap(\.endedAt).max() ?? start
-        let unhealthy = unhealthyPeriods.filter { $0.from <= lastLookup + .seconds(1) && ($0.to ?? now) > start }.map(
-            \.instance
-        )
+        let delay = run.usage.round + run.model.settlingTime
+        let unhealthy = unhealthyPeriods.filter {
+            $0.from <= lastLookup + .seconds(1) && ($0.to ?? now) + delay > start
+        }
+        .map(\.instance)
         guard !service.instances.allSatisfy(unhealthy.contains) else { return }
 
         let behavior = "makes no successful call to \(service.source.name) for \(time.roughText)"
-        let isNever = start - window.lowerBound < .seconds(240) && start + time >= window.upperBound - .seconds(3)
+        // A pause that only outlasts a short outage is a slow reaction.
+        let isLasting = window.upperBound - start > service.suspiciousPause || start + time == now
+        let isNever =
+            isLasting && start - window.lowerBound < .seconds(240) && start + time >= window.upperBound - .seconds(3)
         // A program may believe an empty list.
         if isNever, lookups.contains(where: \.isEmptyResult) {
             run.report(.stopsCalling, .warning, "the program " + behavior)
@@ -225,21 +242,16 @@ final class CallObserver {
     }
 
     /// Returns the longest time without a successful call; nil if the program's usual pauses explain it.
-    private func longestGap(in calls: [JournalEntry], since start: Instant) -> (start: Instant, time: Duration)? {
-        func longestGap(_ times: [Instant]) -> (start: Instant, time: Duration)? {
-            zip(times, times.dropFirst()).map { ($0, $1 - $0) }.max { $0.1 < $1.1 }
-        }
-
+    private func longestGap(
+        in calls: [JournalEntry],
+        to service: ProgramUsage.Service,
+        since start: Instant
+    ) -> (start: Instant, time: Duration)? {
         let times = calls.filter { !$0.hasFailed && $0.endedAt != nil }.map(\.at)
-        let before = times.filter { $0 < start }
-        // A busy machine can delay the first calls, so only recent pauses count as usual.
-        let recentCount = max(3, before.count { $0 > start - .seconds(10) } + 1)
-        guard before.count >= 3, let usual = longestGap(before.suffix(recentCount))?.time,
-            // Ignore calls that the program only makes at startup.
-            start - before[before.count - 1] < usual * 2 + .seconds(5),
-            let gap = longestGap(times.dropFirst(before.count - 1) + [now])
+        guard let last = times.lastIndex(where: { $0 < start }),
+            let gap = (Array(times[last...]) + [now]).longestGap
         else { return nil }
 
-        return gap.time > usual * 2 + .seconds(15) ? gap : nil
+        return gap.time > service.suspiciousPause ? gap : nil
     }
 }

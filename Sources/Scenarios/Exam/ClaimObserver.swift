@@ -18,6 +18,8 @@ final class ClaimObserver {
     }
 
     private unowned let run: ExamRun
+    /// Nil with `-claim`, or if the state shows none.
+    private let learned: Claim?
     private var records: [String: Record] = [:]
     /// True once several replicas have rightly made the learned claim, as if each locks a key of its own.
     private var isShared = false
@@ -33,7 +35,8 @@ final class ClaimObserver {
     private var replicas: ReplicaSet { run.replicas }
     private var now: Instant { replicas.now }
 
-    init(in run: ExamRun) {
+    init(of claim: Claim?, in run: ExamRun) {
+        learned = claim
         self.run = run
     }
 
@@ -47,8 +50,18 @@ final class ClaimObserver {
         records[replica.name]?.isClaiming == true
     }
 
+    private func keys(of replica: Replica) -> Set<String> {
+        let held = Set(replica.locks.map(\.key))
+        guard let learned, !learned.unrelatedKeys.isEmpty else { return held }
+
+        // A replica that has not held the learned key may have one of its own instead.
+        let hasHeld = records[replica.name]?.keys.isDisjoint(with: learned.keys) == false
+        return hasHeld ? held.intersection(learned.keys) : held.subtracting(learned.unrelatedKeys)
+    }
+
     private func isHolder(_ replica: Replica) -> Bool {
-        !replica.locks.isEmpty && run.usage.hasAllLocks(replica)
+        let neededCount = run.usage.lockCount - (learned?.unrelatedKeys.count ?? 0)
+        return !replica.locks.isEmpty && keys(of: replica).count >= neededCount
     }
 
     private func isExpired(_ record: Record) -> Bool {
@@ -58,7 +71,7 @@ final class ClaimObserver {
     func tick() {
         for replica in replicas.all {
             if isHolder(replica) {
-                records[replica.name, default: Record()].keys = Set(replica.locks.map(\.key))
+                records[replica.name, default: Record()].keys = keys(of: replica)
                 records[replica.name, default: Record()].protectedUntil =
                     now + (replica.locks.map(\.lockDelay).max() ?? .zero)
             } else if isClaimed(by: replica), !hasReported, run.usage.has(\.isAcquire) || isPending {
@@ -82,7 +95,7 @@ final class ClaimObserver {
             records[replica.name] = record
         }
 
-        if run.model.claim != nil, replicas.all.count(where: { isHolder($0) && isClaimed(by: $0) }) > 1 {
+        if learned != nil, replicas.all.count(where: { isHolder($0) && isClaimed(by: $0) }) > 1 {
             isShared = true
         }
         for replica in replicas.all {
@@ -95,7 +108,7 @@ final class ClaimObserver {
             return
         }
 
-        if let state, let claim = run.model.claim {
+        if let state, let claim = learned?.signature {
             // No experiment shows whether the remaining part is an outdated detail, or the actual claim.
             let excerpt = state.excerpt(around: Array(claim.counts.keys))
             run.doubt =
@@ -122,7 +135,9 @@ final class ClaimObserver {
         if let text = replicas.exam.claim {
             return replica.state?.contains(text)
         }
-        guard let claim = run.model.claim, !run.model.claimsByName || replica === replicas.all[0] else { return nil }
+        guard let claim = learned?.signature, learned?.isName == false || replica === replicas.all[0] else {
+            return nil
+        }
         guard !claim.isUnchanged(in: state) else { return true }
         return claim.isLost(in: state, knownPlaces: run.model.places) ? false : nil
     }
@@ -134,7 +149,7 @@ final class ClaimObserver {
             $0 !== replica && isClaimed(by: $0) && (!isShared || !record.keys.isDisjoint(with: $0.locks.map(\.key)))
         }
         // Without a lock that changes hands, as in a semaphore, another claim is no conflict until the lock-delay ends.
-        let hasSuccessor = other != nil && (run.model.claim != nil || !run.usage.has(\.isAcquire))
+        let hasSuccessor = other != nil && (learned != nil || !run.usage.has(\.isAcquire))
         guard record.isClaiming, !isHolder(replica), isExpired(record) && !isShared || hasSuccessor else {
             records[replica.name]?.unprotectedSince = nil
             return
@@ -166,7 +181,9 @@ final class ClaimObserver {
         }
 
         let rules = replicas.log.rules
-        guard hasSteppedDown, isHolder(replica), run.usage.lockCount > 0, !rules.isInOutage, rules.unmet.isEmpty else {
+        guard hasSteppedDown, run.usage.hasAllLocks(replica), run.usage.lockCount > 0, !rules.isInOutage,
+            rules.unmet.isEmpty
+        else {
             record.idleSince = nil
             return
         }

@@ -82,7 +82,7 @@ final class DataSwitch {
     private let testbed: Testbed
     private let usage: ProgramUsage
     private var original: [DataSource: [Instance]] = [:]
-    /// The latest form of each instance, even if it is gone.
+    /// The latest form of each instance. It keeps the simulated ones that are gone.
     private var known: [String: Instance] = [:]
     /// The Raft index of each datacenter at the latest update.
     private(set) var indexes: [UInt64] = []
@@ -105,7 +105,11 @@ final class DataSwitch {
     }
 
     static func markers(of instance: String) -> [String] {
-        [instance, "address of " + instance]
+        [instance, addressMarker(of: instance)]
+    }
+
+    static func addressMarker(of instance: String) -> String {
+        "address of " + instance
     }
 
     func set(_ change: DataChange, isOn: Bool) {
@@ -134,12 +138,50 @@ final class DataSwitch {
         }
     }
 
+    /// Restores the keys, and the instances that were registered with the servers' own agents.
+    func restoreLostData() {
+        let lost = changedSources
+        for key in usage.keys where lost.contains(key.source) {
+            set(DataChange(source: key.source, kind: .value(from: key.value, to: nil)), isOn: false)
+        }
+        for service in usage.services {
+            let listed = instances[service.source]?.map(\.name) ?? []
+            for name in service.instances where !listed.contains(name) {
+                testbed.setRegistered(false, instance: name)
+                testbed.setRegistered(true, instance: name)
+            }
+        }
+    }
+
+    /// Gives keys their original values, with one transaction for each datacenter.
+    func restore(_ keys: [ProgramUsage.Key]) {
+        current = nil
+        testbed.note(
+            "one transaction restores " + abbreviated(keys, name: \.source.name),
+            from: "exam",
+            isEvidence: true
+        )
+
+        for datacenter in keys.map(\.source.datacenter).unique {
+            let operations = keys.filter { $0.source.datacenter == datacenter }.map { key in
+                let name = JSONValue.string(key.source.name).compact
+                let value = Base64.standard.encode(Array((key.value ?? "").utf8))
+                return #"{"KV": {"Verb": "set", "Key": \#(name), "Value": "\#(value)", "Flags": \#(key.flags)}}"#
+            }
+            if let leader = testbed.state.leader(of: datacenter) {
+                testbed.write("PUT", "/v1/txn", "[\(operations.joined(separator: ","))]", at: leader)
+            }
+        }
+    }
+
     /// Reads the catalog again.
     func update() {
         let latest = testbed.datacenters.map(testbed.state.index)
         guard latest != indexes else { return }
 
         indexes = latest
+        // While an instance changes its ID, its old entry looks like another instance with the same address.
+        known = known.filter(\.value.isSimulated)
         for service in usage.services.map(\.source) {
             let found = testbed.state.health(of: service.name, in: service.datacenter)
             instances[service] = found.sorted { $0.name < $1.name }
@@ -151,6 +193,15 @@ final class DataSwitch {
         aliases = Dictionary(grouping: pairs, by: \.0)
             .filter { $1.count == 1 && Token.all(in: $0.utf8).count == 1 }
             .mapValues { $0[0].1 }
+    }
+
+    var hasEmptyService: Bool {
+        usage.services.contains { !$0.instances.isEmpty && lacksInstances($0.source) }
+    }
+
+    func lacksInstances(_ service: DataSource) -> Bool {
+        update()
+        return instances[service]?.contains(where: \.isPassing) == false
     }
 
     /// The sources that differ from the user's data.

@@ -8,6 +8,8 @@ package struct ExamReport: Sendable {
     package struct Entry: Sendable {
         package let name: String
         let summary: String
+        /// True if it repeats the previous test case for another service.
+        var isRepetition = false
         /// The reason why it does not apply to the program, or has not reached it.
         var skipReason: String?
         /// The verdict apart from the rules.

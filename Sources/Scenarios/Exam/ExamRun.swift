@@ -22,10 +22,10 @@ final class ExamRun: ReplicaObserver {
         /// True if the recovery has ended before a rule could decide.
         let isUndecided: Bool
 
+        var violatedRules: Set<ClientRule> { Set(outcome.violations.map(\.rule)) }
+
         mutating func confirm(by other: Self) {
-            outcome.confirmedRules = Set(outcome.violations.map(\.rule)).intersection(
-                other.outcome.violations.map(\.rule)
-            )
+            outcome.confirmedRules = violatedRules.intersection(other.violatedRules)
         }
     }
 
@@ -33,7 +33,8 @@ final class ExamRun: ReplicaObserver {
     let usage: ProgramUsage
     let model: StateModel
     private(set) lazy var data = DataSwitch(on: testbed, for: usage)
-    private(set) lazy var claims = ClaimObserver(in: self)
+    private(set) lazy var claims =
+        model.claims.isEmpty ? [ClaimObserver(of: nil, in: self)] : model.claims.map { ClaimObserver(of: $0, in: self) }
     private var hasBegunFaults = false
     /// The instances that a fault keeps from working, whatever Consul says about them.
     private(set) var impairedInstances: [String] = []
@@ -51,7 +52,7 @@ final class ExamRun: ReplicaObserver {
     private var result: Result?
     private var parsed: [String: (text: String, indexes: [UInt64], state: ProgramState)] = [:]
     private lazy var calls = CallObserver(in: self)
-    private lazy var features = (model.indicators.map(\.signature) + [model.claim].compactMap { $0 }).flatMap(
+    private lazy var features = (model.indicators.map(\.signature) + model.claims.map(\.signature)).flatMap(
         \.counts.keys
     )
     private var observers: [String: StateObserver] = [:]
@@ -133,12 +134,14 @@ final class ExamRun: ReplicaObserver {
 
     // MARK: Observing
 
-    var needsStates: Bool { isWarm && (!model.indicators.isEmpty || model.claim != nil || replicas.exam.claim != nil) }
+    var needsStates: Bool {
+        isWarm && (!model.indicators.isEmpty || !model.claims.isEmpty || replicas.exam.claim != nil)
+    }
 
     func tick() {
         guard replicas.log.flood == nil else { return replicas.stop() }
 
-        claims.tick()
+        claims.forEach { $0.tick() }
         for replica in replicas.all where usage.lifetime != nil && replica.hasFinished && !rules.hasHadFaults {
             if let lock = replica.locks.first {
                 report(.leaksSessions, .warning, "the job has finished, but has left \(lock.key) locked")
@@ -183,7 +186,7 @@ final class ExamRun: ReplicaObserver {
                 noteState(of: replica)
             }
         }
-        claims.compare(states)
+        claims.forEach { $0.compare(states) }
         for (replica, state) in zip(replicas.all, states) {
             observers[replica.name]?.compare(state)
         }
@@ -236,11 +239,9 @@ final class ExamRun: ReplicaObserver {
 
     private func warmUp() {
         // A running program only has to show its usual calls.
-        let needsRound = firstFaults == nil || usage.services.contains(where: \.isCalled) && usage.rate < 0.5
-        let usual = max(
-            replicas.exam.baselineDuration,
-            needsRound ? max(usage.round, usage.startupTime) + .seconds(5) : .zero
-        )
+        let startup = firstFaults == nil ? max(usage.round, usage.startupTime) : .zero
+        let pause = min(usage.services.compactMap(\.longestPause).max() ?? .zero, Self.minFaultPeriod)
+        let usual = max(replicas.exam.baselineDuration, max(startup, pause) + .seconds(5))
         replicas.wait(min(usual, (usage.lifetime ?? usual * 3) / 3)) { [self] in
             isWarm = true
             replicas.recordEvent()
@@ -278,8 +279,8 @@ final class ExamRun: ReplicaObserver {
         }
 
         hasBegunFaults = true
+        firstFaults = firstFaults ?? now
         delay = now - (firstFaults ?? now)
-        firstFaults = now - delay
         rules.activitiesWithoutFaults = usage.activities.union(rules.activitiesWithoutFaults ?? [])
         rules.maxAwaitedWait = usage.isVirtual ? Self.maxAwaitedWait.virtual : Self.maxAwaitedWait.real
         testbed.omitSetupFromTimeline()
@@ -320,15 +321,36 @@ final class ExamRun: ReplicaObserver {
         let overlaps = usage.round > .seconds(60) && !faults.isEmpty && !rules.hasHadInstanceFaults
         let steps: [ReplicaSet.Step] = [
             { self.replicas.wait(overlaps ? .seconds(30) : end - self.now, then: $0) },
+            awaitLowerIndex,
+            restoreLostData,
             { self.calls.check(self.faults, during: window, then: $0) },
             recover,
             exerciseChanges,
         ]
         let awaitPolls: ReplicaSet.Step = { [self] next in
-            rules.recordUnusualData()
+            rules.restartRecovery()
             replicas.wait(end - now, then: next)
         }
-        replicas.perform(steps + (overlaps ? [awaitPolls, recover] : lifeOfKeys), then: complete)
+        replicas.perform(
+            steps + (overlaps ? [awaitPolls, recover] : bursts + transaction + lifeOfKeys),
+            then: complete
+        )
+    }
+
+    private var lacksLowerIndex: Bool { (has(.indexGoesBack) || has(.startsEmpty)) && !hasGotLowerIndex }
+
+    /// An agent repeats the whole wait after an election, so the program's first query may have timed out.
+    private func awaitLowerIndex(then resume: @escaping () -> Void) {
+        guard usage.isVirtual, lacksLowerIndex else { return resume() }
+        replicas.wait(usage.longestWait * 2, orUntil: { !self.lacksLowerIndex }, then: resume)
+    }
+
+    /// Must follow `awaitLowerIndex`, because the restored data can get a higher index than it had before.
+    private func restoreLostData(then resume: @escaping () -> Void) {
+        guard has(.startsEmpty) else { return resume() }
+
+        data.restoreLostData()
+        replicas.wait(usage.round + .seconds(10), then: resume)
     }
 
     /// The changes that the state has followed. Each seed starts with another one.
@@ -338,7 +360,18 @@ final class ExamRun: ReplicaObserver {
         return (all[first...] + all[..<first]).filter { data.isOn($0) == false }
     }
 
+    private var oneChangePerSource: [DataChange] {
+        var sources: Set<DataSource> = []
+        return changes.filter { sources.insert($0.source).inserted }
+    }
+
+    private var isOnlyProgramDown: Bool {
+        faults.count == 1 && rules.hasHadProcessFaults && !rules.isInOutage && replicas.all[0].runningSince == nil
+    }
+
     private var changesDuringFaults: [DataChange] {
+        guard !isOnlyProgramDown else { return Array(changes.prefix(1)) }
+
         // A change could repair a state that has been wrong since a start.
         guard let observer = observers[replicas.all[0].name], !rules.hasHadProcessFaults else { return [] }
 
@@ -355,6 +388,12 @@ final class ExamRun: ReplicaObserver {
 
     private var isStatePending: Bool { observers.values.contains(where: \.isPending) }
 
+    private func awaitState(after time: Duration = .seconds(2), then resume: @escaping () -> Void) {
+        replicas.wait(time) { [self] in
+            replicas.wait(rules.maxRecoveryTime, orUntil: { [self] in !isStatePending }, then: resume)
+        }
+    }
+
     /// Switches each change on and off, and waits for the state after each step.
     private func exercise(
         _ changes: ArraySlice<DataChange>,
@@ -364,10 +403,9 @@ final class ExamRun: ReplicaObserver {
         guard let change = changes.first, !observers.values.contains(where: \.hasReported) else { return resume() }
 
         func set(_ isOn: Bool, then resume: @escaping () -> Void) {
+            hasHadEffect = hasHadEffect || isOnlyProgramDown
             data.set(change, isOn: isOn)
-            replicas.wait(time) { [self] in
-                replicas.wait(rules.maxRecoveryTime, orUntil: { [self] in !isStatePending }, then: resume)
-            }
+            awaitState(after: time, then: resume)
         }
         set(true) { set(false) { [self] in exercise(changes.dropFirst(), for: time, then: resume) } }
     }
@@ -384,11 +422,6 @@ final class ExamRun: ReplicaObserver {
 
     /// Waits until each obligation is met or overdue.
     private func recover(then resume: @escaping () -> Void) {
-        let lostSources = has(.startsEmpty) ? data.changedSources : []
-        for key in usage.keys where lostSources.contains(key.source) {
-            data.set(DataChange(source: key.source, kind: .value(from: key.value, to: nil)), isOn: false)
-        }
-
         var nextCheck = now + .seconds(2)
         let exitDeadline = now + rules.retryTime
         let roundEnd = now + usage.round + usage.longestWait + .seconds(30)
@@ -404,7 +437,8 @@ final class ExamRun: ReplicaObserver {
                 return false
             }
             guard crashingReplica == nil else { return now > exitDeadline }
-            return !isStatePending && !claims.isPending && !replicas.rivals.contains(where: \.isActive)
+            return !isStatePending && !claims.contains(where: \.isPending)
+                && !replicas.rivals.contains(where: \.isActive)
         }
         replicas.wait(rules.maxRecoveryTime, orUntil: hasRecovered) { [self] in
             if let replica = crashingReplica, replica.quickExits > 1, let exit = replica.lastExit {
@@ -423,7 +457,48 @@ final class ExamRun: ReplicaObserver {
     }
 
     private func exerciseChanges(then resume: @escaping () -> Void) {
-        exercise(changes.prefix(schedule.faults == [] ? .max : Self.maxChangesAfterFaults), then: resume)
+        // A program may reload everything for each change, so later schedules take turns with the kinds of change.
+        // A fresh start has all of them, and can therefore confirm any violation.
+        let selected = delay == .zero ? changes : oneChangePerSource
+        let hasAll = delay == .zero && usage.isVirtual || schedule.faults == []
+        exercise(selected.prefix(hasAll ? .max : Self.maxChangesAfterFaults), then: resume)
+    }
+
+    /// Without faults, the data also changes back while the program is still busy with the change.
+    private var bursts: [ReplicaSet.Step] {
+        guard schedule.faults == [], usage.isVirtual else { return [] }
+
+        return oneChangePerSource.prefix(Self.maxChangesAfterFaults).flatMap { change in
+            [50, 400].map { milliseconds -> ReplicaSet.Step in
+                { [self] next in
+                    data.set(change, isOn: true)
+                    testbed.after(.milliseconds(milliseconds)) { [data] in data.set(change, isOn: false) }
+                    replicas.recordEvent()
+                    awaitState(after: model.settlingTime + .seconds(15), then: next)
+                }
+            }
+        }
+    }
+
+    /// Without faults, several keys change one by one, and then change back in a single transaction.
+    private var transaction: [ReplicaSet.Step] {
+        let pairs = usage.keys.compactMap { key in
+            changes.first { $0.source == key.source && key.value != nil }.map { (key: key, change: $0) }
+        }
+        .prefix(Self.maxChangesAfterFaults)
+        guard schedule.faults == [], usage.isVirtual, pairs.count > 1 else { return [] }
+
+        let steps: [ReplicaSet.Step] = pairs.map { pair in
+            { [self] next in
+                data.set(pair.change, isOn: true)
+                replicas.wait(usage.round + model.settlingTime + .seconds(5), then: next)
+            }
+        }
+        let restore: ReplicaSet.Step = { [self] next in
+            data.restore(pairs.map(\.key))
+            awaitState(then: next)
+        }
+        return steps + [restore]
     }
 
     /// Without faults, each key goes through the rest of its life: it is empty, deleted, and created again.
@@ -450,7 +525,7 @@ final class ExamRun: ReplicaObserver {
         let exposure = replicas.exposure
         let hasEffect = hasHadEffect || exposure.affected > 0
         var gaps: [String] = []
-        if has(.indexGoesBack) || has(.startsEmpty), !hasGotLowerIndex {
+        if lacksLowerIndex {
             gaps = ["the program never received the lower index"]
         } else if !hasEffect, schedule.faults != [] {
             gaps = ["the fault affected none of the program's requests"]
@@ -484,7 +559,7 @@ final class ExamRun: ReplicaObserver {
                 measure(.exits, success - exit.at, "\(exit.summary), and works \((success - exit.at).roughText) later")
             }
         }
-        if usage.has(\.isAcquire), !claims.hasSeenClaim, usage.lifetime == nil {
+        if usage.has(\.isAcquire), !claims.contains(where: \.hasSeenClaim), usage.lifetime == nil {
             report(
                 .keepsLostLock,
                 .notChecked,
@@ -530,18 +605,20 @@ final class ExamRun: ReplicaObserver {
         self.result = result
         // Only the setup can restore all data. A state that a fault has kept from following may stay that way.
         let isDamaged = rules.hasHadOtherFaults && observers.values.contains(where: \.hasReported)
+        let mayKeepFailing = result.outcome.faults.leavesVariation && !result.violatedRules.isEmpty
         guard usage.isVirtual, usage.lifetime == nil, !usage.activities.isEmpty,
-            !isDamaged, result.outcome.gaps.isEmpty, !has(.startsEmpty), !result.outcome.faults.leavesVariation
+            !isDamaged, result.outcome.gaps.isEmpty, !has(.startsEmpty), !mayKeepFailing
         else { return replicas.stop() }
 
-        _ = try? testbed.perform(.heal)
+        testbed.healAndRevertVariations()
         let isRestored = { [self] in
             data.acceptMoves() && testbed.state.variations.isEmpty && !rules.isInOutage
                 && replicas.all.allSatisfy { $0.runningSince != nil }
-                && usage.hasAllLocks(replicas.all[0]) && claims.isSettled && observers.values.allSatisfy(\.agrees)
+                && usage.hasAllLocks(replicas.all[0]) && claims.allSatisfy(\.isSettled)
+                && observers.values.allSatisfy(\.agrees)
         }
         replicas.wait(usage.round + .seconds(30), orUntil: isRestored) { [self] in
-            let known = result.outcome.violations.map(\.rule)
+            let known = result.violatedRules
             if rules.findings().contains(where: { $0.severity == .violation && !known.contains($0.rule) }) {
                 self.result = nil
             }

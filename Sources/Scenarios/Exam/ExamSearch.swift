@@ -133,18 +133,19 @@ package final class ExamSearch: Sendable {
         let rank = { (testCase: TestCase) in TestCase.mostPromising.firstIndex(of: testCase.name) ?? .max }
         let ordered = TestCase.all.enumerated().sorted { rank($0.element) < rank($1.element) }
         for (index, testCase) in ordered where exam.testCases.contains(testCase.name) {
-            var entry = ExamReport.Entry(name: testCase.name, summary: testCase.summary)
             do {
-                // With an odd seed, the first replica leads.
-                var settings = RunSettings(
-                    RunSchedule(try testCase.faults(plan), seed: (exam.seed &+ UInt64(index)) &* 2 &- 1)
-                )
-                settings.recordsTimeline = true
-                options.named.append((testCase.name, settings))
+                for (turn, faults) in try testCase.schedules(for: plan).enumerated() {
+                    let name = testCase.name + (turn == 0 ? "" : " #\(turn + 1)")
+                    // With an odd seed, the first replica leads.
+                    var settings = RunSettings(RunSchedule(faults, seed: (exam.seed &+ UInt64(index)) &* 2 &- 1))
+                    settings.recordsTimeline = true
+                    options.named.append((name, settings))
+                    entries.append(.init(name: name, summary: testCase.summary, isRepetition: turn > 0))
+                }
             } catch {
-                entry.skipReason = (error as? TestCase.Skip)?.reason
+                let reason = (error as? TestCase.Skip)?.reason
+                entries.append(.init(name: testCase.name, summary: testCase.summary, skipReason: reason))
             }
-            entries.append(entry)
         }
         for (name, schedule) in exam.schedules {
             options.named.append((name, RunSettings(supplied: schedule)))
@@ -222,7 +223,7 @@ package final class ExamSearch: Sendable {
         ExamJob { [self] request, handover in
             var (result, remarks) = try start(request, as: number) { ExamRun($0, plan, handover: handover, finish: $1) }
             result.outcome.add(gaps: remarks.gaps, voiding: remarks.voidedRules)
-            if result.outcome.violations.contains(where: { $0.rule == .neverBecomesHealthy }) {
+            if result.violatedRules.contains(.neverBecomesHealthy) {
                 result.outcome.add(gaps: remarks.closedPorts, voiding: [.neverBecomesHealthy])
             }
             return result
@@ -270,13 +271,13 @@ package final class ExamSearch: Sendable {
         record(result, at: position)
         state { state in
             state.report.testCases[position].duration += .now - start
-            state.completedRuns += result.outcome.isCutShort ? 0 : 1
+            state.completedRuns += result.outcome.isCutShort || state.report.testCases[position].isRepetition ? 0 : 1
         }
         return result.outcome
     }
 
     private func unconfirmedRules(of result: ExamRun.Result) -> Set<ClientRule> {
-        Set(result.outcome.violations.map(\.rule)).subtracting(state { $0.announced })
+        result.violatedRules.subtracting(state { $0.announced })
     }
 
     /// Replaces the result of a schedule that has followed others, if it is in doubt or has a new violation. If that
@@ -396,7 +397,7 @@ package final class ExamSearch: Sendable {
 
             let settings = RunSettings(RunSchedule([fault], seed: exam.seed))
             let result = try job.perform(request(variation.rawValue, settings, for: plan.usage), fromStart: false)
-            for rule in result.outcome.violations.map(\.rule).unique {
+            for rule in result.violatedRules {
                 names[rule, default: []].append(variation.rawValue)
             }
         }

@@ -12,7 +12,7 @@ struct Experiment {
     var count: (off: Int, on: Int)?
     var isDetail = false
 
-    private static let maxMadeUpValues = 3
+    private static let maxMadeUpValues = 6
 
     /// Returns the values to try for a key, the most promising first.
     ///
@@ -107,11 +107,10 @@ struct Experiment {
     func markers(in signature: Signature) -> Signature? {
         // A further instance can displace any other, as in a DNS answer with three addresses. All share a port.
         let words = change.source.isService && change.instance == nil ? newWords : oldWords + newWords
-        var markers = signature.filter { words.contains($0.word) }
-        // A log of events may name the instance that is gone, until the next event.
-        if change.instance != nil {
-            markers = markers?.vanishing ?? markers
-        }
+        let all = signature.filter { words.contains($0.word) }
+        // A history gains the old data when that is replaced, so it says nothing about the current data.
+        let current = all?.filter { newWords.contains($0.word) == (all?.vanishing?.counts[$0] == nil) }
+        var markers = current ?? all
         markers?.hasMarkers = true
         return markers
     }

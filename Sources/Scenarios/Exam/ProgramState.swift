@@ -131,7 +131,7 @@ struct ProgramState {
 
 /// A word, such as `web-1` or `10.0.0.1`, with the characters up to the next one.
 struct Token {
-    var word: String
+    let word: String
     let separator: String
 
     var isNumber: Bool { endsWithDigit && Double(word) != nil }

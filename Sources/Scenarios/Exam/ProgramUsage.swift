@@ -9,6 +9,11 @@ struct ProgramUsage: Sendable {
         /// The names of its healthy simulated instances.
         let instances: [String]
         let isCalled: Bool
+        /// The longest time between two calls; nil unless the program keeps calling.
+        let longestPause: Duration?
+
+        /// The time without a call that its usual pauses can't explain.
+        var suspiciousPause: Duration { longestPause.map { $0 * 2 + .seconds(15) } ?? .seconds(86_400) }
     }
 
     /// A key that the program reads, and never writes.
@@ -45,6 +50,8 @@ struct ProgramUsage: Sendable {
     var lifetime: Duration?
     /// The number of locks that it holds all the time.
     var lockCount = 0
+    /// Their keys, if it also takes other locks for a while.
+    var keptKeys: Set<String>?
 
     private static let maxKeys = 100
     private static let maxValueSize = 16_384
@@ -63,13 +70,16 @@ struct ProgramUsage: Sendable {
         leavesWaits = requests.contains { $0.wakeReason == .hangUp }
         expiryTime = replicas.log.faults.expiryTime
 
-        let called = Set(calls.map(\.agent))
         let own = replicas.services.registered
         looksUpItself = replicas.services.lookedUp.contains { own.contains($0.name) }
         for source in replicas.services.lookedUp {
             let health = testbed.state.health(of: source.name, in: source.datacenter)
             let names = health.filter { $0.isSimulated && $0.isPassing }.map(\.name).sorted()
-            let service = Service(source: source, instances: names, isCalled: names.contains(where: called.contains))
+            let times = calls.filter { names.contains($0.agent) }.map(\.at)
+            let pause = times.longestGap.flatMap {
+                testbed.now - times[times.count - 1] <= $0.time * 2 + .seconds(5) ? $0.time : nil
+            }
+            let service = Service(source: source, instances: names, isCalled: !times.isEmpty, longestPause: pause)
             if service.isCalled || !own.contains(source.name) && source.name != "consul" {
                 services.append(service)
                 startupTime = max(startupTime, (requests.first(where: source.isRead)?.at ?? start) - start)
@@ -138,7 +148,7 @@ struct ProgramUsage: Sendable {
     }
 
     func hasAllLocks(_ replica: Replica) -> Bool {
-        replica.locks.count >= lockCount
+        replica.locks.count { keptKeys?.contains($0.key) ?? true } >= lockCount
     }
 
     // MARK: Durations
@@ -154,6 +164,12 @@ struct ProgramUsage: Sendable {
 
     /// The time after which a program that has not reacted to new data is assumed never to do so.
     var reactionTimeout: Duration { round + .seconds(isVirtual && rate < 5 ? 330 : 75) }
+}
+
+extension [Instant] {
+    var longestGap: (start: Instant, time: Duration)? {
+        zip(self, dropFirst()).map { ($0, $1 - $0) }.max { $0.1 < $1.1 }
+    }
 }
 
 extension JournalEntry {

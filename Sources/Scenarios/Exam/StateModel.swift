@@ -5,10 +5,8 @@ import FakeConsul
 /// The meaning of a program's state, according to the calibration. Nothing else in the state is ever judged.
 struct StateModel: Sendable {
     var indicators: [Indicator] = []
-    /// The features that the state has only while the program holds its locks.
-    var claim: Signature?
-    /// True if these are only the leader's name, which the other replicas show too.
-    var claimsByName = false
+    /// One for each independent election.
+    var claims: [Claim] = []
     /// False if the program is known to keep showing its data without its locks.
     var mayDropDataWithLock = true
     /// The longest time that the state may need to show a response.
@@ -23,6 +21,17 @@ struct StateModel: Sendable {
     var gap: String?
 
     var showsInstances: Bool { indicators.contains(where: \.change.source.isService) }
+}
+
+/// The part of a state that shows whether the program leads.
+struct Claim: Sendable {
+    /// The features that the state has only while the program holds the locks.
+    let signature: Signature
+    /// True if these are only the leader's name, which the other replicas show too.
+    let isName: Bool
+    /// The first replica's locks on which the claim depends, and its others.
+    let keys: [String]
+    let unrelatedKeys: [String]
 }
 
 /// The part of a state that shows whether a change is on.
@@ -83,7 +92,7 @@ struct Signature: Sendable {
 
     func isOff(_ feature: ProgramState.Feature, count: Int) -> Bool {
         guard let (off, on) = counts[feature] else { return false }
-        guard hasMarkers else { return count == off }
+        guard hasMarkers, off > 0 else { return count == off }
         return off > on ? count > on : count < on
     }
 
@@ -99,6 +108,12 @@ struct Signature: Sendable {
             return !counts.keys.contains { isOff($0, count: state[$0]) }
         }
         return (added.isEmpty ? counts : added).keys.contains { !isOff($0, count: state[$0]) }
+    }
+
+    /// Returns true if a marker that the change adds is at a place that the calibration has never seen.
+    func hasMovedMarker(in state: ProgramState, knownPlaces: Set<String>) -> Bool {
+        hasMarkers && vanishing == nil
+            && state.features(of: counts.keys.map(\.word)).contains { !knownPlaces.contains($0.place) }
     }
 
     /// Returns true if the state has a marker that only the change brings.

@@ -49,6 +49,9 @@ final class StateObserver {
     private var aliases: [String: String]
     /// The latest failure of a lookup of each service, by its lowercased name, and under nil of any other request.
     private var failures: [String?: Instant] = [:]
+    /// The true instances of each service for which the program has got a false, empty list. Until they change, the
+    /// index stays the same, and so the program may skip the responses.
+    private var concealed: [DataSource: [DataSwitch.Instance]] = [:]
     private var outage: ClosedRange<Instant>?
 
     private static let minRetention = Duration.seconds(300)
@@ -109,12 +112,24 @@ final class StateObserver {
 
         // An injected answer to a DNS query can be empty without an error.
         let isFalse = request.isAffected && (request.isEmptyResult || request.method == "DNS" && rules.isInOutage)
+        // A state may show a setting with each instance, and so lose it with the last one.
+        let isEmptyLookup = request.service != nil && request.isEmptyResult && (isFalse || run.data.hasEmptyService)
         let listsServices = request.access?.operations == [.readServices]
         for item in items {
             // A program doesn't ask for a service that the list lacks, and a computed value can depend on any data.
             let isIndirect =
                 listsServices ? isFalse || !hasOriginalData(request, of: item) : isFalse && !item.signature.hasMarkers
+            if isEmptyLookup, !item.change.source.isService {
+                item.read = (now, true, false)
+            }
             guard isIndirect || item.change.source.isRead(by: request) else { continue }
+
+            if isFalse, request.responseIndex != nil, listsServices || isEmptyLookup,
+                !run.data.lacksInstances(item.change.source)
+            {
+                concealed[item.change.source] = run.data.instances[item.change.source]
+                inputs = nil
+            }
 
             let wasOriginal = item.read?.isNew != true || item.read?.isOriginal == true
             item.read = (now, true, wasOriginal && !isFalse && hasOriginalData(request, of: item))
@@ -145,6 +160,9 @@ final class StateObserver {
         )
         let changed = latest == inputs ? nil : run.data.changedSources
         inputs = latest
+        if changed != nil {
+            concealed = concealed.filter { run.data.instances[$0] == $1 }
+        }
 
         let haveMoved = changed != nil && aliases.contains { run.data.aliases[$0] != $1 }
         let hasRestarted = replica.process?.incarnation != incarnation
@@ -206,6 +224,9 @@ final class StateObserver {
             !variations.contains(where: Self.ambiguousVariations.contains)
         else { return nil }
 
+        if !source.isService, others.contains(where: run.data.lacksInstances) {
+            return nil
+        }
         // The experiments for all services use the same port.
         if case .port = item.change.kind, !others.isEmpty {
             return nil
@@ -219,7 +240,7 @@ final class StateObserver {
         if source.isService, !isPresent, variations.contains(.noAddress) {
             return nil
         }
-        if mayBeDisplaced(item) {
+        if mayBeDisplaced(item) || concealed[source] != nil {
             return nil
         }
         guard !item.signature.hasMarkers else {
@@ -229,7 +250,7 @@ final class StateObserver {
             return isRecognizable ? isOn : nil
         }
         // Without any instances, a program may switch to another service that has as many.
-        if run.usage.services.count > 1, run.data.instances[source]?.contains(where: \.isPassing) == false {
+        if run.usage.services.count > 1, run.data.lacksInstances(source) {
             return nil
         }
         return others.isEmpty && (isOn || changed.isEmpty && variations.isEmpty) ? isOn : nil
@@ -240,9 +261,9 @@ final class StateObserver {
         for item in items where run.replicas.sampledAt >= item.changedAt {
             let agreed = item.agrees
             if let state {
-                let isLost = item.signature.isLost(in: state, knownPlaces: run.model.places)
+                let isLost = isLost(item, in: state)
                 let isOriginal = !isLost && !item.signature.hasAddedMarker(in: state)
-                item.agrees = item.isOn == true ? item.signature.hasFollowed(in: state) : isOriginal
+                item.agrees = item.isOn == true ? hasFollowed(item, in: state) : isOriginal
                 // Only the next tick finds out whether a new response explains the loss.
                 let isUndecided = item.hasShownOriginal && item.read?.isNew == true
                 if isLost, !item.isReported, item.hasShownOriginal, !isUndecided,
@@ -271,6 +292,26 @@ final class StateObserver {
         }
     }
 
+    private func isLost(_ item: Item, in state: ProgramState) -> Bool {
+        guard item.signature.isLost(in: state, knownPlaces: run.model.places) else { return false }
+        guard let name = item.change.instance,
+            inputs?.variations.contains(where: { $0 == .noAddress || $0 == .externalNode }) == true
+        else { return true }
+
+        // A state may have another place for the address of a node.
+        let address = DataSwitch.addressMarker(of: name)
+        let rest = item.signature.filter { $0.word != address }
+        return state.features(of: [address]).isEmpty || rest?.isLost(in: state, knownPlaces: run.model.places) == true
+    }
+
+    private func hasFollowed(_ item: Item, in state: ProgramState) -> Bool {
+        // The experiment uses maintenance mode, which a state may list apart from other failures.
+        if case .failure = item.change.kind, item.signature.hasMovedMarker(in: state, knownPlaces: run.model.places) {
+            return true
+        }
+        return item.signature.hasFollowed(in: state)
+    }
+
     private func deadline(of item: Item) -> Instant {
         let usual = item.changedAt + run.reactionTimeout
         let recoveryTime = rules.retryTime + run.usage.round + run.usage.longestWait
@@ -279,7 +320,8 @@ final class StateObserver {
 
     private func checkLoss(of item: Item) {
         let mayStepDown =
-            run.usage.has(\.isOnSessions) && run.model.mayDropDataWithLock && !run.claims.isClaimed(by: replica)
+            run.usage.has(\.isOnSessions) && run.model.mayDropDataWithLock
+            && !run.claims.allSatisfy { $0.isClaimed(by: replica) }
         guard let start = currentOutageStart ?? (rules.isInOutage ? now : nil), let since = item.readsOriginalSince,
             !mayStepDown,
             run.data.current == nil, now - since > run.model.settlingTime + .seconds(5)
@@ -297,6 +339,10 @@ final class StateObserver {
     }
 
     private func reportMismatch(of item: Item, isOn: Bool, after time: Duration, hasState: Bool) {
+        // The data, and with it the state, may have changed since the last tick.
+        run.data.update()
+        guard run.data.isOn(item.change) == isOn else { return }
+
         if hasState, !hasReported {
             run.noteState(of: replica)
         }
@@ -311,7 +357,8 @@ final class StateObserver {
             case _ where isSpared(item.change.source): .stopsAtOneFailure
             case .removal where isOn && !rules.hasHadOtherFaults, .addition where !isOn && !rules.hasHadOtherFaults:
                 .trustsDeadInstances
-            case .failure where isOn && !rules.hasHadOtherFaults: .ignoresHealthChecks
+            case .failure where isOn && (!rules.hasHadOtherFaults || inputs?.variations.unique == [.severalChecks]):
+                .ignoresHealthChecks
             default: .missesUpdates
             }
 

@@ -13,6 +13,7 @@ package struct TestCase: Sendable {
     package let summary: String
     let faults: @Sendable (Planner) throws -> [ScheduledFault]
 
+    private static let maxServices = 3
     static let baselineName = "baseline"
     package static let searchName = "search"
     package static let searchSummary = "Faults that are aimed at the program's requests, and random ones."
@@ -26,15 +27,24 @@ package struct TestCase: Sendable {
 
     package static let all = ofRequests + ofAgents + ofData + ofInstances
 
-    /// These run first, because each shows a common bug. After a deployment, later outages also reveal old addresses.
+    /// These run first, because each shows a common bug. After the last two, later outages also reveal old
+    /// addresses and old deadlines.
     static let mostPromising = [
         baselineName, "no-leader", "dead-node", "agent-replaced", "frozen", "session-gone", "index-goes-back",
-        "dns-silence", "deployment",
+        "dns-silence", "deployment", "long-outage",
     ]
     /// These start the program again, because its first connection can lack the timeout that later ones have.
     static let fromStart = ["frozen"]
     /// In these, a further replica matters even if it shares no data: it must start, and it keeps its service listed.
     static let withAllReplicas = [baselineName, "unknown-service"]
+
+    /// Returns a schedule for each service at which it can aim, because a program can have other code for each.
+    func schedules(for plan: Planner) throws -> [[ScheduledFault]] {
+        let others = (1..<(plan.usage.isVirtual ? Self.maxServices : 1)).compactMap { turn in
+            try? faults(Planner(usage: plan.usage, model: plan.model, turn: turn))
+        }
+        return try ([faults(plan)] + others).unique
+    }
 
     private static let ofRequests: [Self] = [
         Self(baselineName, "There are no faults. Each key is changed, emptied, deleted and created again.") { _ in [] },
@@ -64,9 +74,10 @@ package struct TestCase: Sendable {
                 $0.usage.services.count > 1 && $0.looksUpOverHTTP,
                 "does not look up several services over HTTP"
             )
-            try $0.require($0.model.showsInstances, "does not show its instances with -state")
+            try $0.requireInstances()
             // With a count, the rule is no outage that would excuse the program.
-            let error = try $0.lookupFailure(of: $0.usage.services[0], at: ["health", "catalog"], count: 1_000_000)
+            let service = $0.usage.services[$0.turn % $0.usage.services.count]
+            let error = try $0.lookupFailure(of: service, at: ["health", "catalog"], count: 1_000_000)
             return [ScheduledFault(error, for: $0.reactionTime + $0.usage.round)]
         },
         Self("start-with-errors", "The program starts while Consul responds with 500.") {
@@ -101,7 +112,14 @@ package struct TestCase: Sendable {
         },
         Self("agent-replaced", "The first replica's agent comes back without its services and checks.") {
             try $0.require($0.registers, "registers no services")
-            return [ScheduledFault(.fail(.agentReplaced, agent: $0.usage.agent), for: .seconds(5))]
+            return [$0.replacement]
+        },
+        Self("partial-registration", "The agent is replaced, and then the second of several registrations fails.") {
+            let registrations = $0.usage.accesses.flatMap(\.operations).filter(\.registersWithAgent).unique
+            try $0.require(registrations.count > 1, "does not send several registrations")
+            let paths = ["/v1/agent/service/register", "/v1/agent/check/register"]
+            let error = try $0.wire(.reset(), at: paths, after: 1, count: 1)
+            return [$0.replacement] + $0.outage(error)
         },
         Self("late-agent", "The program starts while its agent is down.") {
             $0.start(during: $0.registers ? .fail(.agentReplaced, agent: $0.usage.agent) : .crash($0.agent))
@@ -133,9 +151,18 @@ package struct TestCase: Sendable {
             let starts = $0.usage.isVirtual ? [.zero, $0.usage.outage + .seconds(30)] : [Duration.zero]
             return starts.map { ScheduledFault(fault, at: $0, for: .seconds(30)) }
         },
+        Self("handover", "The holder of a lock gets SIGTERM, and starts again after half a minute.") {
+            try $0.require($0.usage.lockCount > 0 && $0.usage.lifetime == nil, "holds no lock all the time")
+            return [ScheduledFault(.restart($0.replica, graceful: true, down: .seconds(30)))]
+        },
         Self("unknown-service", "The agent loses the program's registration, as after a restart without its data.") {
             try $0.require($0.registers, "registers no services")
             return [ScheduledFault(.fail(.unknownService), for: .seconds(15))]
+        },
+        Self("change-while-down", "The program is killed, and the data changes before it starts again.") {
+            try $0.require($0.model.indicators.contains(where: \.isExercised), "does not show changes with -state")
+            try $0.require($0.usage.lockCount == 0, "need not follow the data without its lock")
+            return [ScheduledFault(.crash($0.replica), for: .seconds(20))]
         },
         Self("untidy-data", "The data is valid but untidy, with odd tags, keys for folders and large indexes.") {
             plan in
@@ -152,13 +179,17 @@ package struct TestCase: Sendable {
     private static let ofInstances: [Self] = [
         Self("dead-instance", "An instance of a service crashes.") { try $0.onInstance(Fault.crash) },
         Self("dead-node", "The node of an instance fails, while the instance's own check keeps passing.") {
-            try $0.onEachService { .vary(.failedNode, of: .named($0.instances[0])) }
+            try $0.onInstance { .vary(.failedNode, of: $0) }
+        },
+        Self("one-check", "One of an instance's checks fails, while two others keep passing.") {
+            try $0.requireInstances()
+            return try $0.onInstance { .vary(.severalChecks, of: $0) } + $0.onInstance(Fault.crash)
         },
         Self("drained-instance", "An instance is in maintenance mode, but still responds.") {
             try $0.onInstance { .vary(.serviceMaintenance, of: $0) }
         },
         Self("error-at-change", "An instance is removed, and the next lookup fails.") {
-            try $0.require($0.model.showsInstances, "does not show its instances with -state")
+            try $0.requireInstances()
             let error = try $0.lookupFailure(of: $0.service(), at: ["health"], count: 1)
             let time = $0.reactionTime + $0.usage.longestWait
             return [error, .leave(.named(try $0.service().instances[0]))].map { ScheduledFault($0, for: time) }
@@ -166,18 +197,23 @@ package struct TestCase: Sendable {
         Self("no-address", "An instance has no address of its own, and is reached at its node's.") {
             try $0.require($0.usage.isVirtual, "runs in real time")
             // A caller's retries would hide a single instance that it can't reach.
-            let called = try $0.services().filter(\.isCalled)
-            guard !called.isEmpty else {
-                return try $0.onEachService { .vary(.noAddress, of: .named($0.instances[0])) }
-            }
-
-            return called.map { [time = $0.reactionTime] in
-                ScheduledFault(.vary(.noAddress, of: $0.selector), for: time)
-            }
+            let service = try $0.service()
+            return try $0.onInstance { .vary(.noAddress, of: service.isCalled ? service.selector : $0) }
         },
         Self("gone", "All instances of a service are removed.") {
-            try $0.require($0.model.showsInstances, "does not show its instances with -state")
+            try $0.requireInstances()
             return [ScheduledFault(.leave(try $0.service().selector), for: $0.reactionTime)]
+        },
+        Self("scale-down", "Two instances are removed during a short outage, so one response lacks both.") { plan in
+            try plan.requireInstances()
+            let removals = try plan.service().instances.prefix(2).map {
+                ScheduledFault(.leave(.named($0)), at: .seconds(1), for: plan.reactionTime + plan.usage.longestWait)
+            }
+            return try [ScheduledFault(plan.noLeader(), for: .seconds(3))] + removals
+        },
+        Self("late-service", "The program starts before a service has any instances.") {
+            try $0.requireInstances()
+            return $0.start(during: .leave(try $0.service().selector))
         },
         Self("returned-instance", "An instance crashes, and recovers after 15 seconds.") {
             // Consul may detect the crash immediately, so make sure that some calls fail first.
@@ -210,8 +246,12 @@ extension TestCase {
     struct Planner {
         let usage: ProgramUsage
         let model: StateModel
+        /// The position of the service at which a test case aims.
+        var turn = 0
 
         var agent: AgentSelector { .named(usage.agent) }
+        var replica: AgentSelector { .named("replica-1") }
+        var replacement: ScheduledFault { ScheduledFault(.fail(.agentReplaced, agent: usage.agent), for: .seconds(5)) }
         var registers: Bool { usage.has { $0.registersWithAgent || $0.isHeartbeat } }
         var usesServers: Bool { usage.accesses.contains { $0.usesServers && !$0.operations.isEmpty } }
         var looksUpOverHTTP: Bool { !usage.services.isEmpty && usage.has { $0.service != nil || $0 == .readServices } }
@@ -228,6 +268,10 @@ extension TestCase {
             guard applies else { throw Skip(reason: "the program " + otherwise) }
         }
 
+        func requireInstances() throws {
+            try require(model.showsInstances, "does not show its instances with -state")
+        }
+
         func outage(_ fault: Fault) -> [ScheduledFault] {
             [ScheduledFault(fault, for: usage.outage)]
         }
@@ -238,16 +282,16 @@ extension TestCase {
         }
 
         func start(during fault: Fault) -> [ScheduledFault] {
-            let restart = Fault.restart(.named("replica-1"), down: .seconds(2))
+            let restart = Fault.restart(replica, down: .seconds(2))
             return [
                 ScheduledFault(restart), ScheduledFault(fault, at: .seconds(1), for: usage.outage + usage.startupTime),
             ]
         }
 
-        func wire(_ action: WireAction, at paths: [String]? = nil, count: Int? = nil) throws -> Fault {
+        func wire(_ action: WireAction, at paths: [String]? = nil, after: Int = 0, count: Int? = nil) throws -> Fault {
             try require(!usage.accesses.isEmpty, "sends no HTTP requests")
             let match = RequestMatch(path: paths.map { .anyOf($0.map { PathPattern($0) }) }, agent: usage.agent)
-            return .wire(WireRule("", match, action, count: count, includesInFlight: true))
+            return .wire(WireRule("", match, action, after: after, count: count, includesInFlight: true))
         }
 
         func lookupFailure(of service: ProgramUsage.Service, at endpoints: [String], count: Int) throws -> Fault {
@@ -283,17 +327,15 @@ extension TestCase {
             return [ScheduledFault(.fail(failure), for: electionTime + usage.longestWait + usage.round)]
         }
 
-        /// Returns the services whose faults reveal something about the program, or else the first one.
-        func services() throws -> [ProgramUsage.Service] {
+        /// Returns one of the services whose faults reveal something about the program, or else the first one.
+        func service() throws -> ProgramUsage.Service {
             let all = usage.services.filter { $0.instances.count > 1 }
             try require(!all.isEmpty, "looks up no service that has several simulated instances")
             let shown = model.indicators.map(\.change.source)
             let observed = all.filter { $0.isCalled || shown.contains($0.source) }
-            return observed.isEmpty ? [all[0]] : observed
-        }
-
-        func service() throws -> ProgramUsage.Service {
-            try services()[0]
+            // A program that finds its services in the catalog has the same code for all.
+            let isGeneric = usage.has { $0 == .readServices } && !all[0].isCalled
+            return observed.dropFirst(isGeneric ? 0 : turn).first ?? observed.first ?? all[0]
         }
 
         func calledService() throws -> ProgramUsage.Service {
@@ -306,13 +348,6 @@ extension TestCase {
 
         func onInstance(_ fault: (AgentSelector) -> Fault) throws -> [ScheduledFault] {
             [ScheduledFault(fault(.named(try service().instances[0])), for: reactionTime)]
-        }
-
-        /// A program can have other code for each service. They take turns, because their instances share a node.
-        func onEachService(_ fault: (ProgramUsage.Service) -> Fault) throws -> [ScheduledFault] {
-            try services().prefix(usage.isVirtual ? 3 : 1).enumerated().map { index, service in
-                ScheduledFault(fault(service), at: (reactionTime + .seconds(10)) * index, for: reactionTime)
-            }
         }
 
         func refusal() throws -> Fault {

@@ -80,8 +80,19 @@ struct CallRuleTests {
         try expect(report.measurement(of: rule), isIn: Duration.seconds(20)...Duration.seconds(90))
     }
 
-    @Test func rareProbe_isNoTraffic() throws {
-        let report = try exam(["dead-instance"], .probesDead).run()
+    @Test(arguments: [(45, "passed"), (Double.infinity, "stops calling healthy instances")])
+    func pauseAfterAShortOutage_failsOnlyIfItNeverEnds(seconds: Double, outcome: String) throws {
+        try expectOutcome(exam(["one-reset"], .restsAfterAnError(seconds)).run(), outcome)
+    }
+
+    @Test(arguments: [120.0, 3_600])
+    func pauseBetweenBatches_isNoOutage(seconds: Double) throws {
+        try expectOutcome(exam(["frozen", "rpc-limit"], .rests(seconds)).run(), "passed")
+    }
+
+    @Test(arguments: [ServiceCaller.Misbehavior.probesDead, .probesAll])
+    func probe_isNoTraffic(behavior: ServiceCaller.Misbehavior) throws {
+        let report = try exam(["dead-instance"], behavior).run()
         expectOutcome(report, "passed")
         expectEqual(report.measurements.map(\.message), [])
     }
@@ -92,7 +103,10 @@ final class ServiceCaller {
     /// The numbers are durations in seconds.
     enum Misbehavior: Equatable {
         case keepsDead(Double), avoidsFailed(Double), waits(Double), keepsAddresses(Double), pausesAtAnError(Double)
-        case callsOne, givesUp, trustsEmptyList, ignoresNodeAddress, probesDead
+        case callsOne, givesUp, trustsEmptyList, ignoresNodeAddress, probesDead, probesAll
+        /// Pauses after every 30 calls.
+        case rests(Double)
+        case restsAfterAnError(Double)
     }
 
     private let misbehavior: Misbehavior?
@@ -103,6 +117,8 @@ final class ServiceCaller {
     private var lastListed: [String: Instant] = [:]
     private var firstAddresses: [String: String] = [:]
     private var failedAt: [String: Instant] = [:]
+    private var lastError: Instant?
+    private var callCount = 0
     private var outageStart: Instant?
 
     init(_ misbehavior: Misbehavior?, in program: ScriptedProgram) {
@@ -114,10 +130,14 @@ final class ServiceCaller {
     func begin() {
         program.watch("/v1/health/service/web?passing", then: update)
         program.after(1, call)
+        if misbehavior == .probesAll {
+            program.every(5) { [self] in lastListed.keys.sorted().forEach { program.send("GET /ping", to: $0) } }
+        }
     }
 
     private func update(_ response: ConsulResponse) {
         outageStart = response.status == 200 ? nil : outageStart ?? program.now
+        lastError = response.status == 200 ? lastError : program.now
         guard !response.json.elements.isEmpty || misbehavior == .trustsEmptyList else { return }
 
         listed = [:]
@@ -140,6 +160,7 @@ final class ServiceCaller {
         case .probesDead: lastListed.keys.filter { isRecent(lastListed[$0], 1) || !isRecent(failedAt[$0], 60) }
         case .avoidsFailed(let time): listed.values.filter { !isRecent(failedAt[$0], time) }
         case .pausesAtAnError(let time) where isRecent(outageStart, time): []
+        case .restsAfterAnError(let time) where isRecent(lastError, time): []
         case .keepsAddresses(let time):
             listed.compactMap { id, address in
                 isRecent(firstAddresses[id].flatMap { lastListed[$0] }, time) ? firstAddresses[id] : address
@@ -149,6 +170,11 @@ final class ServiceCaller {
     }
 
     private func call() {
+        callCount += 1
+        if case .rests(let time) = misbehavior, callCount % 30 == 0 {
+            return program.after(time, call)
+        }
+
         for address in listed.values {
             lastListed[address] = program.now
         }

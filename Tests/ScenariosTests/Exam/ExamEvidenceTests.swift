@@ -11,13 +11,14 @@ struct ExamEvidenceTests {
     @Test(arguments: [true, false])
     func everyTestCase_reachesACorrectProgram(isVirtual: Bool) throws {
         // `CallRuleTests` and `ExamLockTests` have these.
-        var skipped = ["returned-instance", "silent-instance", "refusing-instance", "session-gone"]
+        var skipped = ["returned-instance", "silent-instance", "refusing-instance", "session-gone", "handover"]
         skipped += isVirtual ? [] : ["long-outage", "no-address"]
 
         var script = ScriptedExam(TestCase.all.map(\.name), showsState: true) { program in
             program.poll("GET /v1/health/service/api?passing", every: 15)
             program.watch("/v1/health/service/web?passing", then: program.showInstances)
             program.register()
+            program.every(15) { program.send("PUT /v1/agent/service/register", #"{"Name": "metrics"}"#) }
             program.every(15) { program.lookUp("api.service.consul") }
         }
         script.exam.isVirtual = isVirtual
@@ -26,6 +27,17 @@ struct ExamEvidenceTests {
         let report = try script.run()
         expectOutcome(report, "passed")
         expectEqual(Set(report.testCases.filter { $0.verdict == nil }.map(\.name)), Set(skipped), report.description)
+    }
+
+    @Test func lostServices_returnForAProgramThatListsThem() throws {
+        let report = try examine("starts-empty") { program in
+            program.watch("/v1/catalog/services?stale") { response in
+                if response.json["web"] != nil {
+                    program.send("GET /v1/health/service/web")
+                }
+            }
+        }
+        expectOutcome(report, "passed")
     }
 
     @Test func idleProgram_passesNoOutage() throws {

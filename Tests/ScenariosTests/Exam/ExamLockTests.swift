@@ -100,4 +100,87 @@ struct ExamLockTests {
         }
         expectOutcome(report, replacesSession ? "passed" : "does not reacquire its lock")
     }
+
+    @Test func independentElections_mayHaveDifferentLeaders() throws {
+        var script = ScriptedExam(["connection-refused", "baseline"], showsState: true) { program in
+            var states: [() -> String?] = []
+            // The second replica wins the second election.
+            for (key, delay) in [("a", 0.0), ("b", program.launch["EXAM_REPLICA"] == "1" ? 8 : 0)] {
+                program.after(delay) {
+                    program.work(key: key) { isLeader, _ in "\(key)=\(isLeader)" }
+                    states.append(program.state)
+                    program.state = { states.compactMap { $0() }.joined(separator: " ") }
+                }
+            }
+        }
+        script.exam.replicas = 2
+
+        let report = try script.run()
+        expectOutcome(report, "passed")
+        expectEqual(report.calibration.model.learned, [#""a" follows the lock a"#, #""b" follows the lock b"#])
+    }
+
+    @Test func workerID_mayBeOneThatAnotherReplicaHasFreed() throws {
+        var script = ScriptedExam([]) { program in
+            var (session, hasID) = ("", false)
+            func acquire(_ number: Int) {
+                program.send("PUT /v1/kv/workers/\(number)?acquire=" + session) { response in
+                    hasID = response.text.hasPrefix("true")
+                    if !hasID, number < 3 {
+                        acquire(number + 1)
+                    }
+                }
+            }
+
+            program.every(5) {
+                guard !hasID else {
+                    program.send("PUT /v1/session/renew/" + session) { hasID = $0.status != 404 }
+                    return
+                }
+                program.send("PUT /v1/session/create", #"{"TTL": "15s"}"#) { response in
+                    session = response.json.text("ID")
+                    acquire(0)
+                }
+            }
+        }
+        let faults = [1, 2].map { number in
+            ScheduledFault(.fail(.sessionGone, agent: "c\(number)"), at: .seconds(40 * number), for: .seconds(1))
+        }
+        script.exam.replicas = 2
+        var schedule = RunSchedule(faults, seed: 1)
+        schedule.activity = ClientActivity(.lock, "workers/1")
+        script.exam.schedules = [("swap", schedule)]
+        try expectOutcome(script.run(), "passed")
+    }
+
+    @Test(arguments: [true, false])
+    func leader_mustStepDownBeforeItReleasesItsLock(stepsDown: Bool) throws {
+        var script = ScriptedExam(["handover"], showsState: true) { program in
+            var session = ""
+            program.work { isLeader, id in
+                session = id
+                return "leader=\(isLeader)"
+            }
+            program.onTermination = {
+                program.show("leader=\(!stepsDown)")
+                program.send("PUT /v1/kv/lock?release=" + session)
+                program.setFrozen(true)
+            }
+        }
+        script.exam.replicas = 2
+        try expectOutcome(script.run(), stepsDown ? "passed" : "two leaders")
+    }
+
+    @Test func briefLock_doesNotHideTheLeadersLock() throws {
+        let report = try examine("session-gone", showsState: true) { program in
+            program.work(bug: .neverStepsDown)
+            program.after(10) {
+                program.poll("PUT /v1/session/create", every: 50) { response in
+                    program.send("PUT /v1/kv/brief?acquire=" + response.json.text("ID"))
+                    program.after(3) { program.send("PUT /v1/session/destroy/" + response.json.text("ID")) }
+                }
+            }
+        }
+        expectOutcome(report, "keeps a lost lock")
+    }
 }

@@ -27,6 +27,16 @@ struct ExamStartTests {
         expectEqual(starts, 2)
     }
 
+    @Test func variations_needNoFurtherStart() throws {
+        var starts = 0
+        let report = try examine("untidy-data", "no-address", "gone", showsState: true) { program in
+            starts += 1
+            program.watch("/v1/health/service/web?passing", then: program.showInstances)
+        }
+        expectOutcome(report, "passed", saying: "3 passed")
+        expectEqual(starts, 2)
+    }
+
     @Test func violation_isConfirmedFromAFreshStart() throws {
         let report = try examine("slow-responses", "connection-refused") { poll($0, untilFailure: 1) }
         expectOutcome(report, "recovers slowly", saying: "17.000s")

@@ -63,6 +63,16 @@ struct ExamStateTests {
         try expectOutcome(script.run(), isIgnored ? "ignores health checks" : "passed")
     }
 
+    @Test(arguments: [true, false])
+    func eachCheckOfAnInstance_mustPass(needsAll: Bool) throws {
+        let script = balancer(in: "one-check") { entry in
+            let own = entry.list("Checks").filter { !$0.text("ServiceID").isEmpty }
+            let passing = own.count { $0.text("Status") == "passing" }
+            return needsAll ? passing == own.count : passing * 2 > own.count
+        }
+        try expectOutcome(script.run(), needsAll ? "passed" : "ignores health checks")
+    }
+
     @Test func untidyData_namesEachVariationThatMatters() throws {
         var script = balancer(in: "untidy-data") { entry in
             let service = entry["Service"] ?? .null
@@ -162,5 +172,101 @@ struct ExamStateTests {
 
         script.exam.limits[.missesUpdates] = .seconds(30)
         try expectOutcome(script.run(), "misses updates", saying: "but the limit is 30s")
+    }
+
+    @Test func secondService_getsItsOwnFaults() throws {
+        let report = try examine("gone", showsState: true) { program in
+            var ids = ["web": "", "api": ""]
+            for name in ["web", "api"] {
+                program.watch("/v1/health/service/\(name)?passing") { response in
+                    if name == "web" || !response.json.elements.isEmpty {
+                        ids[name] = response.json.elements.compactMap { $0["Service"]?.text("ID") }.joined(
+                            separator: " "
+                        )
+                    }
+                    program.show(ids.sorted(by: <).map { "\($0): \($1)" }.joined(separator: "\n"))
+                }
+            }
+        }
+        expectEqual(report.testCases.map { "\($0.name) \($0.verdict?.name ?? "")" }, ["gone passed", "gone #2 failed"])
+    }
+
+    /// Prometheus and Consul's own watches do this.
+    @Test func responseWithTheSameIndex_mayBeSkipped() throws {
+        let report = try examine("empty-list", showsState: true) { program in
+            var index = UInt64.zero
+            program.watch("/v1/health/service/web?passing") { response in
+                if response.indexOrZero != index {
+                    program.showInstances(in: response)
+                }
+                index = response.indexOrZero
+            }
+        }
+        expectOutcome(report, "passed")
+    }
+
+    @Test func lastInstance_needsNoSpare() throws {
+        var script = ScriptedExam([], showsState: true) { program in
+            program.watch("/v1/health/service/web?passing") { response in
+                let ids = response.json.elements.compactMap { $0["Service"]?.text("ID") }
+                program.show("upstream: \(ids.last ?? "")\nspares: \(ids.dropLast().joined(separator: " "))")
+            }
+        }
+        let faults = ["web-1", "web-2"].map { ScheduledFault(.crash(.named($0)), for: .seconds(500)) }
+        script.exam.schedules = [("crashes", RunSchedule(faults, seed: 1))]
+        try expectOutcome(script.run(), "passed")
+    }
+
+    @Test func previousValue_isNotOutdated() throws {
+        let report = try examine("baseline", showsState: true) { program in
+            var (current, index) = ("none", UInt64.zero)
+            program.watch("/v1/kv/color?raw") { response in
+                guard !response.text.isEmpty, response.indexOrZero != index else { return }
+
+                program.show("current=\(response.text) previous=\(current)")
+                (current, index) = (response.text, response.indexOrZero)
+            }
+        }
+        expectOutcome(report, "passed")
+    }
+
+    @Test(arguments: [(true, ".b follows the value"), (false, ".b keeps the old one")])
+    func eachSettingOfAValue_isLearnedOrListed(follows: Bool, text: String) throws {
+        var script = ScriptedExam(["baseline"], showsState: true) { program in
+            var first: JSONValue?
+            program.watch("/v1/kv/color?raw") { response in
+                first = first ?? response.json
+                let source = follows ? response.json : first ?? .null
+                program.show(#"{"a": "\#(response.json.text("a"))", "b": "\#(source.text("b"))"}"#)
+            }
+        }
+        script.keys = ["color": #"{"a": "red", "b": "blue"}"#]
+        try expectOutcome(script.run(), "passed", saying: text)
+    }
+
+    @Test func settingOfEachInstance_mayVanishWithThem() throws {
+        let report = try examine("gone", "empty-list", "one-check", showsState: true) { program in
+            var (color, ids) = ("", [String]())
+            program.state = { ids.map { "server=\($0) color=\(color)" }.joined(separator: "\n") }
+            program.watch("/v1/kv/color?raw") { color = $0.text }
+            program.watch("/v1/health/service/web?passing") { response in
+                ids = response.json.elements.compactMap { $0["Service"]?.text("ID") }
+            }
+        }
+        expectOutcome(report, "passed")
+    }
+
+    @Test func maintenance_mayBeListedApartFromFailures() throws {
+        let report = try examine("dead-instance", showsState: true) { program in
+            program.watch("/v1/health/service/web?stale") { response in
+                let lines = response.json.elements.flatMap { entry in
+                    let reasons = entry.list("Checks").filter { $0.text("Status") == "critical" }
+                        .map { $0.text("CheckID").hasPrefix("_") ? "maintenance" : "down" }
+                    return (["registered"] + reasons).map { "\($0)=\(entry["Service"]?.text("ID") ?? "")" }
+                }
+                program.show(lines.joined(separator: "\n"))
+            }
+        }
+        expectOutcome(report, "passed")
     }
 }

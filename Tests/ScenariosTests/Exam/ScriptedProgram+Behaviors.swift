@@ -58,6 +58,7 @@ extension ScriptedProgram {
     ///   - ttl: empty for a session without a TTL.
     ///   - report: receives whether the program leads, and its session. Returns the state.
     func work(
+        key: String = "lock",
         ttl: String = "15s",
         lockDelay: Int = 15,
         lease: Int = 14,
@@ -70,7 +71,7 @@ extension ScriptedProgram {
         state = { [self] in report(now < leaseEnd, session) }
 
         func acquire(sentAt: Instant) {
-            send("PUT /v1/kv/lock?acquire=" + session) { response in
+            send("PUT /v1/kv/\(key)?acquire=" + session) { response in
                 if response.text.hasPrefix("true"), bug != .staysFollower || !hasLostSession {
                     leaseEnd = sentAt + .seconds(bug == .neverStepsDown ? 99_999 : lease)
                 }

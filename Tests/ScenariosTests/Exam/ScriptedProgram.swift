@@ -12,6 +12,8 @@ final class ScriptedProgram: ProgramHandle {
     var state: () -> String? = { "starting" }
     /// The timeout of `send`; nil for none.
     var timeout: Duration? = .seconds(25)
+    /// Replaces the exit after SIGTERM.
+    var onTermination: (() -> Void)?
 
     private let network: ClientNetwork
     private var isAlive = true
@@ -39,12 +41,13 @@ final class ScriptedProgram: ProgramHandle {
     }
 
     func terminate() {
-        after(0) { [self] in exit(143) }
+        after(0, onTermination ?? { [self] in exit(143) })
     }
 
     func kill() {
         isAlive = false
         held = nil
+        onTermination = nil
         state = { nil }
         // The cluster may be in the middle of an event.
         testbed.after(.zero, closeConnections)

@@ -211,6 +211,12 @@ struct RuleMatrixTests {
         try expectOutcome(exam(of: switches, in: [testCase, "late-agent"]).run(), "passed")
     }
 
+    @Test(arguments: [ReferenceClient.Endpoint.plain, .otherDatacenter])
+    func higherIndex_isFound_whenTheFirstWaitTimesOut(endpoint: ReferenceClient.Endpoint) throws {
+        let switches = Switches(role: .keyWatcher, style: .waitsByDefault, endpoint: endpoint, flaw: .keepsAHigherIndex)
+        try expectOutcome(examineFlaw(switches, in: "starts-empty"), "ignores an index that goes back")
+    }
+
     private static let replicatedRoles: [ReferenceClient.Role] =
         isExhaustive
         ? ReferenceClient.Role.allCases : [.balancer, .ttlService, .leader, .job, .counter, .semaphore, .mutex]

@@ -338,6 +338,11 @@ package final class RuleChecker {
     /// Records that the data has been unusual, so that the clients need another recovery.
     package func recordUnusualData() {
         hasHadUnusualData = true
+        restartRecovery()
+    }
+
+    /// Gives the clients another recovery, which doesn't wait for their blocking queries to end.
+    package func restartRecovery() {
         recoveryStart = nil
         maxAwaitedWait = .zero
     }

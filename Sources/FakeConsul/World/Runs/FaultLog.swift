@@ -29,9 +29,7 @@ package struct RunFaults: Sendable {
 
     /// True if a variation has changed the data for good.
     package var leavesVariation: Bool {
-        (schedule.faults ?? []).contains {
-            if case .vary(let variation, _) = $0.injection.fault { variation.span == .run } else { false }
-        }
+        (schedule.faults ?? []).contains { [.vary(.largeIndexes), .vary(.keyFlags)].contains($0.injection.fault) }
     }
 
     /// The faults as a part of one schedule with those earlier ones.

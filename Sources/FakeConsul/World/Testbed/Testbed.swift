@@ -216,6 +216,12 @@ extension Testbed {
         driver.perform()
     }
 
+    /// Ends all faults, and reverts the variations that would last for the rest of the run.
+    package func healAndRevertVariations() {
+        driver.world.variations.endAll()
+        _ = try? perform(.heal)
+    }
+
     /// Starts an instance like the service's first one. Returns its name, or nil if there is no capacity or leader.
     package func addInstance(of service: String, in datacenter: String) -> String? {
         let model = cluster.members(of: Instances.Group(service: service, datacenter: datacenter)).first

@@ -95,6 +95,11 @@ final class VariationReconciler {
         }
     }
 
+    /// Also ends those that have outlasted their schedule.
+    func endAll() {
+        active.map(\.id).forEach(end)
+    }
+
     private func selectTargets(of new: inout Active, _ fault: Fault) throws(FakeConsulError) {
         let variation = new.variation
         var resolver = SelectorResolver(at: cluster.directory, random: cluster.random.faults)

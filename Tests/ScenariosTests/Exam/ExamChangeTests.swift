@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulTestSupport
+import Testing
+
+@testable import FakeConsul
+@testable import Scenarios
+
+/// Exams of programs that follow a single change, but not one at a bad time.
+struct ExamChangeTests {
+    @Test(arguments: [true, false])
+    func changeDuringAReload_mustNotBeLost(isLost: Bool) throws {
+        let report = try examine("baseline", showsState: true) { program in
+            var (reloadEnd, seen) = (program.now, "")
+            program.watch("/v1/kv/color?raw") { response in
+                if response.text != seen, program.now >= reloadEnd || !isLost {
+                    program.show("color=" + response.text)
+                    reloadEnd = program.now + .milliseconds(500)
+                }
+                seen = response.text
+            }
+        }
+        expectOutcome(report, isLost ? "misses updates" : "passed")
+    }
+
+    @Test(arguments: [1, 2])
+    func transaction_mustBeAppliedInFull(keysPerResponse: Int) throws {
+        var script = ScriptedExam(["baseline"], showsState: true) { program in
+            var values: [String: String] = [:]
+            program.watch("/v1/kv/app/?recurse") { response in
+                let pairs = response.json.elements.filter { ["app/a", "app/b"].contains($0.text("Key")) }
+                    .sorted { $0.text("ModifyIndex") > $1.text("ModifyIndex") }
+                for pair in pairs.prefix(values.isEmpty ? 2 : keysPerResponse) {
+                    values[pair.text("Key")] = try? GoText.string(Base64.standard.decode(pair.text("Value")))
+                }
+                program.show(values.sorted(by: <).map { "\($0)=\($1)" }.joined(separator: "\n"))
+            }
+        }
+        script.keys = ["app/a": "red", "app/b": "blue"]
+        try expectOutcome(script.run(), keysPerResponse == 1 ? "misses updates" : "passed")
+    }
+
+    @Test(arguments: [true, false])
+    func changeWhileTheProgramIsDown_mustReplaceItsFile(trustsFile: Bool) throws {
+        var file: String?
+        var script = ScriptedExam(["change-while-down"], showsState: true) { program in
+            var seen: String?
+            program.state = { file }
+            program.watch("/v1/kv/color?raw") { response in
+                if file == nil || !trustsFile || seen != nil && response.text != seen {
+                    file = "color=" + response.text
+                }
+                seen = response.text
+            }
+        }
+        script.prepare = { _ in file = nil }
+        try expectOutcome(script.run(), trustsFile ? "misses updates" : "passed")
+    }
+
+    @Test(arguments: [true, false])
+    func serviceThatIsMissingAtTheStart_mustBeUsedLater(isIgnored: Bool) throws {
+        let report = try examine("late-service", showsState: true) { program in
+            var wasMissing: Bool?
+            program.watch("/v1/health/service/web?passing") { response in
+                wasMissing = wasMissing ?? response.json.elements.isEmpty
+                if wasMissing == false || !isIgnored {
+                    program.showInstances(in: response)
+                }
+            }
+        }
+        expectOutcome(report, isIgnored ? "misses updates" : "passed")
+    }
+
+    @Test(arguments: [1, 2])
+    func removals_mustAllBeApplied(removalsPerResponse: Int) throws {
+        let report = try examine("scale-down", showsState: true) { program in
+            var (ids, previous) = (Set<String>(), Set<String>())
+            program.watch("/v1/health/service/web?passing") { response in
+                guard response.status == 200 else { return }
+
+                let listed = Set(response.json.elements.compactMap { $0["Service"]?.text("ID") })
+                ids = ids.union(listed).subtracting(previous.subtracting(listed).sorted().prefix(removalsPerResponse))
+                previous = listed
+                program.show(ids.sorted().joined(separator: " "))
+            }
+        }
+        expectOutcome(report, removalsPerResponse == 1 ? "misses updates" : "passed")
+    }
+
+    @Test(arguments: [1, 2])
+    func registrations_mustAllBeRestored(checkedCount: Int) throws {
+        let report = try examine("partial-registration") { program in
+            let names = ["shop", "metrics"]
+            program.poll("GET /v1/agent/services") { response in
+                guard response.status == 200, names.prefix(checkedCount).contains(where: { response.json[$0] == nil })
+                else { return }
+
+                for (position, name) in names.enumerated() {
+                    program.after(Double(position)) {
+                        program.send("PUT /v1/agent/service/register", #"{"Name": "\#(name)"}"#)
+                    }
+                }
+            }
+        }
+        expectOutcome(report, checkedCount == 1 ? "registers once" : "passed")
+    }
+}
