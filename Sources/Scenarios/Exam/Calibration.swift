@@ -73,7 +73,7 @@ final class Calibration: ReplicaObserver {
 
     func lost(_ locks: [ClusterInspector.HeldLock]) {
         if !locks.isEmpty, original.isEmpty {
-            keptKeys = Set(permanentLocks.map(\.key)).subtracting(locks.map(\.key))
+            keptKeys = (keptKeys ?? Set(replica.locks.map(\.key))).subtracting(locks.map(\.key))
         }
     }
 
@@ -129,8 +129,9 @@ final class Calibration: ReplicaObserver {
     }
 
     private func learn() {
-        usage.lockCount = permanentLocks.count
-        usage.keptKeys = keptKeys
+        let kept = replica.locks.filter { keptKeys?.contains($0.key) ?? true }
+        usage.lockCount = kept.count
+        usage.lockPatterns = keptKeys == nil ? nil : Set(kept.map(\.pattern))
         if hasFinished, let exit = replica.lastExit {
             usage.lifetime = exit.at - (replica.firstRequest ?? exit.at)
             model.gap = needsStates ? "the program finishes by itself, so its state follows nothing: omit -state" : nil
@@ -319,8 +320,13 @@ final class Calibration: ReplicaObserver {
                 guard exam.isVirtual, known.signature.alternatives.isEmpty else { return next() }
 
                 let moved = (data.instances[source] ?? []).filter { $0.name == target && known.signature.hasMarkers }
-                let ports = moved.map { step(forDetail: .port(of: $0, in: source)) }
-                replicas.perform(ports + [step([addition], orList: "further instances of \(source.name)")], then: next)
+                let details =
+                    moved.map { Experiment.port(of: $0, in: source) }
+                    + Experiment.attributes(of: target, in: source, on: testbed, shownIn: original[0])
+                replicas.perform(
+                    details.map(step(forDetail:)) + [step([addition], orList: "further instances of \(source.name)")],
+                    then: next
+                )
             }
         }
         guard !selection.isEmpty else { return [step([removal], orList: advice), others] }
@@ -496,9 +502,7 @@ final class Calibration: ReplicaObserver {
 
     // MARK: Locks
 
-    private var permanentLocks: [ClusterInspector.HeldLock] {
-        replica.locks.filter { keptKeys?.contains($0.key) ?? true }
-    }
+    private var permanentLocks: [ClusterInspector.HeldLock] { usage.permanentLocks(of: replica) }
     private var holdsLocks: Bool { usage.hasAllLocks(replica) }
 
     private func destroySessions() {
@@ -510,7 +514,7 @@ final class Calibration: ReplicaObserver {
     private func learnClaims(then resume: @escaping () -> Void) {
         guard exam.claim == nil, usage.has(\.isOnSessions) else { return resume() }
 
-        let keys = permanentLocks.filter { !$0.key.contains($0.session) }.map(\.key)
+        let keys = permanentLocks.filter(\.isContended).map(\.key)
         let values = keys.flatMap { ProgramState(testbed.state.value(of: $0, in: replicas.datacenter) ?? "").values }
         let separately: Step = { self.learnElections(for: keys, lockValues: values, then: $0) }
         // A program that never steps down still starts as a follower.
@@ -534,28 +538,34 @@ final class Calibration: ReplicaObserver {
         }
     }
 
-    /// Takes each of several locks alone. If each has its own part of the state, replicas can divide them.
+    /// Takes each of several locks alone. If no two share their part of the state, replicas can divide them.
     private func learnElections(for keys: [String], lockValues: [String], then resume: @escaping () -> Void) {
         guard (2...(exam.isVirtual ? 8 : 2)).contains(keys.count) else { return resume() }
 
-        var signatures: [Signature] = []
+        var signatures: [String: Signature] = [:]
         let trials: [Step] = keys.map { key in
             { [self] next in
                 trial(switchingRivals(for: key, restarts: false)) { signature in
-                    signatures += signature?.vanishing.map { [$0] } ?? []
+                    signatures[key] = signature?.vanishing
                     next()
                 }
             }
         }
         replicas.perform(trials) { [self] in
-            let isUnique = { (feature: ProgramState.Feature) in signatures.count { $0.counts[feature] != nil } == 1 }
-            let parts = signatures.compactMap { $0.filter(isUnique) }
-            if parts.count == keys.count {
-                for (key, part) in zip(keys, parts) {
-                    addClaim(from: part, for: [key], among: keys, lockValues: lockValues)
-                }
-                model.mayDropDataWithLock = signatures.contains(where: showsData)
+            let isUnique = { (feature: ProgramState.Feature) in
+                signatures.values.count { $0.counts[feature] != nil } == 1
             }
+            let parts = signatures.compactMapValues { $0.filter(isUnique) }
+            guard !parts.isEmpty, parts.count == signatures.count else { return resume() }
+
+            for key in keys {
+                if let part = parts[key] {
+                    addClaim(from: part, for: [key], among: keys, lockValues: lockValues)
+                } else {
+                    model.notShown.append("the lock \(key): print whether the program holds it")
+                }
+            }
+            model.mayDropDataWithLock = signatures.values.contains(where: showsData)
             resume()
         }
     }
@@ -589,7 +599,7 @@ final class Calibration: ReplicaObserver {
     private func switchingRivals(for key: String?, restarts: Bool) -> Switch {
         { [self] isOn, next in
             if isOn {
-                replicas.startRivals(for: replica.locks.filter { key == nil || $0.key == key })
+                replicas.startRivals(for: permanentLocks.filter { key == nil || $0.key == key })
                 destroySessions()
             } else {
                 replicas.rivals.forEach { $0.release() }
@@ -598,12 +608,13 @@ final class Calibration: ReplicaObserver {
             let hasChangedHands = { [self] in
                 guard isOn else { return holdsLocks }
                 return replicas.rivals.allSatisfy(\.hasLock)
-                    && (key == nil || replica.locks.count + 1 >= usage.lockCount)
+                    && (key == nil || permanentLocks.count + 1 >= usage.lockCount)
             }
             replicas.wait(Self.timeout + usage.round, orUntil: hasChangedHands) { [self] in
                 let needsRestart = hasFinished || (isOn ? restarts : !holdsLocks)
-                needsRestart
-                    ? restart(then: next) : replicas.wait(usage.round + model.settlingTime + .seconds(5), then: next)
+                let time = usage.round + model.settlingTime + (isOn && key == nil ? .seconds(5) : usage.takeoverTime)
+                let settle = { [self] in replicas.wait(time, then: next) }
+                needsRestart ? restart(then: settle) : settle()
             }
         }
     }

@@ -51,17 +51,18 @@ final class ClaimObserver {
     }
 
     private func keys(of replica: Replica) -> Set<String> {
-        let held = Set(replica.locks.map(\.key))
-        guard let learned, !learned.unrelatedKeys.isEmpty else { return held }
+        let locks = run.usage.lockCount > 0 ? run.usage.permanentLocks(of: replica) : replica.locks
+        guard let learned, !learned.unrelatedKeys.isEmpty else { return Set(locks.map(\.key)) }
 
+        let held = Set(locks.filter(\.isContended).map(\.key))
         // A replica that has not held the learned key may have one of its own instead.
         let hasHeld = records[replica.name]?.keys.isDisjoint(with: learned.keys) == false
         return hasHeld ? held.intersection(learned.keys) : held.subtracting(learned.unrelatedKeys)
     }
 
     private func isHolder(_ replica: Replica) -> Bool {
-        let neededCount = run.usage.lockCount - (learned?.unrelatedKeys.count ?? 0)
-        return !replica.locks.isEmpty && keys(of: replica).count >= neededCount
+        let isOneOfSeveral = learned?.unrelatedKeys.isEmpty == false
+        return keys(of: replica).count >= (isOneOfSeveral ? 1 : max(1, run.usage.lockCount))
     }
 
     private func isExpired(_ record: Record) -> Bool {

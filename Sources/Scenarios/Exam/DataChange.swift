@@ -26,6 +26,8 @@ struct DataChange: Hashable, Sendable {
         case failure(instance: String)
         /// The instance has `otherPort`, but the same ID and address.
         case port(of: String, from: Int)
+        /// The instance has another tag, or another value in its metadata.
+        case attribute(of: String, from: String, to: String)
     }
 
     static let otherPort = 29_517
@@ -37,7 +39,7 @@ struct DataChange: Hashable, Sendable {
     var instance: String? {
         switch kind {
         case .removal(let name), .failure(let name): name
-        case .value, .addition, .port: nil
+        case .value, .addition, .port, .attribute: nil
         }
     }
 
@@ -49,6 +51,7 @@ struct DataChange: Hashable, Sendable {
         case .addition, .removal: "the instances of \(source.name)"
         case .failure: "the health of \(source.name)"
         case .port: "the ports of \(source.name)"
+        case .attribute: "the tags or metadata of \(source.name)"
         }
     }
 
@@ -64,6 +67,7 @@ struct DataChange: Hashable, Sendable {
         case .removal(let name): return name + (isOn ? " is deregistered" : " is registered and healthy")
         case .failure(let name): return name + (isOn ? " is critical" : " is healthy")
         case .port(let name, let original): return "\(name) has the port \(isOn ? Self.otherPort : original)"
+        case .attribute(let name, _, _): return "\(name) has \(isOn ? "new" : "its original") tags or metadata"
         }
     }
 }
@@ -135,6 +139,8 @@ final class DataSwitch {
             testbed.setMaintenance(isOn, instance: name)
         case .port(let name, let original):
             testbed.setPort(isOn ? DataChange.otherPort : original, instance: name)
+        case .attribute(let name, let original, let other):
+            testbed.replaceAttribute(isOn ? original : other, with: isOn ? other : original, instance: name)
         }
     }
 
@@ -231,6 +237,9 @@ final class DataSwitch {
             return instance.isCritical
         case .port(let name, _):
             return all.first { $0.name == name && $0.isPassing }.map { $0.port == DataChange.otherPort }
+        case .attribute:
+            // Any other change can bring the same word.
+            return current == change || changedSources.isEmpty ? current == change : nil
         }
     }
 }

@@ -130,7 +130,7 @@ extension ExamReport: CustomStringConvertible {
                 "message": .string(testCase.message),
                 "findings": .array(findings),
                 "states": .array(testCase.states),
-                "history": JSONValue.reading(Array(testCase.history.utf8)) ?? .null,
+                "history": JSONValue.reading(testCase.history) ?? .null,
             ]
         }
 

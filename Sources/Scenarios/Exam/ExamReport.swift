@@ -19,8 +19,8 @@ package struct ExamReport: Sendable {
         var measurements: [Measurement] = []
         var hasRun = false
         var duration = Duration.zero
-        /// The data of its diagram, as JSON text, which needs far less memory than values.
-        var history = "null"
+        /// The data of its diagram, in JSON.
+        var history: [UInt8] = []
         var states: [JSONValue] = []
 
         private static let maxPermissions = 10
@@ -53,7 +53,7 @@ package struct ExamReport: Sendable {
             hasRun = true
             guard name != TestCase.searchName else { return }
 
-            (history, states) = (outcome.history.compact, run.states)
+            (history, states) = (outcome.history, run.states)
             setEvidence(outcome.evidence, gap: outcome.gaps.isEmpty ? nil : outcome.gaps.unique.joined(separator: "; "))
         }
 
@@ -225,6 +225,11 @@ package struct ExamReport: Sendable {
         guard entry.verdict != nil else {
             let hasApplied = ["passed", "failed"].contains(old.text("verdict")) && !entry.hasRun
             return hasApplied ? .failed("no longer applies, because " + entry.message) : nil
+        }
+
+        let repetitions = baseline.map { $0.text("name") }.filter { TestCase.name(repeatedAs: $0) == entry.name }
+        if let missing = repetitions.first(where: { !testCases.map(\.name).contains($0) }) {
+            return .failed(missing + " no longer applies, because the program uses or shows fewer services")
         }
 
         // The test cases that show a finding depend on which of them have shared a start.

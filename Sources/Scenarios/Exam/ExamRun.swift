@@ -246,7 +246,8 @@ final class ExamRun: ReplicaObserver {
             isWarm = true
             replicas.recordEvent()
             replicas.wait(
-                usage.lifetime == nil ? usage.round + model.settlingTime + .seconds(30) : .zero,
+                usage.lifetime == nil
+                    ? usage.round + model.settlingTime + max(.seconds(30), usage.takeoverTime) : .zero,
                 orUntil: isReady,
                 then: playFaults
             )
@@ -256,6 +257,9 @@ final class ExamRun: ReplicaObserver {
     private func isReady() -> Bool {
         // A job may hold its lock only now and then.
         if usage.has(\.isAcquire), replicas.all.allSatisfy(\.locks.isEmpty) {
+            return false
+        }
+        if !model.claims.isEmpty, !claims.contains(where: \.hasSeenClaim) {
             return false
         }
         return !needsStates

@@ -396,7 +396,7 @@ package final class ExamSearch: Sendable {
             guard case .vary(let variation, _) = fault.injection.fault else { continue }
 
             let settings = RunSettings(RunSchedule([fault], seed: exam.seed))
-            let result = try job.perform(request(variation.rawValue, settings, for: plan.usage), fromStart: false)
+            let result = try job.perform(request(variation.rawValue, settings, for: plan.usage), fromStart: true)
             for rule in result.violatedRules {
                 names[rule, default: []].append(variation.rawValue)
             }

@@ -99,6 +99,33 @@ struct Experiment {
         )
     }
 
+    /// Changes the last word of one tag and of one value of the metadata, if the state shows it.
+    static func attributes(
+        of name: String,
+        in service: DataSource,
+        on testbed: Testbed,
+        shownIn state: ProgramState
+    ) -> [Self] {
+        func experiment(with text: String) -> Self? {
+            guard let word = Token.all(in: text.utf8).last?.word, !state.features(of: [word]).isEmpty else {
+                return nil
+            }
+
+            let new = replacement(for: word)
+            let kind = DataChange.Kind.attribute(of: name, from: text, to: text.replacing(word, with: new))
+            return Self(
+                change: DataChange(source: service, kind: kind),
+                oldWords: [word],
+                newWords: [new],
+                isDetail: true
+            )
+        }
+
+        let (tags, meta) = testbed.attributes(ofInstance: name)
+        let isReversible = { (other: Self) in !(tags + meta).contains { $0.contains(other.newWords[0]) } }
+        return [tags, meta].compactMap { $0.compactMap(experiment).first(where: isReversible) }
+    }
+
     func isVisible(in state: ProgramState) -> Bool {
         !state.features(of: oldWords + (count.map { ["\($0.off)"] } ?? [])).isEmpty
     }

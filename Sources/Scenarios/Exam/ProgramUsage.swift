@@ -26,6 +26,7 @@ struct ProgramUsage: Sendable {
 
     let agent: String
     let serverCount: Int
+    let replicaCount: Int
     let isVirtual: Bool
     /// The meaning of each different HTTP request.
     let accesses: [RequestAccess]
@@ -50,8 +51,8 @@ struct ProgramUsage: Sendable {
     var lifetime: Duration?
     /// The number of locks that it holds all the time.
     var lockCount = 0
-    /// Their keys, if it also takes other locks for a while.
-    var keptKeys: Set<String>?
+    /// The patterns of their keys, if it also takes other locks for a while.
+    var lockPatterns: Set<String>?
 
     private static let maxKeys = 100
     private static let maxValueSize = 16_384
@@ -61,6 +62,7 @@ struct ProgramUsage: Sendable {
         let start = requests.first?.at ?? testbed.now
         agent = testbed.agents[replicas.all[0].agent].name
         serverCount = testbed.agents.count { $0.isServer && $0.datacenter == replicas.datacenter }
+        replicaCount = replicas.exam.replicas
         isVirtual = replicas.exam.isVirtual
         accesses = requests.filter { $0.method != "DNS" }.compactMap(\.access).unique
         usesDNS = requests.contains { $0.method == "DNS" && $0.service != nil }
@@ -77,7 +79,7 @@ struct ProgramUsage: Sendable {
             let names = health.filter { $0.isSimulated && $0.isPassing }.map(\.name).sorted()
             let times = calls.filter { names.contains($0.agent) }.map(\.at)
             let pause = times.longestGap.flatMap {
-                testbed.now - times[times.count - 1] <= $0.time * 2 + .seconds(5) ? $0.time : nil
+                times.count > 2 && testbed.now - times[times.count - 1] <= $0.time * 2 + .seconds(5) ? $0.time : nil
             }
             let service = Service(source: source, instances: names, isCalled: !times.isEmpty, longestPause: pause)
             if service.isCalled || !own.contains(source.name) && source.name != "consul" {
@@ -147,8 +149,12 @@ struct ProgramUsage: Sendable {
         looksUpItself || accesses.contains { !$0.isRead && !$0.has { $0.registersWithAgent || $0.isHeartbeat } }
     }
 
+    func permanentLocks(of replica: Replica) -> [ClusterInspector.HeldLock] {
+        replica.locks.filter { lockPatterns?.contains($0.pattern) ?? true }
+    }
+
     func hasAllLocks(_ replica: Replica) -> Bool {
-        replica.locks.count { keptKeys?.contains($0.key) ?? true } >= lockCount
+        permanentLocks(of: replica).count >= lockCount
     }
 
     // MARK: Durations
@@ -162,8 +168,21 @@ struct ProgramUsage: Sendable {
             ? min(max(needed, .seconds(75)), .seconds(1_200)) : min(max(needed, .seconds(40)), .seconds(300))
     }
 
+    /// The time for which the new holder of a lock may wait for its predecessor. A lock-delay is at most a minute.
+    var takeoverTime: Duration { .seconds(isVirtual ? 75 : 20) }
+
     /// The time after which a program that has not reacted to new data is assumed never to do so.
     var reactionTimeout: Duration { round + .seconds(isVirtual && rate < 5 ? 330 : 75) }
+}
+
+extension ClusterInspector.HeldLock {
+    /// False if its key is named after its session.
+    var isContended: Bool { !key.contains(session) }
+
+    /// Its key without the parts that can differ between starts, as in `members/*`.
+    var pattern: String {
+        key.split(separator: "/").map { $0.contains(where: \.isNumber) ? "*" : $0 }.joined(separator: "/")
+    }
 }
 
 extension [Instant] {

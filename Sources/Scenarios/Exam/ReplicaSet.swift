@@ -238,10 +238,10 @@ final class ReplicaSet {
         }
     }
 
-    /// Lets other sessions take the locks over. None contends for a key that is named after a session.
+    /// Lets other sessions take the locks over.
     func startRivals(for locks: [ClusterInspector.HeldLock]) {
         let agent = testbed.state.leader(of: datacenter) ?? all[0].agent
-        rivals = locks.filter { !$0.key.contains($0.session) }.map { Rival(for: $0, on: testbed, agent: agent) }
+        rivals = locks.filter(\.isContended).map { Rival(for: $0, on: testbed, agent: agent) }
     }
 
     private func record(_ request: JournalEntry) {

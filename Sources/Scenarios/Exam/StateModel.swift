@@ -40,7 +40,7 @@ struct Indicator: Sendable {
     var signature: Signature
     /// True if runs make this change, to see that the state still follows.
     var isExercised = true
-    /// True for a port or a field, which a fault can't affect by itself. Only runs without faults change it.
+    /// True for a port, a tag or a field, which a fault can't affect by itself. Only runs without faults change it.
     var isDetail = false
 }
 

@@ -210,6 +210,11 @@ final class StateObserver {
 
     /// With a further instance, a program may use only some of the others. After an outage, that one can appear late.
     private func mayBeDisplaced(_ item: Item) -> Bool {
+        // Tags and metadata can decide where a state shows an instance, and whether at all.
+        if let current = run.data.current, case .attribute = current.kind {
+            return item.change != current
+        }
+
         let addition = DataChange(source: item.change.source, kind: .addition)
         guard addition.source.isService, item.change != addition else { return false }
         return run.data.current?.kind == .addition || run.data.isOn(addition) != false
@@ -245,8 +250,8 @@ final class StateObserver {
         }
         guard !item.signature.hasMarkers else {
             let isRecognizable =
-                !source.isService
-                || item.signature.counts.keys.allSatisfy { Int($0.word) != nil || aliases.values.contains($0.word) }
+                item.change.instance == nil && item.change.kind != .addition
+                || item.signature.counts.keys.allSatisfy { aliases.values.contains($0.word) }
             return isRecognizable ? isOn : nil
         }
         // Without any instances, a program may switch to another service that has as many.

@@ -38,9 +38,16 @@ package struct TestCase: Sendable {
     /// In these, a further replica matters even if it shares no data: it must start, and it keeps its service listed.
     static let withAllReplicas = [baselineName, "unknown-service"]
 
+    /// Returns the name of a test case for that of its repetition, such as `gone #2`.
+    package static func name(repeatedAs name: String) -> String {
+        name.cut(at: " #")?.0 ?? name
+    }
+
     /// Returns a schedule for each service at which it can aim, because a program can have other code for each.
     func schedules(for plan: Planner) throws -> [[ScheduledFault]] {
-        let others = (1..<(plan.usage.isVirtual ? Self.maxServices : 1)).compactMap { turn in
+        // A program that only mirrors the catalog has the same code for all.
+        let isGeneric = plan.usage.has { $0 == .readServices } && !plan.usage.services.contains(where: \.isCalled)
+        let others = (1..<(plan.usage.isVirtual && !isGeneric ? Self.maxServices : 1)).compactMap { turn in
             try? faults(Planner(usage: plan.usage, model: plan.model, turn: turn))
         }
         return try ([faults(plan)] + others).unique
@@ -151,9 +158,12 @@ package struct TestCase: Sendable {
             let starts = $0.usage.isVirtual ? [.zero, $0.usage.outage + .seconds(30)] : [Duration.zero]
             return starts.map { ScheduledFault(fault, at: $0, for: .seconds(30)) }
         },
-        Self("handover", "The holder of a lock gets SIGTERM, and starts again after half a minute.") {
+        Self("handover", "A standby, and then the holder of a lock, gets SIGTERM and starts again.") {
             try $0.require($0.usage.lockCount > 0 && $0.usage.lifetime == nil, "holds no lock all the time")
-            return [ScheduledFault(.restart($0.replica, graceful: true, down: .seconds(30)))]
+            let replicas = ($0.usage.replicaCount > 1 ? [.named("replica-2")] : []) + [$0.replica]
+            return replicas.enumerated().map { turn, replica in
+                ScheduledFault(.restart(replica, graceful: true, down: .seconds(30)), at: .seconds(75 * turn))
+            }
         },
         Self("unknown-service", "The agent loses the program's registration, as after a restart without its data.") {
             try $0.require($0.registers, "registers no services")
@@ -333,9 +343,7 @@ extension TestCase {
             try require(!all.isEmpty, "looks up no service that has several simulated instances")
             let shown = model.indicators.map(\.change.source)
             let observed = all.filter { $0.isCalled || shown.contains($0.source) }
-            // A program that finds its services in the catalog has the same code for all.
-            let isGeneric = usage.has { $0 == .readServices } && !all[0].isCalled
-            return observed.dropFirst(isGeneric ? 0 : turn).first ?? observed.first ?? all[0]
+            return observed.dropFirst(turn).first ?? observed.first ?? all[0]
         }
 
         func calledService() throws -> ProgramUsage.Service {

@@ -101,7 +101,9 @@ private enum ExamRunner {
 
         let known = exam.testCases + [TestCase.searchName] + files
         if call.values["only"] != nil {
-            exam.testCases = call.list("only").flatMap { $0.split(separator: ",") }.map(String.init)
+            exam.testCases = call.list("only").flatMap { $0.split(separator: ",") }.map {
+                TestCase.name(repeatedAs: String($0))
+            }
         } else if exam.isVirtual {
             exam.testCases = known
         }

@@ -71,6 +71,23 @@ struct ExamChangeTests {
         expectOutcome(report, isIgnored ? "misses updates" : "passed")
     }
 
+    @Test(arguments: ["Tags", "Meta"], [true, false])
+    func attributeOfAnInstance_mustBeUpdated(field: String, isCached: Bool) throws {
+        var script = ScriptedExam(["baseline"], showsState: true) { program in
+            var known: [String: String] = [:]
+            program.watch("/v1/health/service/web?passing") { response in
+                let pairs = response.json.elements.compactMap { $0["Service"] }.map { service in
+                    let cached = isCached ? known[service.text("ID")] : nil
+                    return (service.text("ID"), cached ?? service[field]?.compact ?? "null")
+                }
+                known = Dictionary(uniqueKeysWithValues: pairs)
+                program.show("{" + pairs.map { #""\#($0)": \#($1)"# }.joined(separator: ",") + "}")
+            }
+        }
+        script.configuration = #"simulation { instances "web" { count = 3  tags = ["v1"]  meta { zone = "east" } } }"#
+        try expectOutcome(script.run(), isCached ? "misses updates" : "passed", saying: "the tags or metadata of web")
+    }
+
     @Test(arguments: [1, 2])
     func removals_mustAllBeApplied(removalsPerResponse: Int) throws {
         let report = try examine("scale-down", showsState: true) { program in

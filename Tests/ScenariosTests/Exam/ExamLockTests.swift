@@ -101,13 +101,17 @@ struct ExamLockTests {
         expectOutcome(report, replacesSession ? "passed" : "does not reacquire its lock")
     }
 
-    @Test func independentElections_mayHaveDifferentLeaders() throws {
+    @Test(arguments: [(["a", "b"], false), (["a"], false), (["a", "b"], true)])
+    func independentElections_mayHaveDifferentLeaders(shown: [String], hasMemberKey: Bool) throws {
         var script = ScriptedExam(["connection-refused", "baseline"], showsState: true) { program in
             var states: [() -> String?] = []
+            if hasMemberKey {
+                program.work(key: "members/{session}")
+            }
             // The second replica wins the second election.
             for (key, delay) in [("a", 0.0), ("b", program.launch["EXAM_REPLICA"] == "1" ? 8 : 0)] {
                 program.after(delay) {
-                    program.work(key: key) { isLeader, _ in "\(key)=\(isLeader)" }
+                    program.work(key: key) { isLeader, _ in shown.contains(key) ? "\(key)=\(isLeader)" : "" }
                     states.append(program.state)
                     program.state = { states.compactMap { $0() }.joined(separator: " ") }
                 }
@@ -117,7 +121,7 @@ struct ExamLockTests {
 
         let report = try script.run()
         expectOutcome(report, "passed")
-        expectEqual(report.calibration.model.learned, [#""a" follows the lock a"#, #""b" follows the lock b"#])
+        expectEqual(report.calibration.model.learned, shown.map { #""\#($0)" follows the lock \#($0)"# })
     }
 
     @Test func workerID_mayBeOneThatAnotherReplicaHasFreed() throws {
@@ -171,16 +175,53 @@ struct ExamLockTests {
         try expectOutcome(script.run(), stepsDown ? "passed" : "two leaders")
     }
 
-    @Test func briefLock_doesNotHideTheLeadersLock() throws {
+    @Test(arguments: [8.0, 50])
+    func briefLock_doesNotHideTheLeadersLock(interval: Double) throws {
         let report = try examine("session-gone", showsState: true) { program in
             program.work(bug: .neverStepsDown)
-            program.after(10) {
-                program.poll("PUT /v1/session/create", every: 50) { response in
-                    program.send("PUT /v1/kv/brief?acquire=" + response.json.text("ID"))
-                    program.after(3) { program.send("PUT /v1/session/destroy/" + response.json.text("ID")) }
-                }
-            }
+            program.lockBriefly(every: interval)
         }
         expectOutcome(report, "keeps a lost lock")
+    }
+
+    @Test func lockWithAnotherNameAtEachStart_doesNotMakeAStandby() throws {
+        var starts = 0
+        let report = try examine("baseline", showsState: true) { program in
+            starts += 1
+            program.work(key: "members/\(starts)")
+            program.lockBriefly(every: 50)
+
+            var wasEmpty = false
+            program.watchKey { value in
+                wasEmpty = wasEmpty || value.isEmpty
+                return !wasEmpty
+            }
+        }
+        expectOutcome(report, "misses updates")
+    }
+
+    @Test(arguments: [true, false])
+    func leaderThatOutwaitsItsPredecessor_isUnderstood(stepsDown: Bool) throws {
+        let report = try examine("session-gone", showsState: true) { program in
+            var lastStandby = program.now
+            program.work(bug: stepsDown ? nil : .neverStepsDown) { hasLock, _ in
+                lastStandby = hasLock ? lastStandby : program.now
+                return "leader=\(program.now - lastStandby > .seconds(30))"
+            }
+            program.every(1) { _ = program.state() }
+        }
+        expectOutcome(report, stepsDown ? "passed" : "keeps a lost lock", saying: "follows the lock")
+    }
+
+    @Test(arguments: [true, false])
+    func standby_mustNotDeleteTheLockWhenItStops(deletes: Bool) throws {
+        var script = ScriptedExam(["handover"]) { program in
+            program.work()
+            program.onTermination = {
+                program.send(deletes ? "DELETE /v1/kv/lock" : "GET /v1/kv/lock") { _ in program.exit(0) }
+            }
+        }
+        script.exam.replicas = 2
+        try expectOutcome(script.run(), deletes ? "breaks a lock" : "passed")
     }
 }

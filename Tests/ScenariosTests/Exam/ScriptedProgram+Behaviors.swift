@@ -40,6 +40,16 @@ extension ScriptedProgram {
         }
     }
 
+    func lockBriefly(every seconds: Double) {
+        after(10) { [self] in
+            poll("PUT /v1/session/create", every: seconds) { [self] response in
+                let session = response.json.text("ID")
+                send("PUT /v1/kv/jobs/\(now.seconds)?acquire=" + session)
+                after(3) { [self] in send("PUT /v1/session/destroy/" + session) }
+            }
+        }
+    }
+
     enum WorkerBug {
         /// Never creates a second session.
         case keepsSession
@@ -55,6 +65,7 @@ extension ScriptedProgram {
     /// Renews a session and acquires a lock every three seconds. It leads for `lease` seconds after each success.
     ///
     /// - Parameters:
+    ///   - key: may contain `{session}`.
     ///   - ttl: empty for a session without a TTL.
     ///   - report: receives whether the program leads, and its session. Returns the state.
     func work(
@@ -71,7 +82,7 @@ extension ScriptedProgram {
         state = { [self] in report(now < leaseEnd, session) }
 
         func acquire(sentAt: Instant) {
-            send("PUT /v1/kv/\(key)?acquire=" + session) { response in
+            send("PUT /v1/kv/\(key.replacing("{session}", with: session))?acquire=" + session) { response in
                 if response.text.hasPrefix("true"), bug != .staysFollower || !hasLostSession {
                     leaseEnd = sentAt + .seconds(bug == .neverStepsDown ? 99_999 : lease)
                 }

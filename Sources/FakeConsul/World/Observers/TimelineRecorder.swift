@@ -5,8 +5,8 @@ package final class TimelineRecorder {
     /// A timeline with what its diagram needs.
     struct Details: Sendable {
         var timeline: RunTimeline
-        /// The data of the diagram, from `HistoryReader`.
-        let history: JSONValue
+        /// The data of the diagram, from `HistoryReader`. JSON text needs far less memory than its values.
+        let history: [UInt8]
         let raftMultiplier: Int
     }
 
@@ -157,7 +157,7 @@ package final class TimelineRecorder {
 
         return Details(
             timeline: timeline,
-            history: JSONValue.reading(json.bytes) ?? .null,
+            history: json.bytes,
             raftMultiplier: cluster.agents[0].configuration.performance.raftMultiplier
         )
     }

@@ -66,7 +66,7 @@ struct FailureReport {
             "trace": run.traceHash,
             "expectations": [check.document],
             "timeline": rows,
-            "history": details.history,
+            "history": JSONValue.reading(details.history) ?? JSONValue.null,
         ]
         return HTMLReport.html("report.html", json: data.document.orderedJSON)
     }

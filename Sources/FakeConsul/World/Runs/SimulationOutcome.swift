@@ -79,8 +79,8 @@ extension SimulationOutcome {
         return outcome
     }
 
-    /// The data of the run's diagram; null unless it has recorded its timeline.
-    package var history: JSONValue { details?.history ?? .null }
+    /// The data of the run's diagram, in JSON; empty unless it has recorded its timeline.
+    package var history: [UInt8] { details?.history ?? [] }
 
     /// Returns the faults and the timeline of a violation, and the schedule that reproduces it.
     package func cause(of rule: ClientRule) -> (lines: [String], schedule: RunSchedule) {
