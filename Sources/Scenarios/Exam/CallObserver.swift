@@ -11,15 +11,25 @@ final class CallObserver {
     private var unhealthyPeriods: [Period] = []
     private var indexes: [UInt64] = []
     private var healthy: Set<String> = []
+    /// The successful lookups. Unlike the journal of this schedule, they include a watch from the previous one.
+    private var lookups: [DataSource: [(end: Instant, isEmpty: Bool)]] = [:]
 
     /// Random selection practically never misses one of three instances this many times.
     private static let minSampleSize = 25
+    /// Those for liveness, readiness and metrics.
+    private static let maxProbePaths = 3
 
     private var replicas: ReplicaSet { run.replicas }
     private var now: Instant { replicas.now }
 
     init(in run: ExamRun) {
         self.run = run
+    }
+
+    func recordSuccess(of request: JournalEntry) {
+        for service in run.usage.services where service.isCalled && service.source.isRead(by: request) {
+            lookups[service.source, default: []].append((now, request.isEmptyResult))
+        }
     }
 
     func tick() {
@@ -108,7 +118,7 @@ final class CallObserver {
         }
     }
 
-    /// Calls probe whether it is back if they are rare, or have a single path while healthy instances also get others.
+    /// Calls probe whether it is back if they are rare, or only read a few paths while healthy instances get others.
     private func checkCalls(_ calls: [JournalEntry], in period: Period) {
         let end = (period.to ?? now) - .seconds(1)
         let before = calls.filter { $0.agent == period.instance && $0.at < period.from - .seconds(1) }
@@ -120,10 +130,12 @@ final class CallObserver {
         let usualCount = Double(before.count) * (time / (period.from - first.at))
         // A refused connection has no path.
         let hasPath = { (call: JournalEntry) in call.method != "TCP" }
-        let paths = late.filter(hasPath).suffix(Self.minSampleSize).map(\.path).unique
-        let path = paths.first ?? first.path
-        let hasOtherPaths = all.count { hasPath($0) && $0.path != path } >= Self.minSampleSize
-        let isTraffic = paths.count > 1 || !hasOtherPaths && before.contains { $0.path == path }
+        let latest = late.filter(hasPath).suffix(Self.minSampleSize)
+        let paths = latest.isEmpty ? [first.path] : latest.map(\.path).unique
+        let hasOtherPaths = all.count { hasPath($0) && !paths.contains($0.path) } >= Self.minSampleSize
+        let writes = latest.contains { !["GET", "HEAD", "OPTIONS"].contains($0.method) }
+        let isAsBefore = before.contains { paths.contains($0.path) }
+        let isTraffic = paths.count > Self.maxProbePaths || isAsBefore && (writes || !hasOtherPaths)
         guard isTraffic, Double(late.count) >= usualCount / 5 else { return }
 
         let isNever = end - period.from >= run.reactionTimeout && time > (end - period.from) * 0.9
@@ -217,10 +229,8 @@ final class CallObserver {
         guard let (start, time) = longestGap(in: calls, to: service, since: window.lowerBound) else { return }
 
         // If the instances' own agent fails, Consul rightly tells the program not to call them.
-        let lookups = replicas.requests.filter {
-            service.source.isRead(by: $0) && !$0.hasFailed && ($0.endedAt ?? now) < start + time / 2
-        }
-        let lastLookup = lookups.compactMap(\.endedAt).max() ?? start
+        let lookups = lookups[service.source, default: []].filter { $0.end < start + time / 2 }
+        let lastLookup = lookups.last?.end ?? start
         let delay = run.usage.round + run.model.settlingTime
         let unhealthy = unhealthyPeriods.filter {
             $0.from <= lastLookup + .seconds(1) && ($0.to ?? now) + delay > start
@@ -234,7 +244,7 @@ final class CallObserver {
         let isNever =
             isLasting && start - window.lowerBound < .seconds(240) && start + time >= window.upperBound - .seconds(3)
         // A program may believe an empty list.
-        if isNever, lookups.contains(where: \.isEmptyResult) {
+        if isNever, lookups.contains(where: \.isEmpty) {
             run.report(.stopsCalling, .warning, "the program " + behavior)
         } else {
             record(.stopsCalling, time, isNever: isNever, behavior)

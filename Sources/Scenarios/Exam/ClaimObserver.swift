@@ -182,7 +182,9 @@ final class ClaimObserver {
         }
 
         let rules = replicas.log.rules
-        guard hasSteppedDown, run.usage.hasAllLocks(replica), run.usage.lockCount > 0, !rules.isInOutage,
+        // In a fair election, each candidate locks a key of its own, and only the oldest leads.
+        let isStandby = !isShared && replicas.all.contains { $0 !== replica && isHolder($0) && isClaimed(by: $0) }
+        guard hasSteppedDown, !isStandby, run.usage.hasAllLocks(replica), run.usage.lockCount > 0, !rules.isInOutage,
             rules.unmet.isEmpty
         else {
             record.idleSince = nil

@@ -208,6 +208,7 @@ final class ExamRun: ReplicaObserver {
         observers[replica.name]?.record(request)
         guard !request.hasFailed, let access = request.access, access.isRead else { return }
 
+        calls.recordSuccess(of: request)
         if let index = request.responseIndex, access.usesServers {
             hasGotLowerIndex = hasGotLowerIndex || index < indexes[access.target, default: 0]
             indexes[access.target] = index
@@ -381,6 +382,8 @@ final class ExamRun: ReplicaObserver {
 
         // The program misses a change at the end of an outage, and has to catch up.
         guard !rules.isInOutage else {
+            // If a fault has made one, a second change could repair the state.
+            guard !rules.hasHadInstanceFaults || data.changedSources.isEmpty else { return [] }
             return rules.outageEnd.map { $0 - now <= .seconds(3) } == true ? Array(changes.prefix(1)) : []
         }
         let isUntidy = !testbed.state.variations.isEmpty

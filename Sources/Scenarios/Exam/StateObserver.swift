@@ -67,7 +67,10 @@ final class StateObserver {
         self.replica = replica
         incarnation = replica.process?.incarnation
         aliases = run.data.aliases
-        for indicator in run.model.indicators {
+        // Of a port or a tag, only the new word is known, which a state can also show by chance.
+        let hasFaults = run.replicas.settings.schedule.faults != []
+        for indicator in run.model.indicators
+        where !(hasFaults && indicator.isDetail && indicator.change.source.isService) {
             let signature = indicator.signature
             if !signature.isLost(in: state, knownPlaces: run.model.places),
                 let own = signature.filter({ !signature.alternatives.isEmpty || signature.isOff($0, count: state[$0]) })

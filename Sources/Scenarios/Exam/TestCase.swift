@@ -221,6 +221,20 @@ package struct TestCase: Sendable {
             }
             return try [ScheduledFault(plan.noLeader(), for: .seconds(3))] + removals
         },
+        Self("swap", "One instance replaces another during a short outage, so their number stays the same.") { plan in
+            try plan.requireInstances()
+            let removals = try plan.service().instances.map { Fault.leave(.named($0)) }
+            let (start, outage) = (plan.usage.round + plan.model.settlingTime + .seconds(20), Duration.seconds(20))
+            return [
+                ScheduledFault(removals[0], for: start + .seconds(1)),
+                ScheduledFault(try plan.noLeader(), at: start, for: outage),
+                ScheduledFault(
+                    removals[1],
+                    at: start + .seconds(1),
+                    for: outage + plan.reactionTime + plan.usage.longestWait
+                ),
+            ]
+        },
         Self("late-service", "The program starts before a service has any instances.") {
             try $0.requireInstances()
             return $0.start(during: .leave(try $0.service().selector))

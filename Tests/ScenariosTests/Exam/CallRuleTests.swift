@@ -90,11 +90,27 @@ struct CallRuleTests {
         try expectOutcome(exam(["frozen", "rpc-limit"], .rests(seconds)).run(), "passed")
     }
 
-    @Test(arguments: [ServiceCaller.Misbehavior.probesDead, .probesAll])
-    func probe_isNoTraffic(behavior: ServiceCaller.Misbehavior) throws {
-        let report = try exam(["dead-instance"], behavior).run()
+    @Test(arguments: [
+        (ServiceCaller.Misbehavior.probesDead, "dead-instance"), (.probesAll, "dead-instance"),
+        (.probesAll, "drained-instance"),
+    ])
+    func probe_isNoTraffic(behavior: ServiceCaller.Misbehavior, testCase: String) throws {
+        let report = try exam([testCase], behavior).run()
         expectOutcome(report, "passed")
         expectEqual(report.measurements.map(\.message), [])
+    }
+
+    @Test func write_isNoProbe() throws {
+        try expectOutcome(exam(["drained-instance"], .writesToDead).run(), "calls dead instances")
+    }
+
+    @Test func emptyList_mayBeBelieved_evenByAWatchFromThePreviousSchedule() throws {
+        let report = try examine("one-reset", "empty-list") { program in
+            program.wait = .seconds(300)
+            program.timeout = .seconds(330)
+            ServiceCaller(.trustsEmptyList, in: program).begin()
+        }
+        expectOutcome(report, "passed, warning: stops calling healthy instances")
     }
 }
 
@@ -103,7 +119,7 @@ final class ServiceCaller {
     /// The numbers are durations in seconds.
     enum Misbehavior: Equatable {
         case keepsDead(Double), avoidsFailed(Double), waits(Double), keepsAddresses(Double), pausesAtAnError(Double)
-        case callsOne, givesUp, trustsEmptyList, ignoresNodeAddress, probesDead, probesAll
+        case callsOne, givesUp, trustsEmptyList, ignoresNodeAddress, probesDead, probesAll, writesToDead
         /// Pauses after every 30 calls.
         case rests(Double)
         case restsAfterAnError(Double)
@@ -131,7 +147,14 @@ final class ServiceCaller {
         program.watch("/v1/health/service/web?passing", then: update)
         program.after(1, call)
         if misbehavior == .probesAll {
-            program.every(5) { [self] in lastListed.keys.sorted().forEach { program.send("GET /ping", to: $0) } }
+            program.every(5) { [self] in
+                for address in lastListed.keys.sorted() {
+                    program.send("GET /live", to: address)
+                    program.send("GET /ready", to: address)
+                }
+            }
+        } else if misbehavior == .writesToDead {
+            program.every(5) { [self] in _ = firstAddresses["web-1"].map { program.send("POST /cart", to: $0) } }
         }
     }
 

@@ -104,6 +104,22 @@ struct ExamChangeTests {
         expectOutcome(report, removalsPerResponse == 1 ? "misses updates" : "passed")
     }
 
+    @Test(arguments: [true, false])
+    func swap_mustRemoveTheOldInstance(comparesCounts: Bool) throws {
+        let report = try examine("swap", showsState: true) { program in
+            var (ids, count) = (Set<String>(), 0)
+            program.watch("/v1/health/service/web?passing") { response in
+                guard response.status == 200 else { return }
+
+                let listed = Set(response.json.elements.compactMap { $0["Service"]?.text("ID") })
+                ids = comparesCounts && listed.count >= count ? ids.union(listed) : listed
+                count = listed.count
+                program.show(ids.sorted().joined(separator: " "))
+            }
+        }
+        expectOutcome(report, comparesCounts ? "misses updates" : "passed")
+    }
+
     @Test(arguments: [1, 2])
     func registrations_mustAllBeRestored(checkedCount: Int) throws {
         let report = try examine("partial-registration") { program in

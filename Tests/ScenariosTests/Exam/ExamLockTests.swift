@@ -124,6 +124,19 @@ struct ExamLockTests {
         expectEqual(report.calibration.model.learned, shown.map { #""\#($0)" follows the lock \#($0)"# })
     }
 
+    @Test func candidateWithItsOwnLock_mayWaitForAnOlderOne() throws {
+        var script = ScriptedExam(["session-gone"], showsState: true) { program in
+            var oldest: String?
+            program.work(key: "queue/" + (program.launch["EXAM_REPLICA"] ?? "")) { "leader=\($0 && $1 == oldest)" }
+            program.watch("/v1/kv/queue/?recurse") { response in
+                let held = response.json.elements.filter { $0["Session"] != nil }
+                oldest = held.min { $0.text("LockIndex") < $1.text("LockIndex") }?.text("Session")
+            }
+        }
+        script.exam.replicas = 2
+        try expectOutcome(script.run(), "passed", saying: "follows the lock")
+    }
+
     @Test func workerID_mayBeOneThatAnotherReplicaHasFreed() throws {
         var script = ScriptedExam([]) { program in
             var (session, hasID) = ("", false)

@@ -7,7 +7,7 @@
 extension ScriptedProgram {
     /// Repeats a blocking query, whose target must have a parameter.
     func watch(_ target: String, from index: UInt64 = 0, then: @escaping (ConsulResponse) -> Void = { _ in }) {
-        send("GET \(target)&wait=20s&index=\(index)") { [self] response in
+        send("GET \(target)&wait=\(GoDuration.format(wait))&index=\(index)") { [self] response in
             then(response)
             let next = response.indexOrZero < index ? 0 : response.indexOrZero
             after(next == 0 ? 5 : 0.1) { [self] in watch(target, from: next, then: then) }

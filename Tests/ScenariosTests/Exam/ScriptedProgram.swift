@@ -12,6 +12,8 @@ final class ScriptedProgram: ProgramHandle {
     var state: () -> String? = { "starting" }
     /// The timeout of `send`; nil for none.
     var timeout: Duration? = .seconds(25)
+    /// The `wait` of `watch`.
+    var wait = Duration.seconds(20)
     /// Replaces the exit after SIGTERM.
     var onTermination: (() -> Void)?
 
