@@ -221,9 +221,14 @@ def load(programs):
             outcomes = collections.Counter(request.outcome for log in logs for request in log)
             expect(set(outcomes) <= {"200", "404"}, f"the outcomes are {dict(outcomes)}")
 
-            for seed in range(1, LOAD_RUNS // len(test_cases) + 1):
-                flags = ["-only", ",".join(test_cases), "-seed", str(seed)]
-                logs += examine(language, program, flags)[1]
+            # A single exam would get only a small share of the CPU time.
+            with concurrent.futures.ThreadPoolExecutor(BUSY_LOOPS) as pool:
+                flags = ["-only", ",".join(test_cases), "-seed"]
+                exams = [
+                    pool.submit(examine, language, program, [*flags, str(seed)])
+                    for seed in range(1, LOAD_RUNS // len(test_cases) + 1)
+                ]
+                logs += [log for exam in exams for log in exam.result()[1]]
 
             outcomes = collections.Counter(request.outcome for log in logs for request in log)
             expect("timeout" not in outcomes, f"the outcomes are {dict(outcomes)}")
