@@ -249,7 +249,7 @@ final class Calibration: ReplicaObserver {
             + [learnFields, learnClaims]
     }
 
-    /// A value can hold several settings. Unlike all of them, a single one may need a restart.
+    /// A value can hold several settings. If one follows, the others may still need a restart.
     private func step(forFurtherWord experiment: Experiment) -> Step {
         { [self] next in
             let source = experiment.change.source

@@ -67,7 +67,7 @@ final class StateObserver {
         self.replica = replica
         incarnation = replica.process?.incarnation
         aliases = run.data.aliases
-        // Of a port or a tag, only the new word is known, which a state can also show by chance.
+        // A state can show the new port or tag by chance, so only runs without faults check these.
         let hasFaults = run.replicas.settings.schedule.faults != []
         for indicator in run.model.indicators
         where !(hasFaults && indicator.isDetail && indicator.change.source.isService) {
