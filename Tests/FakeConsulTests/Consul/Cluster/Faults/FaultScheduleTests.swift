@@ -46,7 +46,8 @@ struct FaultScheduleTests {
         return kinds
     }
 
-    @Test(arguments: Effort.seeds(5))
+    /// With the last two seeds, the healing comes just after a server has completed a leave that was undone.
+    @Test(arguments: (Array(Effort.seeds(5)) + [1_798_748_337, 1_798_748_348]).unique)
     func nothingIsLeft_onceAllIsHealed(_ seed: UInt64) throws {
         let world = try TestWorld(datacenters: "dc1=3+1,dc2=3", seed: seed)
         var random = SeededRandom(seed: seed, name: "schedule")
@@ -90,10 +91,13 @@ struct FaultScheduleTests {
         expect(world.cluster.agents.allSatisfy { $0.faults == AgentFaults() })
         expect(world.cluster.serverAgents.allSatisfy { $0.server?.raft.diskFailure == nil })
 
+        // Nothing stops a leave, so such an agent still exits before it starts again.
+        expect(world.wait(.seconds(60)) { world.cluster.faults.restarts.isEmpty })
+
         // As in Consul, a server that finds a peers.json but no Raft data refuses to start.
         for agent in world.cluster.agents where world.cluster.links[agent.machine] != .running {
             let error = agent.log.entries(from: 0).last?.line.values.first?.text ?? ""
-            expect(error.contains("refused to recover cluster with no initial state"))
+            expect(error, contains: "refused to recover cluster with no initial state")
         }
     }
 }
