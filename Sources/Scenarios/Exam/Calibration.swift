@@ -254,31 +254,23 @@ final class Calibration: ReplicaObserver {
         { [self] next in
             let source = experiment.change.source
             let known = model.indicators.filter { $0.isExercised && $0.change.source == source }.map(\.change)
-            guard !known.isEmpty, !known.contains(experiment.change), experiment.isVisible(in: original[0]) else {
-                return next()
-            }
+            guard !known.isEmpty, !known.contains(experiment.change) else { return next() }
 
             var detail = experiment
             detail.isDetail = true
-            trial(switching(detail.change, settlingFor: model.settlingTime)) { [self] signature in
-                if let shown = signature.flatMap({ detail.replacements(in: $0, of: original[0]) }) {
-                    add(shown, of: detail, as: "follows")
-                } else if signature == nil {
-                    let part = Signature(
-                        of: detail.oldWords,
-                        at: original[0].features(of: detail.oldWords).map(\.place)
-                    )
-                    model.notShown.append("a change of one word in \(source.name): \(part.name) keeps the old one")
-                }
+            let list: Step = { [self] next in
+                let part = Signature(of: detail.oldWords, at: original[0].features(of: detail.oldWords).map(\.place))
+                model.notShown.append("a change of one word in \(source.name): \(part.name) keeps the old one")
                 next()
             }
+            step(forDetail: detail, ifIgnored: list)(next)
         }
     }
 
     private func learnFields(then resume: @escaping () -> Void) {
         let keys = usage.keys.filter { $0.isReadAgain && exam.isVirtual }
         let experiments = keys.compactMap { Experiment.renamedField(of: $0, shownIn: original[0]) }
-        replicas.perform(experiments.prefix(2).map(step(forDetail:)), then: resume)
+        replicas.perform(experiments.prefix(2).map { step(forDetail: $0) }, then: resume)
     }
 
     private func steps(for service: ProgramUsage.Service) -> [Step] {
@@ -324,7 +316,9 @@ final class Calibration: ReplicaObserver {
                     moved.map { Experiment.port(of: $0, in: source) }
                     + Experiment.attributes(of: target, in: source, on: testbed, shownIn: original[0])
                 replicas.perform(
-                    details.map(step(forDetail:)) + [step([addition], orList: "further instances of \(source.name)")],
+                    details.map { step(forDetail: $0) } + [
+                        step([addition], orList: "further instances of \(source.name)")
+                    ],
                     then: next
                 )
             }
@@ -344,12 +338,14 @@ final class Calibration: ReplicaObserver {
     }
 
     /// Returns a step for a part of the data that the state need not show. Only the new data itself counts.
-    private func step(forDetail experiment: Experiment) -> Step {
+    ///
+    /// - Parameter fallback: for a state that doesn't react; nil to try again with restarts.
+    private func step(forDetail experiment: Experiment, ifIgnored fallback: Step? = nil) -> Step {
         { [self] next in
             guard experiment.isVisible(in: original[0]) else { return next() }
 
             trial(switching(experiment.change, settlingFor: model.settlingTime)) { [self] signature in
-                guard let signature else { return attemptWithRestarts(experiment)(next) }
+                guard let signature else { return (fallback ?? attemptWithRestarts(experiment))(next) }
 
                 if let shown = experiment.replacements(in: signature, of: original[0]) {
                     add(shown, of: experiment, as: "follows")
@@ -521,7 +517,10 @@ final class Calibration: ReplicaObserver {
         let together: [Step] = [false, true].map { restarts in
             { [self] next in
                 trial(switchingRivals(for: nil, restarts: restarts)) { [self] signature in
-                    signature.map { addClaim(from: $0, for: keys, among: keys, lockValues: values) }
+                    if let signature {
+                        model.mayDropDataWithLock = showsData(signature)
+                        addClaim(from: signature, for: keys, among: keys, lockValues: values)
+                    }
                     next()
                 }
             }
@@ -576,7 +575,6 @@ final class Calibration: ReplicaObserver {
 
     private func addClaim(from signature: Signature, for keys: [String], among all: [String], lockValues: [String]) {
         let ofData = model.indicators.flatMap(\.signature.counts.keys)
-        model.mayDropDataWithLock = showsData(signature)
         guard let others = signature.vanishing?.filter({ !ofData.contains($0) }) else { return }
 
         // The places of the data have further words, such as ports. In a plain text, they may have the claim too.

@@ -240,7 +240,7 @@ final class CallObserver {
 
         let behavior = "makes no successful call to \(service.source.name) for \(time.roughText)"
         // A pause that only outlasts a short outage is a slow reaction.
-        let isLasting = window.upperBound - start > service.suspiciousPause || start + time == now
+        let isLasting = service.isUnusual(pause: window.upperBound - start) || start + time == now
         let isNever =
             isLasting && start - window.lowerBound < .seconds(240) && start + time >= window.upperBound - .seconds(3)
         // A program may believe an empty list.
@@ -262,6 +262,6 @@ final class CallObserver {
             let gap = (Array(times[last...]) + [now]).longestGap
         else { return nil }
 
-        return gap.time > service.suspiciousPause ? gap : nil
+        return service.isUnusual(pause: gap.time) ? gap : nil
     }
 }

@@ -169,13 +169,15 @@ final class DataSwitch {
         )
 
         for datacenter in keys.map(\.source.datacenter).unique {
-            let operations = keys.filter { $0.source.datacenter == datacenter }.map { key in
-                let name = JSONValue.string(key.source.name).compact
-                let value = Base64.standard.encode(Array((key.value ?? "").utf8))
-                return #"{"KV": {"Verb": "set", "Key": \#(name), "Value": "\#(value)", "Flags": \#(key.flags)}}"#
+            let operations = keys.filter { $0.source.datacenter == datacenter }.map { key -> JSONValue in
+                let write: JSONValue = [
+                    "Verb": .string("set"), "Key": .string(key.source.name), "Flags": .number("\(key.flags)"),
+                    "Value": .string(Base64.standard.encode(Array((key.value ?? "").utf8))),
+                ]
+                return ["KV": write]
             }
             if let leader = testbed.state.leader(of: datacenter) {
-                testbed.write("PUT", "/v1/txn", "[\(operations.joined(separator: ","))]", at: leader)
+                testbed.write("PUT", "/v1/txn", JSONValue.array(operations).compact, at: leader)
             }
         }
     }

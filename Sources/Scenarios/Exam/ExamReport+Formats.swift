@@ -127,7 +127,6 @@ extension ExamReport: CustomStringConvertible {
                 "verdict": testCase.verdict.map { JSONValue.string($0.name) } ?? .null,
                 "reason": .string(testCase.message),
                 "skipped": .bool(testCase.verdict == nil),
-                "message": .string(testCase.message),
                 "findings": .array(findings),
                 "states": .array(testCase.states),
                 "history": JSONValue.reading(testCase.history) ?? .null,

@@ -8,8 +8,6 @@ package struct ExamReport: Sendable {
     package struct Entry: Sendable {
         package let name: String
         let summary: String
-        /// True if it repeats the previous test case for another service.
-        var isRepetition = false
         /// The reason why it does not apply to the program, or has not reached it.
         var skipReason: String?
         /// The verdict apart from the rules.
@@ -25,6 +23,8 @@ package struct ExamReport: Sendable {
 
         private static let maxPermissions = 10
 
+        /// True if it repeats the previous test case for another service.
+        var isRepetition: Bool { TestCase.name(repeatedAs: name) != name }
         var violatedRules: [ClientRule] { findings.filter { $0.severity == .violation }.map(\.rule).unique }
 
         /// Passed if the program has received the faults, and has violated no rule; nil if it was skipped.

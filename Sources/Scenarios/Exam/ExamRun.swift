@@ -489,11 +489,14 @@ final class ExamRun: ReplicaObserver {
 
     /// Without faults, several keys change one by one, and then change back in a single transaction.
     private var transaction: [ReplicaSet.Step] {
+        guard schedule.faults == [], usage.isVirtual else { return [] }
+
+        let changes = changes
         let pairs = usage.keys.compactMap { key in
             changes.first { $0.source == key.source && key.value != nil }.map { (key: key, change: $0) }
         }
         .prefix(Self.maxChangesAfterFaults)
-        guard schedule.faults == [], usage.isVirtual, pairs.count > 1 else { return [] }
+        guard pairs.count > 1 else { return [] }
 
         let steps: [ReplicaSet.Step] = pairs.map { pair in
             { [self] next in
@@ -552,11 +555,7 @@ final class ExamRun: ReplicaObserver {
                 "\(hasGivenUp ? "gives up" : "still waits") after \(time.roughText) on \(request)"
             )
             if !hasGivenUp, !usage.isVirtual, time > .seconds(70) {
-                report(
-                    .noTimeout,
-                    .notChecked,
-                    Self.lackOfTime
-                )
+                report(.noTimeout, .notChecked, Self.lackOfTime)
             }
         }
         for replica in replicas.all {

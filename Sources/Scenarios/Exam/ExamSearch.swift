@@ -140,7 +140,7 @@ package final class ExamSearch: Sendable {
                     var settings = RunSettings(RunSchedule(faults, seed: (exam.seed &+ UInt64(index)) &* 2 &- 1))
                     settings.recordsTimeline = true
                     options.named.append((name, settings))
-                    entries.append(.init(name: name, summary: testCase.summary, isRepetition: turn > 0))
+                    entries.append(.init(name: name, summary: testCase.summary))
                 }
             } catch {
                 let reason = (error as? TestCase.Skip)?.reason
@@ -236,7 +236,8 @@ package final class ExamSearch: Sendable {
 
     private func request(_ name: String, _ settings: RunSettings, for usage: ProgramUsage) -> ExamRun.Request {
         var request = ExamRun.Request(name: name, settings: settings)
-        if usage.hasSharedData || exam.claim != nil || settings.isSupplied || TestCase.withAllReplicas.contains(name) {
+        let canInteract = usage.hasSharedData || exam.claim != nil
+        if canInteract || settings.isSupplied || TestCase.named(name)?.need == .allReplicas {
             request.replicas = exam.replicas
         }
         if name == TestCase.searchName {
@@ -260,7 +261,7 @@ package final class ExamSearch: Sendable {
             settings.schedule.faults == [] || request.replicas > 1 && settings.schedule.startsAllAtOnce
         var result = try job.perform(
             request,
-            fromStart: isAboutTheStart || settings.isSupplied || TestCase.fromStart.contains(request.name)
+            fromStart: isAboutTheStart || settings.isSupplied || TestCase.named(request.name)?.need == .freshStart
         )
         if job.scheduleCount > 1 {
             result = try repeatAlone(result, of: request, at: position, as: job)
@@ -387,7 +388,7 @@ package final class ExamSearch: Sendable {
 
         let others = entries.prefix(position).flatMap(\.violatedRules)
         let rules = entries[position].violatedRules.filter { !others.contains($0) }
-        let faults = rules.isEmpty ? nil : try TestCase.all.first { $0.name == entries[position].name }?.faults(plan)
+        let faults = rules.isEmpty ? nil : try TestCase.named(entries[position].name)?.faults(plan)
         let job = makeJob(0, plan)
         defer { job.end() }
 

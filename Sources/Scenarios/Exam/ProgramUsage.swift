@@ -12,8 +12,10 @@ struct ProgramUsage: Sendable {
         /// The longest time between two calls; nil unless the program keeps calling.
         let longestPause: Duration?
 
-        /// The time without a call that its usual pauses can't explain.
-        var suspiciousPause: Duration { longestPause.map { $0 * 2 + .seconds(15) } ?? .seconds(86_400) }
+        /// Returns true if its usual pauses can't explain this time without a call.
+        func isUnusual(pause: Duration) -> Bool {
+            longestPause.map { pause > $0 * 2 + .seconds(15) } ?? false
+        }
     }
 
     /// A key that the program reads, and never writes.

@@ -9,8 +9,18 @@ package struct TestCase: Sendable {
         let reason: String
     }
 
+    enum Need {
+        /// The program starts again, because its first connection can lack the timeout that later ones have.
+        case freshStart
+        /// A further replica matters even if it shares no data: it must start, and it keeps its service listed.
+        case allReplicas
+        /// It is repeated for other services even if the program seems to treat all alike.
+        case eachService
+    }
+
     package let name: String
     package let summary: String
+    let need: Need?
     let faults: @Sendable (Planner) throws -> [ScheduledFault]
 
     private static let maxServices = 3
@@ -18,10 +28,15 @@ package struct TestCase: Sendable {
     package static let searchName = "search"
     package static let searchSummary = "Faults that are aimed at the program's requests, and random ones."
 
-    private init(_ name: String, _ summary: String, _ faults: @escaping @Sendable (Planner) throws -> [ScheduledFault])
-    {
+    private init(
+        _ name: String,
+        _ summary: String,
+        needs need: Need? = nil,
+        _ faults: @escaping @Sendable (Planner) throws -> [ScheduledFault]
+    ) {
         self.name = name
         self.summary = summary
+        self.need = need
         self.faults = faults
     }
 
@@ -33,10 +48,10 @@ package struct TestCase: Sendable {
         baselineName, "no-leader", "dead-node", "agent-replaced", "frozen", "session-gone", "index-goes-back",
         "dns-silence", "deployment", "long-outage",
     ]
-    /// These start the program again, because its first connection can lack the timeout that later ones have.
-    static let fromStart = ["frozen"]
-    /// In these, a further replica matters even if it shares no data: it must start, and it keeps its service listed.
-    static let withAllReplicas = [baselineName, "unknown-service"]
+
+    static func named(_ name: String) -> Self? {
+        all.first { $0.name == Self.name(repeatedAs: name) }
+    }
 
     /// Returns the name of a test case for that of its repetition, such as `gone #2`.
     package static func name(repeatedAs name: String) -> String {
@@ -45,16 +60,21 @@ package struct TestCase: Sendable {
 
     /// Returns a schedule for each service at which it can aim, because a program can have other code for each.
     func schedules(for plan: Planner) throws -> [[ScheduledFault]] {
-        // A program that only mirrors the catalog has the same code for all.
+        // A program that only mirrors the catalog usually has the same code for all.
         let isGeneric = plan.usage.has { $0 == .readServices } && !plan.usage.services.contains(where: \.isCalled)
-        let others = (1..<(plan.usage.isVirtual && !isGeneric ? Self.maxServices : 1)).compactMap { turn in
+        let repeats = plan.usage.isVirtual && (!isGeneric || need == .eachService)
+        let others = (1..<(repeats ? Self.maxServices : 1)).compactMap { turn in
             try? faults(Planner(usage: plan.usage, model: plan.model, turn: turn))
         }
         return try ([faults(plan)] + others).unique
     }
 
     private static let ofRequests: [Self] = [
-        Self(baselineName, "There are no faults. Each key is changed, emptied, deleted and created again.") { _ in [] },
+        Self(
+            baselineName,
+            "There are no faults. Each key is changed, emptied, deleted and created again.",
+            needs: .allReplicas
+        ) { _ in [] },
         Self("no-leader", "Consul has no leader, and requests fail immediately.") {
             [ScheduledFault(try $0.noLeader(), for: $0.outage(atLeast: 330))]
         },
@@ -111,7 +131,7 @@ package struct TestCase: Sendable {
         Self("agent-restart", "The agent restarts gracefully. It leaves the cluster, which ends its sessions.") {
             [ScheduledFault(.restart($0.agent, graceful: true, down: $0.usage.round))]
         },
-        Self("frozen", "The agent accepts connections, but does not respond.") {
+        Self("frozen", "The agent accepts connections, but does not respond.", needs: .freshStart) {
             [ScheduledFault(.pause($0.agent), for: $0.usage.round + .seconds($0.usage.isVirtual ? 900 : 120))]
         },
         Self("isolated-agent", "The network cuts the agent off from the cluster.") {
@@ -165,7 +185,11 @@ package struct TestCase: Sendable {
                 ScheduledFault(.restart(replica, graceful: true, down: .seconds(30)), at: .seconds(75 * turn))
             }
         },
-        Self("unknown-service", "The agent loses the program's registration, as after a restart without its data.") {
+        Self(
+            "unknown-service",
+            "The agent loses the program's registration, as after a restart without its data.",
+            needs: .allReplicas
+        ) {
             try $0.require($0.registers, "registers no services")
             return [ScheduledFault(.fail(.unknownService), for: .seconds(15))]
         },
@@ -176,7 +200,7 @@ package struct TestCase: Sendable {
         },
         Self("untidy-data", "The data is valid but untidy, with odd tags, keys for folders and large indexes.") {
             plan in
-            try plan.require(plan.usesServers, "sends no requests that need a server")
+            try plan.require(plan.usesServers, "sends no HTTP requests that need a server")
             let variations: [DataVariation] = [
                 .folderKeys, .keyFlags, .otherServices, .externalNode, .oddTags, .oddMeta, .weights, .severalChecks,
                 .longOutput,
@@ -188,7 +212,11 @@ package struct TestCase: Sendable {
 
     private static let ofInstances: [Self] = [
         Self("dead-instance", "An instance of a service crashes.") { try $0.onInstance(Fault.crash) },
-        Self("dead-node", "The node of an instance fails, while the instance's own check keeps passing.") {
+        Self(
+            "dead-node",
+            "The node of an instance fails, while the instance's own check keeps passing.",
+            needs: .eachService
+        ) {
             try $0.onInstance { .vary(.failedNode, of: $0) }
         },
         Self("one-check", "One of an instance's checks fails, while two others keep passing.") {
@@ -204,7 +232,8 @@ package struct TestCase: Sendable {
             let time = $0.reactionTime + $0.usage.longestWait
             return [error, .leave(.named(try $0.service().instances[0]))].map { ScheduledFault($0, for: time) }
         },
-        Self("no-address", "An instance has no address of its own, and is reached at its node's.") {
+        Self("no-address", "An instance has no address of its own, and is reached at its node's.", needs: .eachService)
+        {
             try $0.require($0.usage.isVirtual, "runs in real time")
             // A caller's retries would hide a single instance that it can't reach.
             let service = try $0.service()
@@ -324,7 +353,7 @@ extension TestCase {
         }
 
         func noLeader() throws -> Fault {
-            try require(usesServers, "sends no requests that need a server")
+            try require(usesServers, "sends no HTTP requests that need a server")
             let paths = ["kv/", "catalog/", "health/", "session/", "txn", "query"].map { "/v1/\($0)*" }
             return try wire(.respond(status: 500, body: "No cluster leader"), at: paths)
         }

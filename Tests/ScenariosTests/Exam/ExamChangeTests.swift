@@ -95,7 +95,7 @@ struct ExamChangeTests {
             program.watch("/v1/health/service/web?passing") { response in
                 guard response.status == 200 else { return }
 
-                let listed = Set(response.json.elements.compactMap { $0["Service"]?.text("ID") })
+                let listed = Set(response.instanceIDs)
                 ids = ids.union(listed).subtracting(previous.subtracting(listed).sorted().prefix(removalsPerResponse))
                 previous = listed
                 program.show(ids.sorted().joined(separator: " "))
@@ -111,7 +111,7 @@ struct ExamChangeTests {
             program.watch("/v1/health/service/web?passing") { response in
                 guard response.status == 200 else { return }
 
-                let listed = Set(response.json.elements.compactMap { $0["Service"]?.text("ID") })
+                let listed = Set(response.instanceIDs)
                 ids = comparesCounts && listed.count >= count ? ids.union(listed) : listed
                 count = listed.count
                 program.show(ids.sorted().joined(separator: " "))

@@ -180,15 +180,31 @@ struct ExamStateTests {
             for name in ["web", "api"] {
                 program.watch("/v1/health/service/\(name)?passing") { response in
                     if name == "web" || !response.json.elements.isEmpty {
-                        ids[name] = response.json.elements.compactMap { $0["Service"]?.text("ID") }.joined(
-                            separator: " "
-                        )
+                        ids[name] = response.instanceIDs.joined(separator: " ")
                     }
                     program.show(ids.sorted(by: <).map { "\($0): \($1)" }.joined(separator: "\n"))
                 }
             }
         }
         expectEqual(report.testCases.map { "\($0.name) \($0.verdict?.name ?? "")" }, ["gone passed", "gone #2 failed"])
+    }
+
+    @Test func programThatListsTheCatalog_hasTheNodeChecksOfEachServiceTested() throws {
+        let report = try examine("dead-node", showsState: true) { program in
+            program.watch("/v1/catalog/services?stale")
+            var ids: [String: [String]] = [:]
+            for name in ["web", "api"] {
+                program.watch("/v1/health/service/\(name)?stale") { response in
+                    let healthy = response.json.elements.filter { entry in
+                        let checks = entry.list("Checks").filter { name == "api" || !$0.text("ServiceID").isEmpty }
+                        return checks.allSatisfy { $0.text("Status") == "passing" }
+                    }
+                    ids[name] = healthy.compactMap { $0["Service"]?.text("ID") }
+                    program.show("web: \(ids["web"] ?? [])\napi: \(ids["api"] ?? [])")
+                }
+            }
+        }
+        expectOutcome(report, "ignores health checks", saying: "web-1 is critical")
     }
 
     /// Prometheus and Consul's own watches do this.
@@ -208,7 +224,7 @@ struct ExamStateTests {
     @Test func lastInstance_needsNoSpare() throws {
         var script = ScriptedExam([], showsState: true) { program in
             program.watch("/v1/health/service/web?passing") { response in
-                let ids = response.json.elements.compactMap { $0["Service"]?.text("ID") }
+                let ids = response.instanceIDs
                 program.show("upstream: \(ids.last ?? "")\nspares: \(ids.dropLast().joined(separator: " "))")
             }
         }
@@ -250,7 +266,7 @@ struct ExamStateTests {
             program.state = { ids.map { "server=\($0) color=\(color)" }.joined(separator: "\n") }
             program.watch("/v1/kv/color?raw") { color = $0.text }
             program.watch("/v1/health/service/web?passing") { response in
-                ids = response.json.elements.compactMap { $0["Service"]?.text("ID") }
+                ids = response.instanceIDs
             }
         }
         expectOutcome(report, "passed")

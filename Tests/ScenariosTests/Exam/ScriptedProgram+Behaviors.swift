@@ -16,7 +16,7 @@ extension ScriptedProgram {
 
     func showInstances(in response: ConsulResponse) {
         if response.status == 200 {
-            show(response.json.elements.compactMap { $0["Service"]?.text("ID") }.joined(separator: " "))
+            show(response.instanceIDs.joined(separator: " "))
         }
     }
 
@@ -113,4 +113,9 @@ extension ScriptedProgram {
         }
         renew()
     }
+}
+
+extension ConsulResponse {
+    /// The service IDs in the response to a health query.
+    var instanceIDs: [String] { json.elements.compactMap { $0["Service"]?.text("ID") } }
 }
