@@ -354,6 +354,7 @@ final class Tracee {
             _ = try installVDSO(clock: inject(SYS_shmat, tracer.clock.share(with: id)), replacing: first)
             try finishCall(with: 0)
         } catch let error as SystemError where error.code != ESRCH {
+            tracer.settings.onSystemError(error)
             tracer.abort("\(name) cannot get the virtual clock (\(error.message)): pass -real-time")
         }
     }

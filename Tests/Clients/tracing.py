@@ -8,7 +8,7 @@ import pathlib
 import platform
 import struct
 
-PTRACE, SECCOMP = 101, 317
+PTRACE, PROCESS_VM_READV, SECCOMP = 101, 310, 317
 LIBC = ctypes.CDLL(None, use_errno=True)
 
 

@@ -341,6 +341,7 @@ if not tracing.is_permitted():
 
 failures = []
 check_start(tracing.PTRACE, errno.EPERM, 3, "The exam runs in real time")
+check_start(tracing.PROCESS_VM_READV, errno.EPERM, 3, "The exam runs in real time")
 check_start(tracing.SECCOMP, errno.ENOSYS, 3, "The exam runs in real time")
 check_start(tracing.SECCOMP, errno.EINVAL, 1, "Virtual time has failed its self-test")
 
