@@ -119,6 +119,9 @@ public enum DataVariation: String, Hashable, Sendable, CaseIterable {
         schedule - min(schedule / 10, .seconds(10))
     }
 
+    /// The variations that cannot be undone.
+    static let permanent: [Self] = [.largeIndexes, .keyFlags]
+
     var takesSelector: Bool { subject == .instances || subject == .services }
 
     /// True if an instance gets a further address, at which no real socket listens.

@@ -29,7 +29,9 @@ package struct RunFaults: Sendable {
 
     /// True if a variation has changed the data for good.
     package var leavesVariation: Bool {
-        (schedule.faults ?? []).contains { [.vary(.largeIndexes), .vary(.keyFlags)].contains($0.injection.fault) }
+        (schedule.faults ?? []).contains { fault in
+            DataVariation.permanent.contains { fault.injection.fault == .vary($0) }
+        }
     }
 
     /// The faults as a part of one schedule with those earlier ones.
