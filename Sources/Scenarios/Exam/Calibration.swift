@@ -122,7 +122,10 @@ final class Calibration: ReplicaObserver {
         if needsStates, !hasFinished, samples.suffix(Self.samplesPerPhase).allSatisfy({ $0 == nil }) {
             return ("without any fault, reading the state fails with " + replica.stateError, true)
         }
-        if exam.trafficURL != nil, let error = replica.trafficError {
+        // A program may respond with an error only because it doesn't understand the simulated instances.
+        let hasTraffic = replica.traffic.map { $0.status == .passing || $0.page != nil && !replicas.calls.isEmpty }
+        if exam.trafficURL != nil, hasTraffic != true {
+            let error = replica.traffic?.summary ?? "no response"
             return ("without any fault, all requests of -traffic fail with " + error, true)
         }
         return nil
@@ -152,7 +155,8 @@ final class Calibration: ReplicaObserver {
     private func conclude() {
         let hasData = !usage.services.isEmpty || !usage.keys.isEmpty || !usage.folders.isEmpty
         if model.indicators.isEmpty, model.claims.isEmpty, exam.claim == nil, hasData || usage.has(\.isOnSessions) {
-            model.gap = "the state follows nothing that the exam has changed: see the advice above, or omit -state"
+            let advice = replica.errorPage.map { "check its URL (\($0))" } ?? "see the advice above"
+            model.gap = "the state follows nothing that the exam has changed: \(advice), or omit -state"
         }
         replicas.stop()
     }

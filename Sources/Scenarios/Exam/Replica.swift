@@ -18,8 +18,10 @@ final class Replica {
     /// The latest state; nil if reading it has failed, or the program doesn't run.
     private(set) var state: String?
     private(set) var stateError = ""
-    /// Nil once a request of `-traffic` has got a response.
-    private(set) var trafficError: String? = "no response"
+    /// The latest response of a `-state` URL, if its status was an error.
+    private(set) var errorPage: String?
+    /// The best result of a request of `-traffic`: a success, or else an error status.
+    private(set) var traffic: ProbeResult?
     var firstRequest: Instant?
     /// The first successful request since its latest start.
     var firstSuccess: Instant?
@@ -144,11 +146,12 @@ final class Replica {
 
         switch source {
         case .url(let url):
-            host.fetch(ProbeRequest(page: expanding(url), timeout: Self.stateTimeout), at: agent) {
+            host.fetch(ProbeRequest(page: expanding(url), timeout: Self.stateTimeout), at: agent) { [self] in
+                errorPage = $0.page != nil && $0.status != .passing ? $0.summary : nil
                 finish($0.page, $0.output)
             }
         case .file(let path):
-            finish(Self.read(expanding(path)), "a missing file, " + path)
+            finish(Self.read(expanding(path)), "a missing or special file, " + path)
         case .command(let script):
             run(script, as: .state, within: Self.stateTimeout) { status, output in
                 guard status != 0 else { return finish(output, "") }
@@ -174,7 +177,9 @@ final class Replica {
             [weak self] result in
             guard let self else { return }
             hasPatientRequest = hasPatientRequest && !isPatient
-            trafficError = result.page == nil && trafficError != nil ? result.output : nil
+            if traffic?.page == nil || result.status == .passing {
+                traffic = result
+            }
         }
     }
 
@@ -201,4 +206,9 @@ final class Replica {
         launch.limit = limit
         host.start(launch)
     }
+}
+
+extension ProbeResult {
+    /// The output without the body of the response.
+    var summary: String { output.cut(at: " Output: ")?.0 ?? output }
 }

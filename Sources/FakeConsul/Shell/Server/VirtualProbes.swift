@@ -18,7 +18,7 @@ final class VirtualProbes {
     fileprivate var fetches: [ProbeID: (ProbeResult) -> Void] = [:]
     private var lastFetch = UInt64.max
 
-    private static let limits = "only HTTP and TCP checks without TLS are simulated: use fake-consul exam in real time"
+    private static let limits = "only HTTP and TCP checks without TLS are simulated: use fake-consul exam -real-time"
 
     fileprivate var driver: any WorldDriver { network.driver }
 

@@ -235,6 +235,14 @@ struct VirtualExamTests {
         expect(report.text("reason"), contains: "connection refused")
     }
 
+    @Test(arguments: [("-state", 3), ("-traffic", 1)])
+    func urlWithAWrongPath_isNamed(flag: String, expected: Int) async throws {
+        let script = "while :; do curl -sm5 localhost:8500/v1/kv/color; sleep 60; done"
+        let (status, report) = try await exam("-only rpc-limit \(flag) http://localhost:8500/typo", script)
+        expectEqual(Int(status), expected)
+        expect(report.text("reason"), contains: "/typo: 404 Not Found")
+    }
+
     @Test func failure_isInconclusive_unlessItRepeats() async throws {
         let script =
             "while :; do curl -fsm5 localhost:8500/v1/catalog/nodes || { mkdir once && sleep 9999; }; sleep 20; done"
