@@ -277,8 +277,11 @@ final class Tracer: ProgramHost {
         if settings.isCancelled() {
             abort("the exam was interrupted")
         } else if time > settings.maxBusyTime {
+            let culprit = idleDetector.suspect?.summary ?? "the program"
+            let problem = "\(culprit) has used \(settings.maxBusyTime.roughText) of CPU time without sleeping"
+            result.busyThread = problem
             abort(
-                "\(idleDetector.suspect?.summary ?? "the program") has used \(settings.maxBusyTime.roughText) of CPU time without sleeping, so the clock can't move: "
+                problem + ", so the clock can't move: "
                     + "let its loops sleep, or increase -baseline-duration if it starts so slowly"
             )
         }

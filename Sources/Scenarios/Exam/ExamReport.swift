@@ -14,6 +14,8 @@ package struct ExamReport: Sendable {
         var evidence = Verdict.inconclusive(ExamReport.interruption)
         var findings: [RuleFinding] = []
         var causes: [ClientRule: Cause] = [:]
+        /// Whether each violation has happened again, if a run has tried that.
+        var hasRepeated: [ClientRule: Bool] = [:]
         var measurements: [Measurement] = []
         var hasRun = false
         var duration = Duration.zero
@@ -57,6 +59,17 @@ package struct ExamReport: Sendable {
             setEvidence(outcome.evidence, gap: outcome.gaps.isEmpty ? nil : outcome.gaps.unique.joined(separator: "; "))
         }
 
+        /// Replaces the first example of a violation with the shrunk one, whose message can differ.
+        mutating func adopt(_ shrunk: SeedSearch.Finding, repeatedBy command: String) {
+            let new = shrunk.violation
+            causes[new.rule] = Cause(lines: shrunk.lines, command: shrunk.schedule.assignment + " " + command)
+            if let index = findings.firstIndex(where: { $0.rule == new.rule && $0.severity == .violation }),
+                !findings.contains(where: { $0.message == new.message && $0.severity == .violation })
+            {
+                findings[index] = new
+            }
+        }
+
         mutating func conclude(_ search: SeedSearch) {
             let exposure = search.exposure
             setEvidence(search.tally.verdict, gap: search.gap)
@@ -76,8 +89,9 @@ package struct ExamReport: Sendable {
             skipReason = gap == nil && !verdict.isPass ? verdict.reason : nil
         }
 
-        /// Turns the other violations into warnings, which makes the result inconclusive.
-        mutating func discardViolations(exceptOf confirmed: Set<ClientRule>, because reason: String) {
+        /// Turns all violations into warnings that are unknown, or have not repeated here. That makes it inconclusive.
+        mutating func discardViolations(exceptOf known: Set<ClientRule>, because reason: String) {
+            let confirmed = known.filter { hasRepeated[$0] != false }
             if !confirmed.isSuperset(of: violatedRules) {
                 findings = findings.map { confirmed.contains($0.rule) ? $0 : $0.asWarning }
                 setEvidence(evidence, gap: reason)
@@ -156,19 +170,20 @@ package struct ExamReport: Sendable {
             for rule in ClientRule.all where !all.contains(where: { $0.rule == rule }) {
                 let isThis = { (finding: RuleFinding) in finding.rule == rule && finding.severity == severity }
                 let entries = testCases.filter { $0.findings.contains(where: isThis) }
-                guard let first = entries.first, let message = first.findings.first(where: isThis)?.message else {
+                let example = entries.first { $0.hasRepeated[rule] == true } ?? entries.first
+                guard let example, let message = example.findings.first(where: isThis)?.message else {
                     continue
                 }
 
                 // No fault is to blame for something that also happens without one.
-                let names = first.name == TestCase.baselineName ? [first.name] : entries.map(\.name)
+                let names = example.name == TestCase.baselineName ? [example.name] : entries.map(\.name)
                 all.append(
                     Finding(
                         rule: rule,
                         severity: severity,
                         message: message,
                         testCases: names,
-                        cause: first.causes[rule]
+                        cause: example.causes[rule]
                     )
                 )
             }

@@ -41,6 +41,8 @@ final class ExamRun: ReplicaObserver {
     /// The reason why the run can't pass, although it has violated no rule.
     var doubt: String?
     private(set) var hasImpairedInstances = false
+    /// The number of changes that were made and undone in the pauses of a long schedule.
+    private(set) var changesBetweenFaults = 0
 
     private let finish: (Result) -> Void
     private let handover: ProgramStart.Handover
@@ -312,12 +314,35 @@ final class ExamRun: ReplicaObserver {
         let start = now
         let areOver = { [self] in now >= start + minLength && !rules.hasActiveFaults }
         let canChange = { [self] in now - start >= .seconds(10) && !changesDuringFaults.isEmpty }
+        let starts = schedule.faults?.map { start + $0.at }.sorted() ?? []
+        let isLong = starts.contains { $0 > start + period }
         let steps: [ReplicaSet.Step] = [
-            { self.replicas.wait(length, orUntil: { areOver() || canChange() }, then: $0) },
+            { self.keepChanging(between: isLong ? starts : [], then: $0) },
+            { self.replicas.wait(start + length - self.now, orUntil: { areOver() || canChange() }, then: $0) },
             { self.exercise(self.changesDuringFaults[...], then: $0) },
             { self.replicas.wait(start + length - self.now, orUntil: areOver, then: $0) },
         ]
         replicas.perform(steps) { [self] in check(after: start...min(now, start + length)) }
+    }
+
+    /// A sequence of schedules lists only their faults, but its violation can also need their changes of the data.
+    ///
+    /// - Parameter starts: those of the faults, in order.
+    private func keepChanging(between starts: [Instant], then resume: @escaping () -> Void) {
+        guard let nextFault = starts.first(where: { $0 > now }) else { return resume() }
+
+        let latestChange = nextFault - (usage.round + model.settlingTime + .seconds(2)) * 2
+        let canChange = { [self] in
+            now < latestChange && !rules.hasActiveFaults && !rules.isInOutage && !isStatePending
+        }
+        replicas.wait(nextFault - now, orUntil: canChange) { [self] in
+            let all = canChange() ? changes : []
+            let selected = all.dropFirst(changesBetweenFaults % max(1, all.count)).prefix(1)
+            exercise(selected) { [self] in
+                changesBetweenFaults += selected.count
+                keepChanging(between: starts, then: resume)
+            }
+        }
     }
 
     private func check(after window: ClosedRange<Instant>) {

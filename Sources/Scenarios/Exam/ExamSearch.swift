@@ -24,6 +24,8 @@ package final class ExamSearch: Sendable {
         var announced: Set<ClientRule> = []
         var completedRuns = 0
         var isInterrupted = false
+        /// True once a thread has kept the clock from moving in two attempts at a run.
+        var hasBusyLoop = false
         var runningJobs = 0
         var error: FakeConsulError?
     }
@@ -172,11 +174,13 @@ package final class ExamSearch: Sendable {
         as job: Int,
         _ observe: @escaping (ReplicaSet, @escaping (Result) -> Void) -> any ReplicaObserver
     ) throws -> (Result, RunRemarks) {
+        var busyThread: String?
         while !isInterrupted {
             let folders = try (0..<request.replicas).map { _ in try TemporaryFolder(modeForRoot: 0o1777) }
             defer { folders.forEach { $0.remove() } }
 
             var result: Result?
+            var hasResumed = false
             var remarks = try driver(job, request.settings.schedule.seed) { [self] host, done in
                 let datacenters = host.testbed.agents(for: nil).prefix(exam.replicas).map {
                     host.testbed.agents[$0].datacenter
@@ -192,11 +196,21 @@ package final class ExamSearch: Sendable {
                 showProgress(of: replicas, after: .zero)
                 _ = observe(replicas) {
                     result = $0
+                    hasResumed = replicas.hasResumed
                     host.terminateAll(done)
                 }
                 return replicas.stop
             }
             guard !remarks.needsRepetition, !isInterrupted else { continue }
+
+            // On a busy machine, a runtime's thread can spin by chance. `repeatAlone` repeats a later schedule.
+            if let busyThread {
+                state { $0.hasBusyLoop = $0.hasBusyLoop || remarks.busyThread != nil }
+                remarks.notes += remarks.busyThread != nil ? [] : ["a run was repeated, because " + busyThread]
+            } else if remarks.busyThread != nil, !hasResumed, !state({ $0.hasBusyLoop }) {
+                busyThread = remarks.busyThread
+                continue
+            }
             guard let result else {
                 remarks.gaps.append(
                     "each replica needs a client agent in the same datacenter: use fewer replicas, or a larger cluster"
@@ -267,6 +281,7 @@ package final class ExamSearch: Sendable {
             result = try repeatAlone(result, of: request, at: position, as: job)
         } else if exam.isVirtual, exam.shrinkBudget > 0, !settings.isSupplied, !unconfirmedRules(of: result).isEmpty {
             result.confirm(by: try job.perform(request, fromStart: true))
+            recordNoRepetition(of: result.violatedRules.subtracting(result.outcome.confirmedRules), at: position)
         }
 
         record(result, at: position)
@@ -304,9 +319,14 @@ package final class ExamSearch: Sendable {
         var whole = try job.perform(request, fromStart: true)
         whole.confirm(by: first)
         let hasRepeated = !missing.isDisjoint(with: whole.outcome.confirmedRules)
-        // An unconfirmed violation makes its test case inconclusive.
+        recordNoRepetition(of: missing.subtracting(whole.outcome.confirmedRules), at: position)
         record(hasRepeated ? alone : first, at: position)
         return hasRepeated ? whole : alone
+    }
+
+    /// Such a violation makes its test case inconclusive, unless a later run repeats it.
+    private func recordNoRepetition(of rules: Set<ClientRule>, at position: Int) {
+        state { $0.report.testCases[position].hasRepeated.merge(rules.map { ($0, false) }) { known, _ in known } }
     }
 
     private func record(_ result: ExamRun.Result, at position: Int) {
@@ -320,6 +340,7 @@ package final class ExamSearch: Sendable {
     // MARK: Findings
 
     private func announce(_ violation: RuleFinding, at position: Int) {
+        state { $0.report.testCases[position].hasRepeated[violation.rule] = true }
         if state({ $0.announced.insert(violation.rule).inserted }) {
             output.announce(
                 "FAIL: \(violation.rule.name) (\(state { $0.report.testCases[position].name })): \(violation.message)"
@@ -345,11 +366,7 @@ package final class ExamSearch: Sendable {
             report.notes += limits(of: search, runs.runCount, in: report)
         }
         for finding in findings {
-            let cause = ExamReport.Cause(
-                lines: finding.lines,
-                command: finding.schedule.assignment + " " + output.command
-            )
-            report.testCases[position(ofRun: finding.run)].causes[finding.violation.rule] = cause
+            report.testCases[position(ofRun: finding.run)].adopt(finding, repeatedBy: output.command)
         }
 
         let doubt =

@@ -10,6 +10,8 @@ final class ReplicaSet {
 
     let exam: Exam
     private(set) var request: ExamRun.Request
+    /// True from the second schedule on.
+    private(set) var hasResumed = false
     let testbed: Testbed
     let all: [Replica]
     let datacenter: String
@@ -86,6 +88,7 @@ final class ReplicaSet {
     func resume(with request: ExamRun.Request, for observer: any ReplicaObserver) {
         self.request = request
         self.observer = observer
+        hasResumed = true
         testbed.raiseIndexes(to: Self.firstIndex)
         log = RunLog(testbed, settings, after: log)
         beginSchedule()

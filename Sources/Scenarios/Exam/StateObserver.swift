@@ -58,6 +58,7 @@ final class StateObserver {
     /// A program may reject a key that it doesn't know, and may resolve a host name.
     private static let ambiguousVariations: [DataVariation] = [.emptyKeys, .siblingKeys, .hostName]
 
+    private var retention: Duration { run.replicas.exam.limits[.forgetsState] ?? Self.minRetention }
     private var now: Instant { run.replicas.now }
     private var rules: RuleChecker { run.replicas.log.rules }
 
@@ -172,6 +173,7 @@ final class StateObserver {
         aliases = run.data.aliases
         incarnation = replica.process?.incarnation
 
+        let outageStart = currentOutageStart
         for item in items {
             let isOn = changed.map { expectation(of: item, changed: $0, variations: variations) } ?? item.isOn
             if isOn != item.isOn || haveMoved {
@@ -196,6 +198,10 @@ final class StateObserver {
                 item.hasShownOriginal = false
             }
             item.agrees = item.agrees && !hasRestarted
+            // Samples are rare by then, and a later one can't tell on which side of the limit the data was dropped.
+            if let outageStart, (retention - age(of: item, inOutageSince: outageStart)).components.seconds == 2 {
+                run.replicas.recordEvent()
+            }
         }
     }
 
@@ -326,6 +332,11 @@ final class StateObserver {
         return max(usual, item.hinderedAt.map { $0 + recoveryTime } ?? usual)
     }
 
+    /// The age of a cache counts from its last refresh.
+    private func age(of item: Item, inOutageSince start: Instant) -> Duration {
+        now - start + min(.seconds(60), max(.zero, start - (item.read?.at ?? start - run.usage.round)))
+    }
+
     private func checkLoss(of item: Item) {
         let mayStepDown =
             run.usage.has(\.isOnSessions) && run.model.mayDropDataWithLock
@@ -335,11 +346,9 @@ final class StateObserver {
             run.data.current == nil, now - since > run.model.settlingTime + .seconds(5)
         else { return }
 
-        // The age of a cache counts from its last refresh.
-        let age = now - start + min(.seconds(60), max(.zero, start - (item.read?.at ?? start - run.usage.round)))
         let behavior =
             "drops \(item.change.subject) from \(item.signature.name), \((now - start).roughText) into an outage"
-        if age < (run.replicas.exam.limits[.forgetsState] ?? Self.minRetention) {
+        if age(of: item, inOutageSince: start) < retention {
             run.report(.forgetsState, .violation, "the program " + behavior)
         } else {
             run.measure(.forgetsState, now - start, behavior)
@@ -372,7 +381,9 @@ final class StateObserver {
 
         // Another rule reports a program that has stopped reading.
         if rule == .stopsAtOneFailure || !rules.hasStalledClient {
-            let fact = item.change.fact(isOn: isOn)
+            let count = run.changesBetweenFaults
+            let history = count > 0 ? ", which may be due to \(count * 2) earlier changes of the data" : ""
+            let fact = item.change.fact(isOn: isOn) + history
             run.report(
                 rule,
                 .violation,

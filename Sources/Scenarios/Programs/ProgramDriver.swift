@@ -21,6 +21,8 @@ package struct RunRemarks: Sendable {
     package var closedPorts: [String] = []
     /// True if another attempt may have no gap.
     var needsRepetition = false
+    /// The description of a thread that has ended the run, because it has never slept.
+    package var busyThread: String?
 
     package init(gaps: [String] = []) {
         self.gaps = gaps

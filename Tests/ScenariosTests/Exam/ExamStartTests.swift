@@ -17,6 +17,16 @@ struct ExamStartTests {
         }
     }
 
+    /// Runs the schedule in a finding's command.
+    private func reproduce(_ finding: ExamReport.Finding, with script: ScriptedExam) throws -> ExamReport {
+        let text = try require(finding.cause).command.split(separator: "'")[1]
+        var script = script
+        script.exam.testCases = []
+        script.exam.schedules = [("schedule", try RunSchedule(parsing: String(text), at: ""))]
+        script.exam.shrinkBudget = 0
+        return try script.run()
+    }
+
     @Test func correctProgram_startsOnceAfterItsCalibration() throws {
         var starts = 0
         let report = try examine("no-leader", "rpc-limit", "index-goes-back", "connection-refused") { program in
@@ -63,6 +73,78 @@ struct ExamStartTests {
             poll(program, untilFailure: starts == 2 ? 2 : .max)
         }
         expectOutcome(report, "inconclusive, warning: recovers slowly", saying: "did not repeat")
+    }
+
+    @Test func violationThatNeedsEarlierChanges_isReproducedByItsCommand() throws {
+        let testCases = ["rpc-limit", "one-rejection", "one-reset", "acl-not-found", "slow-responses", "reset-in-body"]
+        let script = ScriptedExam(testCases, showsState: true) { program in
+            var values: [String] = []
+            program.watchKey { value in
+                values += value == values.last ? [] : [value]
+                return values.count < 14
+            }
+        }
+        let report = try script.run()
+        expectOutcome(report, "misses updates", saying: "earlier changes of the data")
+        try expectOutcome(reproduce(require(report.findings.first), with: script), "misses updates")
+    }
+
+    @Test func changesBetweenFaults_causeNoFalseAlarm() throws {
+        var script = ScriptedExam([], showsState: true) {
+            $0.watch("/v1/health/service/web?passing", then: $0.showInstances)
+        }
+        let faults: [Fault] = [.crash("c1"), .leave("web-1"), .pause("s1"), .vary(.failedNode, of: "web-1")]
+        let schedule = faults.enumerated().map { ScheduledFault($1, at: .seconds(30 + 90 * $0), for: .seconds(45)) }
+        script.exam.schedules = [("schedule", RunSchedule(schedule, seed: 1))]
+        try expectOutcome(script.run(), "passed")
+    }
+
+    @Test func shrunkViolation_hasItsOwnMessage() throws {
+        var script = ScriptedExam(["scale-down"], showsState: true) { program in
+            var hasFailed = false
+            program.watch("/v1/health/service/web?passing") { response in
+                hasFailed = hasFailed || response.status != 200
+                if !hasFailed {
+                    program.showInstances(in: response)
+                }
+            }
+        }
+        script.exam.shrinkBudget = 30
+        let finding = try require(script.run().findings.first)
+        try expectEqual(reproduce(finding, with: script).findings.first?.message, finding.message)
+    }
+
+    @Test(arguments: [[], ["baseline"]])
+    func violationThatDoesNotRepeat_isNotConfirmedByAnotherTestCase(after earlier: [String]) throws {
+        var hasFailedOnce = false
+        var script = ScriptedExam(earlier + ["rpc-limit", "acl-not-found"]) { program in
+            program.poll("GET /v1/kv/color") { response in
+                program.setFrozen(response.status == 403 || response.status == 429 && !hasFailedOnce)
+                hasFailedOnce = hasFailedOnce || response.status == 429
+            }
+        }
+        script.exam.shrinkBudget = 1
+
+        let report = try script.run()
+        expectEqual(report.testCases.suffix(2).map { $0.verdict?.name }, ["inconclusive", "failed"])
+        try expect(require(report.findings.first?.cause?.command), contains: "acl_not_found")
+    }
+
+    @Test(arguments: [(2...2, "passed", 3), (2...9, "inconclusive", 4)])
+    func runWithABusyThread_isRepeatedOnce(in busyStarts: ClosedRange<Int>, outcome: String, total: Int) throws {
+        var starts = 0
+        var script = ScriptedExam(busyStarts.count == 1 ? ["rpc-limit"] : ["rpc-limit", "one-reset"]) { program in
+            starts += 1
+            program.watchKey()
+        }
+        script.hasGaps = true
+        script.remarks = {
+            var remarks = RunRemarks(gaps: busyStarts.contains(starts) ? ["a thread never sleeps"] : [])
+            remarks.busyThread = remarks.gaps.first
+            return remarks
+        }
+        try expectOutcome(script.run(), outcome, saying: "a thread never sleeps")
+        expectEqual(starts, total)
     }
 
     @Test func longWaitInAnEarlierSchedule_excusesNoLaterSilence() throws {

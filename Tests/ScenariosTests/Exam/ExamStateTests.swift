@@ -174,6 +174,19 @@ struct ExamStateTests {
         try expectOutcome(script.run(), "misses updates", saying: "but the limit is 30s")
     }
 
+    @Test(arguments: [(290, "forgets its state"), (300, "passed")])
+    func dataThatExpiresNearTheLimit_isJudgedByItsAge(seconds: Int, outcome: String) throws {
+        let report = try examine("no-leader", showsState: true) { program in
+            program.poll("GET /v1/kv/color?raw") { response in
+                if response.status == 200 {
+                    let expiry = program.now + .seconds(seconds)
+                    program.state = { "color=" + (program.now < expiry ? response.text : "") }
+                }
+            }
+        }
+        expectOutcome(report, outcome)
+    }
+
     @Test func secondService_getsItsOwnFaults() throws {
         let report = try examine("gone", showsState: true) { program in
             var ids = ["web": "", "api": ""]
