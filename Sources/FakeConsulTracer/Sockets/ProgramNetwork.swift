@@ -100,8 +100,11 @@ final class ProgramNetwork {
     }
 
     func recordRefusal(at address: VirtualAddress) {
-        // No server can listen at port 0. The address of an instance can change again before the run ends.
-        if refusedAddresses.count < 1_000, address.port != 0, !simulated.isInside(address) {
+        // No server can listen at port 0, and Java probes the reachability of a host at port 7.
+        guard address.port != 0, address.port != 7 else { return }
+
+        // The address of an instance can change again before the run ends.
+        if refusedAddresses.count < 1_000, !simulated.isInside(address) {
             refusedAddresses.insert(address)
         }
     }
@@ -112,9 +115,9 @@ final class ProgramNetwork {
             + (name.contains("consul") || name.hasSuffix(":8500") ? ". Its agent is at localhost:8500" : "")
     }
 
-    /// Returns true if a real machine could refuse a connection too. Java probes the reachability of a host at port 7.
+    /// Returns true if a real machine could refuse a connection too.
     private static func mayBeClosed(_ address: VirtualAddress) -> Bool {
-        address.host == VirtualAddress.localhost || address.port == 7
+        address.host == VirtualAddress.localhost
     }
 
     private var missingServers: [VirtualAddress] {

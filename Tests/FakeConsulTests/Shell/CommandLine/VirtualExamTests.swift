@@ -212,9 +212,9 @@ struct VirtualExamTests {
         expect(reasons(in: report), contains: "192.0.2.1:5432, which is outside the simulation")
     }
 
-    @Test func closedLocalPort_andGRPCCheck_voidNoFinding() async throws {
+    @Test func closedLocalPort_reachabilityProbe_andGRPCCheck_voidNoFinding() async throws {
         let script =
-            "curl -s localhost:5432; "
+            "curl -s localhost:5432; curl -s 192.0.2.1:7; "
             + Self.serviceWithTwoBugs.replacing(
                 #""Check""#,
                 with: #""Checks":[{"CheckID":"g","GRPC":"127.0.0.1:8500/web","Interval":"5s"}],"Check""#
@@ -225,6 +225,7 @@ struct VirtualExamTests {
         )
         expectEqual(status, 2, reasons(in: report))
         expect(report.compact, contains: "127.0.0.1:5432 has refused a connection")
+        expect(!report.list("notes").contains { $0.compact.contains("192.0.2.1") })
         expect(report.compact, contains: "gRPC and HTTP/2 checks pass if")
     }
 
