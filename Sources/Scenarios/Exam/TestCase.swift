@@ -248,7 +248,7 @@ package struct TestCase: Sendable {
             let removals = try plan.service().instances.prefix(2).map {
                 ScheduledFault(.leave(.named($0)), at: .seconds(1), for: plan.reactionTime + plan.usage.longestWait)
             }
-            return try [ScheduledFault(plan.noLeader(), for: .seconds(3))] + removals
+            return try [ScheduledFault(plan.lookupOutage(), for: .seconds(3))] + removals
         },
         Self("swap", "One instance replaces another during a short outage, so their number stays the same.") { plan in
             try plan.requireInstances()
@@ -256,7 +256,7 @@ package struct TestCase: Sendable {
             let (start, outage) = (plan.usage.round + plan.model.settlingTime + .seconds(20), Duration.seconds(20))
             return [
                 ScheduledFault(removals[0], for: start + .seconds(1)),
-                ScheduledFault(try plan.noLeader(), at: start, for: outage),
+                ScheduledFault(try plan.lookupOutage(), at: start, for: outage),
                 ScheduledFault(
                     removals[1],
                     at: start + .seconds(1),
@@ -356,6 +356,10 @@ extension TestCase {
             try require(usesServers, "sends no HTTP requests that need a server")
             let paths = ["kv/", "catalog/", "health/", "session/", "txn", "query"].map { "/v1/\($0)*" }
             return try wire(.respond(status: 500, body: "No cluster leader"), at: paths)
+        }
+
+        func lookupOutage() throws -> Fault {
+            usage.usesDNS && !looksUpOverHTTP ? .dns(.all, .serverFailure) : try noLeader()
         }
 
         func dns(_ failure: Fault.DNSFailureMode) throws -> [ScheduledFault] {

@@ -105,6 +105,21 @@ struct ExamChangeTests {
     }
 
     @Test(arguments: [true, false])
+    func swap_alsoAppliesToDNS(comparesCounts: Bool) throws {
+        let report = try examine("scale-down", "swap", showsState: true) { program in
+            var known: [String] = []
+            program.every(5) {
+                program.lookUp("web.service.consul") { addresses in
+                    guard let addresses, !comparesCounts || addresses.count != known.count else { return }
+                    known = addresses
+                    program.show(known.sorted().joined(separator: " "))
+                }
+            }
+        }
+        expectOutcome(report, comparesCounts ? "misses updates" : "passed", saying: comparesCounts ? "" : "2 passed")
+    }
+
+    @Test(arguments: [true, false])
     func swap_mustRemoveTheOldInstance(comparesCounts: Bool) throws {
         let report = try examine("swap", showsState: true) { program in
             var (ids, count) = (Set<String>(), 0)
