@@ -622,7 +622,7 @@ final class ExamRun: ReplicaObserver {
             isInRealTime: !usage.isVirtual
         )
         outcome.faults.delay = delay
-        let lackOfData = outcome.violations.isEmpty ? replicas.exposure.lackOfSuccess ?? doubt : nil
+        let lackOfData = outcome.violations.isEmpty ? replicas.lackOfSuccess ?? doubt : nil
         outcome.add(gaps: [gap ?? lackOfData].compactMap { $0 })
         let isUndecided = outcome.violations.isEmpty && !rules.unmet.isEmpty
         return Result(outcome: outcome, measurements: measurements, states: states, isUndecided: isUndecided)

@@ -29,6 +29,7 @@ final class ReplicaSet {
     private var waiter: (deadline: Instant, condition: () -> Bool, resume: () -> Void)?
     private var lastEarlierRequest: UInt64 = 0
     private var earlierExposure = Exposure()
+    private var exposureOfSetup = Exposure()
     private var sessionsOfSetup: [String] = []
     private var indexOfLocks: UInt64?
     private var pendingQueries = 0
@@ -43,6 +44,8 @@ final class ReplicaSet {
     var settings: RunSettings { request.settings }
     var requests: [JournalEntry] { testbed.journal.requests(after: lastEarlierRequest) }
     var exposure: Exposure { testbed.journal.exposure.since(earlierExposure) }
+    /// A blocking query can outlast a schedule, so any success since the setup counts.
+    var lackOfSuccess: String? { testbed.journal.exposure.since(exposureOfSetup).lackOfSuccess }
     var calls: [JournalEntry] { testbed.journal.calls(after: lastEarlierRequest) }
 
     /// - Parameter variables: those of each replica. The cluster must have an agent for each.
@@ -106,6 +109,7 @@ final class ReplicaSet {
 
     private func observeCluster() {
         beginSchedule()
+        exposureOfSetup = testbed.journal.exposure
         sessionsOfSetup = testbed.state.locks(in: datacenter).map(\.session)
         log.rules.hasConstantLoad = true
         log.rules.acceptsLongTimeouts = true

@@ -37,6 +37,22 @@ struct ExamStartTests {
         expectEqual(starts, 2)
     }
 
+    @Test func queryThatOutlastsASchedule_isCounted_andNeedsNoFurtherStart() throws {
+        var starts = 0
+        let report = try examine("one-rejection", "one-reset") { program in
+            starts += 1
+            program.timeout = .seconds(330)
+            func watch(from index: UInt64) {
+                program.send("GET /v1/catalog/nodes?wait=5m&index=\(index)") { response in
+                    program.after(5) { watch(from: response.status == 200 ? response.indexOrZero : index) }
+                }
+            }
+            watch(from: 0)
+        }
+        expectOutcome(report, "passed", saying: "2 requests, 1 affected")
+        expectEqual(starts, 2)
+    }
+
     @Test func variations_needNoFurtherStart() throws {
         var starts = 0
         let report = try examine("untidy-data", "no-address", "gone", showsState: true) { program in

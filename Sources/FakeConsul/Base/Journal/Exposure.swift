@@ -3,6 +3,8 @@
 /// The outcomes of the requests of the code under test. Every tool takes its evidence from these counts.
 package struct Exposure: Equatable, Sendable {
     package var requests = 0
+    /// The number of requests that are no longer in flight.
+    var ended = 0
     /// The number of requests that Consul or a service has served. A missing key counts, an unknown path doesn't.
     package var succeeded = 0
     /// The number of requests that a fault has failed, delayed or given other data. An overlap in time is not enough.
@@ -30,6 +32,7 @@ package struct Exposure: Equatable, Sendable {
 
     package mutating func add(_ other: Self) {
         requests += other.requests
+        ended += other.ended
         succeeded += other.succeeded
         affected += other.affected
         affectedByRandomFaults += other.affectedByRandomFaults
@@ -43,10 +46,11 @@ package struct Exposure: Equatable, Sendable {
         firstRejection = firstRejection ?? other.firstRejection
     }
 
-    /// Returns the counts of the requests since an earlier reading.
+    /// Returns the counts of the requests since an earlier reading, including those that were in flight then.
     package func since(_ earlier: Self) -> Self {
         var rest = self
-        rest.requests -= earlier.requests
+        rest.requests -= earlier.ended
+        rest.ended -= earlier.ended
         rest.succeeded -= earlier.succeeded
         rest.affected -= earlier.affected
         rest.affectedByRandomFaults -= earlier.affectedByRandomFaults

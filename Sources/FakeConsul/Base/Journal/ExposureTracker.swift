@@ -46,7 +46,6 @@ final class ExposureTracker {
     private var causes: [Cause] = []
     /// The counters of the faults that have no owner, by the number in their ID.
     private var counters: [Int: Counter] = [:]
-    private var endedCount = 0
     private var lastResponses: [String: LastResponse] = [:]
     /// The application processes that have sent a request, with the fault that has stopped each one since then.
     private var processes: [String: Cause?] = [:]
@@ -73,7 +72,7 @@ final class ExposureTracker {
     ///   - stopped: the names of the application processes among them.
     func faultStarted(_ fault: ActiveFault, servers: Int, stopping stopped: [String]) {
         if !fault.id.hasOwner {
-            counters[fault.id.path[0]] = Counter(endedBefore: endedCount, isSchedule: fault.fault.isSchedule)
+            counters[fault.id.path[0]] = Counter(endedBefore: total.ended, isSchedule: fault.fault.isSchedule)
             counters[fault.id.path[0] - Self.maxEntries] = nil
         }
 
@@ -140,7 +139,7 @@ final class ExposureTracker {
     }
 
     func requestEnded(_ record: inout JournalRecord) {
-        endedCount += 1
+        total.ended += 1
         let hasSucceeded = record.hasSucceeded
         if hasSucceeded {
             total.succeeded += 1
