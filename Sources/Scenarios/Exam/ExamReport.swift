@@ -14,7 +14,7 @@ package struct ExamReport: Sendable {
         var evidence = Verdict.inconclusive(ExamReport.interruption)
         var findings: [RuleFinding] = []
         var causes: [ClientRule: Cause] = [:]
-        /// Whether each violation has happened again, if a run has tried that.
+        /// The rules that were checked again, with true if the violation repeated.
         var hasRepeated: [ClientRule: Bool] = [:]
         var measurements: [Measurement] = []
         var hasRun = false
@@ -89,7 +89,7 @@ package struct ExamReport: Sendable {
             skipReason = gap == nil && !verdict.isPass ? verdict.reason : nil
         }
 
-        /// Turns all violations into warnings that are unknown, or have not repeated here. That makes it inconclusive.
+        /// Turns unknown violations, and those that did not repeat here, into warnings. The result is inconclusive.
         mutating func discardViolations(exceptOf known: Set<ClientRule>, because reason: String) {
             let confirmed = known.filter { hasRepeated[$0] != false }
             if !confirmed.isSuperset(of: violatedRules) {

@@ -324,7 +324,7 @@ package final class ExamSearch: Sendable {
         return hasRepeated ? whole : alone
     }
 
-    /// Such a violation makes its test case inconclusive, unless a later run repeats it.
+    /// A violation that doesn't repeat makes its test case inconclusive, unless a later run confirms it.
     private func recordNoRepetition(of rules: Set<ClientRule>, at position: Int) {
         state { $0.report.testCases[position].hasRepeated.merge(rules.map { ($0, false) }) { known, _ in known } }
     }

@@ -21,7 +21,7 @@ package struct RunRemarks: Sendable {
     package var closedPorts: [String] = []
     /// True if another attempt may have no gap.
     var needsRepetition = false
-    /// The description of a thread that has ended the run, because it has never slept.
+    /// The description of a thread that ended the run by never sleeping.
     package var busyThread: String?
 
     package init(gaps: [String] = []) {
