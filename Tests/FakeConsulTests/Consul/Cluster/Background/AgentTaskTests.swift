@@ -6,7 +6,7 @@ import Testing
 @testable import FakeConsul
 
 /// Agents' background work without a cluster.
-struct AgentWorkTests {
+struct AgentTaskTests {
     private let agent: TestAgent
 
     init() throws {
