@@ -164,7 +164,7 @@ extension FakeConsul.Options {
                 defaults: [defaults],
                 simulation: simulation,
                 readDatacenter: DatacenterSource.readPrintingNotes,
-                onSite: { Machine.printOnce($0.summary) }
+                onSite: { ConfigurationLoader.printOnce($0.summary) }
             )
         } catch {
             throw FakeConsulError(error.message)

@@ -183,7 +183,7 @@ package final class RealTimeDriver: Sendable {
         options.seed = seed
         guard let certificate else { return try await FakeConsul.start(options) }
         guard options.copyOf == nil, cluster.datacenters.isEmpty, cluster.servers < 8 else {
-            Machine.printOnce(
+            ConfigurationLoader.printOnce(
                 "in this cluster, the agent is not at localhost:8500, so the program must use CONSUL_HTTP_ADDR"
             )
             return try await FakeConsul.start(options)

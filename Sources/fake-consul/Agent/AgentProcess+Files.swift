@@ -204,7 +204,7 @@ extension DataDirectory {
     }
 }
 
-extension Machine {
+extension ConfigurationLoader {
     /// The node ID derived from the machine ID (`disable_host_node_id = false`), or nil if the machine has none.
     static var nodeID: String? {
         guard let id = Platform.machineID else { return nil }

@@ -39,7 +39,7 @@ extension Subcommand {
         do {
             let files = call.arguments.map { "-config-file=\($0)" }
             let flags = try AgentFlags(parsing: format.isEmpty ? files : files + ["-config-format=\(format)"])
-            warnings = try Machine.validate(flags)
+            warnings = try ConfigurationLoader.validate(flags)
         } catch {
             throw CommandError("Config validation failed: \(AgentCommand.describe(error))")
         }
@@ -111,7 +111,7 @@ enum AgentCommand {
 
     /// Starts the agent or the cluster that the flags and files describe.
     static func start(_ flags: AgentFlags) throws -> AgentProcess {
-        let (configuration, warnings) = try Machine.load(flags)
+        let (configuration, warnings) = try ConfigurationLoader.load(flags)
         try configuration.checkBeforeStart()
         if flags.randomFaultsDuration == nil, !flags.excludedFaults.isEmpty {
             throw CommandError("-sim-random-faults-without: requires -sim-random-faults")
@@ -124,11 +124,11 @@ enum AgentCommand {
         let kinds = try randomFaultKinds(without: flags.excludedFaults)
         let process = try AgentProcess(
             configuration,
-            warnings: warnings + Machine.bindWarnings(for: configuration),
+            warnings: warnings + ConfigurationLoader.bindWarnings(for: configuration),
             scenarios: .library,
             configurationPaths: flags.configurationPaths,
             watchStarter: AgentWatches.start
-        ) { try Machine.load(flags, copy: configuration.simulation.copy).configuration }
+        ) { try ConfigurationLoader.load(flags, copy: configuration.simulation.copy).configuration }
 
         process.randomFaults = flags.randomFaultsDuration.map { duration in
             var scenario = Scenario("") {
@@ -321,7 +321,7 @@ enum RunCommand {
         if simulation.release != release {
             gaps.append("Consul \(simulation.release) ran instead of \(release): remove consul_version from -hcl")
         }
-        if try Machine.settings(of: flags).settings["simulation"]?["agent_versions"] != nil {
+        if try ConfigurationLoader.settings(of: flags).settings["simulation"]?["agent_versions"] != nil {
             gaps.append("the agents in agent_versions keep their releases: remove that setting")
         }
         if let verdict = run.scenarioRun?.verdict, !verdict.isPass {

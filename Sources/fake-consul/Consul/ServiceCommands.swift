@@ -96,7 +96,7 @@ extension Subcommand {
     private static func definitions(in files: [String]) throws(CommandError) -> [JSONValue] {
         do {
             let flags = try AgentFlags(parsing: ["-dev"] + files.map { "-config-file=\($0)" })
-            let (configuration, warnings) = try Machine.load(flags)
+            let (configuration, warnings) = try ConfigurationLoader.load(flags)
             warnings.forEach(Terminal.printError)
             return configuration.services.map { $0.registration(isCheck: false) }
         } catch {

@@ -50,7 +50,7 @@ struct ClusterOptions {
         agentFlags = flags
         (settings, site) = try Self.merge(flags, over: "")
         if let site {
-            Machine.printOnce(site.summary)
+            ConfigurationLoader.printOnce(site.summary)
         }
 
         let simulation = settings["simulation"] ?? .null
@@ -70,7 +70,7 @@ struct ClusterOptions {
 
     private static func merge(_ flags: AgentFlags, over base: String) throws -> (settings: JSONValue, site: Site?) {
         do {
-            return try Machine.settings(of: flags, over: base)
+            return try ConfigurationLoader.settings(of: flags, over: base)
         } catch {
             throw CommandError(error.message)
         }
@@ -137,7 +137,7 @@ struct ClusterOptions {
 
         let expected = sizes[0].servers
         if servers == nil, scenario.servers > expected {
-            Machine.printOnce(
+            ConfigurationLoader.printOnce(
                 "scenarios that need \(scenario.servers) servers keep them, although the files describe \(expected). "
                     + "To change that, pass -servers \(expected)."
             )

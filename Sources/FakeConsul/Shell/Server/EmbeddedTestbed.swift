@@ -70,7 +70,7 @@ package final class EmbeddedTestbed: Testbed {
     }
 
     /// The addresses of the real machine, without those for loopback.
-    package static let interfaceAddresses = Machine.interfaceAddresses.map(\.address).filter { !$0.isLoopback }.map(
+    package static let interfaceAddresses = ConfigurationLoader.interfaceAddresses.map(\.address).filter { !$0.isLoopback }.map(
         \.description
     )
 

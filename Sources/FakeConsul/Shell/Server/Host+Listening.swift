@@ -259,7 +259,7 @@ extension InstanceAddressRange {
     static func reserve(for plan: WorldPlan) -> (InstanceAddressRange, lock: Int32) {
         var addresses = InstanceAddressRange()
         let clients = plan.agents.first?.configuration.addresses.clients ?? []
-        let outward = clients.contains { !$0.isLoopback } ? Machine.outwardAddress : nil
+        let outward = clients.contains { !$0.isLoopback } ? ConfigurationLoader.outwardAddress : nil
 
         // The blocks are 127.64.0.0/16 to 127.254.0.0/16, then those below. Agents start in 127.0.0.0/16.
         for number in Array(64...254) + Array(1..<64) where outward == nil {

@@ -106,7 +106,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     ) {
         if systemClocks == .overridden {
             // Not every test prints a summary.
-            Machine.printOnce(SystemClocks.warning)
+            ConfigurationLoader.printOnce(SystemClocks.warning)
         }
 
         self.completion = completion

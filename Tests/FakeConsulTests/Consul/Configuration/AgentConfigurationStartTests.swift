@@ -50,7 +50,7 @@ struct AgentConfigurationStartTests {
         ("-grpc-port=8300", "gRPC server: listen tcp 127.0.0.1:8300"),
     ])
     func addressThatCannotBeBound_causesAWarning(_ flag: String, _ message: String) throws {
-        let warnings = Machine.bindWarnings(for: try load(["-dev", "-http-port=0", flag]).configuration)
+        let warnings = ConfigurationLoader.bindWarnings(for: try load(["-dev", "-http-port=0", flag]).configuration)
         try expect(require(warnings.first), contains: "reject this configuration: Failed to start \(message): bind: ")
     }
 

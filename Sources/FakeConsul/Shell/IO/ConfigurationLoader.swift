@@ -3,7 +3,7 @@
 import FakeConsulLibC
 
 /// Collects everything that a configuration depends on: files, the host's name and its network interfaces.
-package enum Machine {
+package enum ConfigurationLoader {
     static func inputs(_ flags: AgentFlags) throws(FormatError) -> AgentConfiguration.Inputs {
         try flags.checkFormat()
         var warnings: [String] = []

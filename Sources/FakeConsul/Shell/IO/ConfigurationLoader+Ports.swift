@@ -2,7 +2,7 @@
 
 import FakeConsulLibC
 
-extension Machine {
+extension ConfigurationLoader {
     /// Returns a warning for each RPC, gossip or gRPC port that a real agent could not bind on this machine. A
     /// simulated agent starts without them. Call this before the agent opens its listeners.
     package static func bindWarnings(for configuration: AgentConfiguration) -> [String] {
