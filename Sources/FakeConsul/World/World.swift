@@ -5,7 +5,7 @@
 package final class World {
     /// Only a checkpoint replaces these.
     package private(set) var cluster: Cluster
-    private(set) var api: API
+    private(set) var api: HTTPAPI
     private(set) var dns: DNSResponder
     var wire = Wire()
     var wireRandom: SeededRandom
@@ -59,7 +59,7 @@ package final class World {
     private static let readinessInterval = Duration.milliseconds(2)
     private static let tokenPollInterval = Duration.milliseconds(20)
 
-    static var routes: [Route] { (API.endpoints + ServiceMesh.endpoints).flatMap { $0.routes } }
+    static var routes: [Route] { (HTTPAPI.endpoints + ServiceMesh.endpoints).flatMap { $0.routes } }
     private static let router = Router(routes)
     private static let routePatterns = routes.map { $0.pattern }
 
@@ -79,7 +79,7 @@ package final class World {
         )
         readyAt = now
         cluster.addObserver { [history] in history.record($1, in: $0) }
-        api = API(cluster: cluster, router: Self.router)
+        api = HTTPAPI(cluster: cluster, router: Self.router)
         dns = DNSResponder(cluster: cluster)
         wireRandom = cluster.random.fork("wire")
         observeApplications()
@@ -123,7 +123,7 @@ package final class World {
     /// Switches to another cluster that has the same agents. No wire rules may be active.
     func replace(_ new: Cluster) {
         cluster = new
-        api = API(cluster: new, router: Self.router)
+        api = HTTPAPI(cluster: new, router: Self.router)
         dns = DNSResponder(cluster: new)
         new.addObserver { [history] in history.record($1, in: $0) }
         wireRandom = new.random.fork("wire")

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-extension API {
+extension HTTPAPI {
     /// Returns the meaning of a request. It runs the handler, but not the operation, so nothing changes.
     func access(of request: Request, at agent: Agent, followsRedirect: Bool = true) -> RequestAccess {
         let query = request.query

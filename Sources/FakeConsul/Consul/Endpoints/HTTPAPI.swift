@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// The HTTP API of every agent (`consul agent/http.go handler`, `wrap`).
-struct API {
+struct HTTPAPI {
     /// The API's endpoints, except those in `Mesh`. To add one, create a file and list it here.
     static var endpoints: [any Endpoint.Type] {
         [
