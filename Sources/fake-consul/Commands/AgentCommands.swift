@@ -235,10 +235,10 @@ enum RunCommand {
     }
 
     /// Runs the command, and prints the report of its random faults or its failure.
-    private static func run(_ command: [String], in process: AgentProcess) throws -> CommandRun {
+    private static func run(_ command: [String], in process: AgentProcess) throws -> UserCommandRun {
         let simulation = process.configuration.simulation
         simulation.copy?.summary.forEach(Terminal.printError)
-        let run = CommandRun(command, in: process)
+        let run = UserCommandRun(command, in: process)
         try run.run(process.randomFaults)
 
         run.scenarioRun.map { Terminal.printError("\($0)") }
@@ -252,7 +252,7 @@ enum RunCommand {
         }
 
         if !lines.isEmpty {
-            CommandRun.printNotice((["the command exited with status \(status)"] + lines).joined(separator: "\n"))
+            UserCommandRun.printNotice((["the command exited with status \(status)"] + lines).joined(separator: "\n"))
         }
         return run
     }

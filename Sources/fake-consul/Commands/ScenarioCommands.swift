@@ -289,7 +289,7 @@ enum ScenarioCommand {
             arguments.append("-sim-record=" + recording)
         }
 
-        let run = CommandRun(command, in: try AgentCommand.start(AgentFlags(parsing: arguments)))
+        let run = UserCommandRun(command, in: try AgentCommand.start(AgentFlags(parsing: arguments)))
         run.exitTimeout = scenario.convergenceTimeout
         try run.run(scenario, settings)
 

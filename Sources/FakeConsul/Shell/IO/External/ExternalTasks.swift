@@ -125,8 +125,8 @@ package final class ExternalTasks {
     /// Starts, resumes or kills a command of `consul exec`.
     func perform(_ order: RemoteCommandAction, of id: CommandID, _ completion: @escaping (RemoteCommandEvent) -> Void) {
         switch order {
-        case .run(let command): start(.command(id), { CommandRun(command, $0) }, completion)
-        case .readMore: (running[.command(id)] as? CommandRun)?.resume()
+        case .run(let command): start(.command(id), { CommandTask(command, $0) }, completion)
+        case .readMore: (running[.command(id)] as? CommandTask)?.resume()
         case .kill: cancel(.command(id))
         }
     }
@@ -147,11 +147,11 @@ extension ExternalTasks {
         handlerCount += 1
         let id = ID.watchHandler(handlerCount)
         var output = OutputBuffer(capacity: ProbeRequest.defaultOutputSize)
-        start(id, { CommandRun(.program(arguments), $0) }) { [weak self] (event: RemoteCommandEvent) in
+        start(id, { CommandTask(.program(arguments), $0) }) { [weak self] (event: RemoteCommandEvent) in
             switch event {
             case .output(let bytes):
                 output.append(bytes)
-                (self?.running[id] as? CommandRun)?.resume()
+                (self?.running[id] as? CommandTask)?.resume()
             case .exit(let status):
                 let error = status < 0 ? "signal: killed" : "exit status \(status)"
                 completion(HandlerResult(error: status == 0 ? nil : error, output: output.summary))

@@ -4,7 +4,7 @@ import FakeConsulLibC
 
 /// A running command of `consul exec`. It reports its output in chunks, and only reads more after `resume`. This
 /// backpressure keeps a command with endless output from filling the memory.
-final class CommandRun: ExternalTask, ReadinessHandler {
+final class CommandTask: ExternalTask, ReadinessHandler {
     let run: TaskRun<RemoteCommandEvent>
     private let command: RemoteCommand
     private var child: ChildProcess?

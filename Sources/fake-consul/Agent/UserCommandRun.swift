@@ -5,7 +5,7 @@ import FakeConsulLibC
 import Scenarios
 
 /// Runs a simulation for the lifetime of one command, with or without a scenario.
-final class CommandRun {
+final class UserCommandRun {
     /// The command's exit status, as a shell reports it; nil until it has exited.
     private(set) var status: Int32?
     private(set) var wasOverloaded = false

@@ -7,7 +7,7 @@ import Testing
 @testable import FakeConsulHarness
 
 @Suite(.live)
-struct CommandRunTests {
+struct CommandTaskTests {
     /// Runs a command, and consumes each chunk of its output immediately.
     ///
     /// - Parameter limit: the amount of output after which nothing more is consumed.
