@@ -92,10 +92,10 @@ package final class RunningScenario {
         /// The time for which clients keep running after all faults are healed.
         var coolDownTime = Duration.seconds(10)
         /// Prolongs the warm-up before the first step, for observers of the healthy cluster.
-        var baselineTime = Duration.zero
+        var extraWarmUpTime = Duration.zero
 
-        package static func withBaseline(of time: Duration) -> Timing {
-            Timing(baselineTime: time)
+        package static func withExtraWarmUp(of time: Duration) -> Timing {
+            Timing(extraWarmUpTime: time)
         }
     }
 
@@ -248,7 +248,7 @@ package final class RunningScenario {
     private func warmUp() {
         // A command may run with a paused clock, so it must not wait for a warm-up that nothing needs.
         let isNeeded = command == nil || !scenario.loads.isEmpty || !scenario.given.isEmpty
-        let time = isNeeded ? timing.warmUpTime + timing.baselineTime : .zero
+        let time = isNeeded ? timing.warmUpTime + timing.extraWarmUpTime : .zero
         startedAt = testbed.now + time + (command == nil ? .zero : Self.conditionTimeout)
         for load in resolved.starts.indices where resolved.starts[load] == nil {
             startClients(of: load)

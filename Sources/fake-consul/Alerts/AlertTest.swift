@@ -100,7 +100,7 @@ struct AlertTest: Sendable {
         scenario.token = plan.token
         // Real faults are not aligned with scrapes, so each seed has its own offset.
         let healthyPeriod = quietPeriod + longestInterval * Int((seed &* 37) % 100) / 100
-        let timing = RunningScenario.Timing.withBaseline(of: Self.settlingTime + healthyPeriod)
+        let timing = RunningScenario.Timing.withExtraWarmUp(of: Self.settlingTime + healthyPeriod)
         var ended: (run: ScenarioRun, at: Instant)?
         let running = try scenario.start(on: testbed, timing: timing) { ended = ($0, testbed.now) }
         _ = testbed.advance(within: Scenario.durationRange.upperBound) { running.isWarmingUp || ended != nil }
@@ -110,7 +110,7 @@ struct AlertTest: Sendable {
         testbed.advance(by: start - testbed.now)
         log.start()
         testbed.advance(by: healthyPeriod)
-        log.recordBaseline()
+        log.recordHealthyState()
         _ = testbed.advance(within: Scenario.durationRange.upperBound * 2) { ended != nil }
         guard let ended, !ended.run.isAborted else {
             throw FakeConsulError(

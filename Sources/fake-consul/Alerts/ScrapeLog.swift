@@ -187,7 +187,7 @@ final class ScrapeLog {
     }
 
     /// Records what is scraped in the healthy cluster.
-    func recordBaseline() {
+    func recordHealthyState() {
         lastHealthyPosition = lastPosition
         coverage.allServers = map.agents([.servers]).map { testbed.agents[$0].name }
         coverage.leader = testbed.state.leader(of: testbed.agents[0].datacenter).map { testbed.agents[$0].name }

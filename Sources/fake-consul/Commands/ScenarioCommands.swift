@@ -266,8 +266,8 @@ enum ScenarioCommand {
             let run = try execute(scenario, for: command, settings, recording: recording)
             guard search.engine.runCount != 1 || settings.isRerun else { return run }
 
-            let isBaseline = run.settings.schedule.faults == [] && run.failures.isEmpty
-            let result = isBaseline ? "No failure without random faults (seed \(run.seed))" : run.summary
+            let passedWithoutFaults = run.settings.schedule.faults == [] && run.failures.isEmpty
+            let result = passedWithoutFaults ? "No failure without random faults (seed \(run.seed))" : run.summary
             Terminal.printError((settings.isRerun ? "Shrinking: " : "") + result)
             return run
         }

@@ -29,7 +29,7 @@ struct ScrapingTests {
         )
         let log = try ScrapeLog(testbed, ScrapeLog.Plan(scraping: scraping, token: "", metrics: []))
         log.start()
-        log.recordBaseline()
+        log.recordHealthyState()
         return log.coverage
     }
 

@@ -14,12 +14,12 @@ struct FaultPlanner {
         case recovery, random
     }
 
-    private let baselineSeed: UInt64
+    private let faultFreeSeed: UInt64
     private let fingerprints: [String]
     private let maxRetries: Int?
     private var outages: ArraySlice<SingleFaults.Candidate>
     private var requestFaults: ArraySlice<SingleFaults.Candidate>
-    /// The single faults that met no request with another seed than the baseline's, and the positions of those runs.
+    /// The single faults that met no request with another seed than the fault-free run's, and their runs' positions.
     private var missed: [(candidate: SingleFaults.Candidate, position: Int)] = []
     private var recovery: RecoveryFaults
     private var randomSchedules: RandomSchedules
@@ -45,11 +45,11 @@ struct FaultPlanner {
     private static let maxAimedPeriods = 16
 
     /// Returns nil if the run without faults leaves nothing to aim at.
-    init?(baseline: RunFaults, shard: SeedSearch.Shard, skipsSimilarReads: Bool = false) {
-        let periods = baseline.periods
-        guard let profile = baseline.profile, !periods.contains(where: \.hasOwnSeed) else { return nil }
+    init?(faultFreeRun: RunFaults, shard: SeedSearch.Shard, skipsSimilarReads: Bool = false) {
+        let periods = faultFreeRun.periods
+        guard let profile = faultFreeRun.profile, !periods.contains(where: \.hasOwnSeed) else { return nil }
 
-        let seed = baseline.schedule.seed
+        let seed = faultFreeRun.schedule.seed
         let longest = periods.indices.sorted { periods[$0].duration > periods[$1].duration }.prefix(
             Self.maxAimedPeriods
         )
@@ -65,11 +65,11 @@ struct FaultPlanner {
         let combinable = singles.filter { $0.companion == nil && !$0.fault.injection.fault.isVariation }
         guard !combinable.isEmpty else { return nil }
 
-        baselineSeed = seed
+        faultFreeSeed = seed
         fingerprints = periods.map(\.fingerprint)
         // Only a simulation test, which has fixtures, looks for retry storms.
         maxRetries = periods[0].fixtures == nil ? nil : RetryStormDetector.maxRetries(forBatchOf: profile.longestBatch)
-        recovery = RecoveryFaults(baseline: profile)
+        recovery = RecoveryFaults(faultFreeProfile: profile)
         randomSchedules = RandomSchedules(in: periods, for: profile, singles: combinable, seed: seed)
         counts = SearchCoverage(singleCount: singles.count, neededDurations: singles.compactMap(\.neededDuration))
     }
@@ -138,7 +138,7 @@ struct FaultPlanner {
 
         // Each new seed is also a chance to find a race that needs no fault.
         return single.map {
-            (RunSchedule(seed: $0.needsSameSeed ? baselineSeed : seed, faults: $0.faults), .single($0))
+            (RunSchedule(seed: $0.needsSameSeed ? faultFreeSeed : seed, faults: $0.faults), .single($0))
         }
     }
 

@@ -15,7 +15,7 @@ struct RecoveryFaults {
     private typealias Addition = (priority: SingleFaults.Priority, kind: RandomFault, Injection, at: Duration)
 
     private(set) var pending: [Candidate] = []
-    private let baseline: ProgramProfile
+    private let faultFreeProfile: ProgramProfile
     /// The number of runs that have been extended for each request.
     private var counts: [String: Int] = [:]
 
@@ -24,8 +24,8 @@ struct RecoveryFaults {
     private static let maxRunsPerRequest = 3
     private static let maxRequests = 1_000
 
-    init(baseline: ProgramProfile) {
-        self.baseline = baseline
+    init(faultFreeProfile: ProgramProfile) {
+        self.faultFreeProfile = faultFreeProfile
     }
 
     /// Removes and returns the most promising schedule that stems from a run before this position.
@@ -157,7 +157,7 @@ struct RecoveryFaults {
     /// Returns true if the client had no such request in this time without faults. So a request of its start is new
     /// when it comes again.
     private func isNew(_ kind: RequestClass, for client: ProgramProfile.Client, in time: Range<Instant>) -> Bool {
-        let usual = baseline.clients.first { $0.name == client.name }?.requests.first { $0.kind == kind }
+        let usual = faultFreeProfile.clients.first { $0.name == client.name }?.requests.first { $0.kind == kind }
         return usual.map { !kind.isBlocking && !$0.times.contains(where: time.contains) } ?? true
     }
 }

@@ -69,7 +69,7 @@ package struct SeedSearch {
             case regression
             case remembered
             /// The first run of several seeds, which has no faults.
-            case baseline
+            case faultFree
             case seed
         }
 
@@ -112,7 +112,7 @@ package struct SeedSearch {
     private var endReason: EndReason?
     private var planner: FaultPlanner?
     /// Nil until the run without faults has ended, and for a test without random faults.
-    private var baseline: (schedule: RunSchedule, activities: Set<ClientActivity>)?
+    private var faultFreeRun: (schedule: RunSchedule, activities: Set<ClientActivity>)?
     package private(set) var tally = RunTally()
     private var failures = FailureTable()
     private var notices: [String] = []
@@ -165,7 +165,7 @@ package struct SeedSearch {
     }
 
     /// A test with a single seed gets that seed's random faults.
-    private var hasBaseline: Bool { options.reproduction == nil && (options.seeds.count > 1 || options.isOpenEnded) }
+    private var startsWithoutFaults: Bool { options.reproduction == nil && (options.seeds.count > 1 || options.isOpenEnded) }
     private var isSearching: Bool { endReason == nil && failures.activeIndex == nil }
 
     /// They come before any shrinking, because each may show another bug.
@@ -201,15 +201,15 @@ package struct SeedSearch {
     private mutating func plan(_ id: Int) -> Run {
         let position = id - examples.count
         let seed = seed(at: position)
-        let name = hasBaseline ? "Run \(position + 1)" : "Seed \(seed)"
-        if position == 0, hasBaseline {
+        let name = startsWithoutFaults ? "Run \(position + 1)" : "Seed \(seed)"
+        if position == 0, startsWithoutFaults {
             var settings = RunSettings(RunSchedule(seed: seed, faults: []))
             settings.recordsProfile = true
-            return Run(id: id, kind: .baseline, name: name, settings: settings)
+            return Run(id: id, kind: .faultFree, name: name, settings: settings)
         }
 
         var settings = planner?.plan(at: position, seed: seed) ?? RunSettings(seed: seed)
-        settings.activities = baseline?.activities
+        settings.activities = faultFreeRun?.activities
         return Run(id: id, kind: .seed, name: name, settings: settings)
     }
 
@@ -235,7 +235,7 @@ package struct SeedSearch {
 
     /// Starts no further runs, except up to the first one with faults. A failure is still shrunk.
     mutating func stop() {
-        let lacksRandomFaults = countedCount > examples.count && baseline == nil
+        let lacksRandomFaults = countedCount > examples.count && faultFreeRun == nil
         let minimum = examples.count + (lacksRandomFaults ? 1 : 2)
         limit = min(limit, max(startedCount, minimum))
         if options.reproduction == nil, limit < examples.count + options.seeds.count {
@@ -318,10 +318,10 @@ package struct SeedSearch {
     private mutating func count(_ outcome: SimulationOutcome, of run: Run) {
         countedCount += 1
         let hasPeriods = !outcome.faults.periods.isEmpty
-        if run.kind == .baseline, hasPeriods {
-            baseline = (outcome.faults.schedule, outcome.activities)
+        if run.kind == .faultFree, hasPeriods {
+            faultFreeRun = (outcome.faults.schedule, outcome.activities)
             planner = FaultPlanner(
-                baseline: outcome.faults,
+                faultFreeRun: outcome.faults,
                 shard: options.shard,
                 skipsSimilarReads: options.skipsSimilarReads
             )
@@ -359,11 +359,11 @@ package struct SeedSearch {
         }
 
         let seedCount = options.isOpenEnded ? Self.maxRuns : options.seeds.count
-        let triesOthers = hasBaseline && run.kind != .named
+        let triesOthers = startsWithoutFaults && run.kind != .named
         let otherSeeds = (1..<seedCount).prefix(triesOthers ? ScheduleShrinker.maxOtherSeeds : 0).map(seed(at:))
         var passed: Set<RunSchedule> = []
-        if run.kind == .seed, let baseline {
-            passed = [baseline.schedule]
+        if run.kind == .seed, let faultFreeRun {
+            passed = [faultFreeRun.schedule]
         } else if run.kind == .named,
             options.named.prefix(run.id).contains(where: { $0.settings.schedule.faults == [] })
         {
