@@ -282,7 +282,7 @@ final class Tracer: ProgramHost {
             result.busyThread = problem
             abort(
                 problem + ", so the clock can't move: "
-                    + "let its loops sleep, or increase -baseline-duration if it starts so slowly"
+                    + "let its loops sleep, or increase -warm-up if it starts so slowly"
             )
         }
     }

@@ -21,7 +21,7 @@ PASSED, FAILED, INCONCLUSIVE = 0, 2, 3
 
 # The test cases of each program, and its expected findings.
 EXAMS = {
-    "good": ("baseline,no-leader,connection-refused,frozen,session-gone,dead-instance", set()),
+    "good": ("no-faults,no-leader,connection-refused,frozen,session-gone,dead-instance", set()),
     "bad": ("no-leader,frozen", {"keeps a lost lock", "no back-off", "no timeout"}),
 }
 

@@ -158,7 +158,7 @@ CASES = [
     ),
     Case(
         "traefik-catalog",
-        "baseline,one-service,starts-empty,node.json",
+        "no-faults,one-service,starts-empty,node.json",
         FAIL,
         {"stops at one failure"},
         tool="traefik",
@@ -169,7 +169,7 @@ CASES = [
     ),
     Case(
         "traefik-kv",
-        "baseline,index-goes-back",
+        "no-faults,index-goes-back",
         PASS,
         tool="traefik",
         command=f"{TRAEFIK} --providers.consul",
@@ -216,7 +216,7 @@ CASES = [
     # Locks
     Case(
         "leader-with-two-flags",
-        "baseline,session-gone",
+        "no-faults,session-gone",
         PASS,
         flags="-replicas 2",
         reported={"learned": ".is_leader"},
@@ -229,12 +229,12 @@ CASES = [
     Case("locks-own-key", "connection-refused", PASS, flags="-replicas 2"),
     Case("steps-down-once", "session-gone", FAIL, {"keeps a lost lock"}),
     Case("only-leader-has-data", "session-gone", PASS, flags="-replicas 2"),
-    Case("job-keeps-its-lock", "baseline", PASS, state="", printed=["left billing/leader locked"]),
+    Case("job-keeps-its-lock", "no-faults", PASS, state="", printed=["left billing/leader locked"]),
     Case("takes-any-free-id", "session-gone", PASS, state=""),
     # Keys
     Case(
         "follows-pointer",
-        "baseline,no-leader",
+        "no-faults,no-leader",
         PASS,
         keys={"deploy/current": "v1", "deploy/releases/v1": "red", "deploy/releases/v2": "blue"},
         reported={"learned": "deploy/current"},
@@ -257,7 +257,7 @@ CASES = [
     ),
     Case(
         "stops-at-empty-value",
-        "baseline",
+        "no-faults",
         FAIL,
         {"recovers slowly"},
         keys=GREETING,
@@ -274,7 +274,7 @@ CASES = [
         keys=GREETING,
         flags="-limit 'no timeout=70s'",
     ),
-    Case("timeout-equals-wait", "baseline", FAIL, {"times out too early"}, keys=GREETING),
+    Case("timeout-equals-wait", "no-faults", FAIL, {"times out too early"}, keys=GREETING),
     Case(
         "keeps-highest-index",
         "index-goes-back",
@@ -285,13 +285,13 @@ CASES = [
     ),
     Case(
         "keeps-removed-fields",
-        "baseline",
+        "no-faults",
         FAIL,
         {"misses updates"},
         keys={"app/greeting": '{"en": "hello", "de": "hallo"}'},
     ),
     Case("needs-higher-index", "starts-empty", FAIL, {"misses updates"}, keys=GREETING),
-    Case("ignores-new-keys", "baseline", FAIL, {"misses updates"}, keys=GREETING),
+    Case("ignores-new-keys", "no-faults", FAIL, {"misses updates"}, keys=GREETING),
     Case(
         "folders-in-turn",
         "no-leader,one-rejection,one-service",
@@ -300,7 +300,7 @@ CASES = [
         reported={"learned": "config/orders/"},
         skipped={"one-service"},
     ),
-    Case("folders-without-refresh", "baseline", FAIL, {"misses updates"}, keys=SETTINGS),
+    Case("folders-without-refresh", "no-faults", FAIL, {"misses updates"}, keys=SETTINGS),
     Case(
         "optional-configuration",
         "late-agent,start-with-errors",
@@ -311,7 +311,7 @@ CASES = [
     # Services
     Case(
         "reloads-once-a-minute",
-        "baseline,no-leader",
+        "no-faults,no-leader",
         PASS,
         reported={"measurements": "follows after"},
     ),
@@ -319,7 +319,7 @@ CASES = [
     Case("count-forgets", "no-leader", FAIL, {"forgets its state"}, reported=FOLLOWS_WEB),
     Case(
         "status-page",
-        "baseline,no-leader,dead-node",
+        "no-faults,no-leader,dead-node",
         PASS,
         keys=GREETING,
         reported={"learned": ".backends follows the instances of web"},
@@ -346,19 +346,19 @@ CASES = [
         keys=GREETING,
         reported={"not_shown": "app/greeting"},
     ),
-    Case("stays-with-one-instance", "baseline", PASS, reported={"learned": ".upstream"}),
-    Case("only-checksum-follows", "baseline", FAIL, {"misses updates"}, keys=GREETING),
+    Case("stays-with-one-instance", "no-faults", PASS, reported={"learned": ".upstream"}),
+    Case("only-checksum-follows", "no-faults", FAIL, {"misses updates"}, keys=GREETING),
     Case("ignores-node-address", "no-address", FAIL, {"misses updates"}),
     Case("fails-over", "gone", PASS),
     Case("resolves-host-names", "names.json", PASS, flags="-also names.json"),
     Case("names-last-removal", "gone", PASS),
-    Case("only-statistic-follows", "baseline", FAIL, {"trusts dead instances"}),
+    Case("only-statistic-follows", "no-faults", FAIL, {"trusts dead instances"}),
     Case("keeps-first-address", "no-address", FAIL, {"misses updates"}),
-    Case("keeps-first-port", "baseline", FAIL, {"misses updates"}),
+    Case("keeps-first-port", "no-faults", FAIL, {"misses updates"}),
     Case("shows-spares", "no-leader,dead-instance,error-at-change", PASS),
     Case("divides-limit", "empty-list", PASS, keys={"app/greeting": "600"}),
     Case("fetches-once", "error-at-change", FAIL, {"misses updates"}),
-    Case("picks-at-random", "baseline,no-leader,dead-node", PASS),
+    Case("picks-at-random", "no-faults,no-leader,dead-node", PASS),
     Case("picks-among-all", "dead-node", FAIL, {"ignores health checks"}),
     Case(
         "calls-healthy-instances",
@@ -383,10 +383,10 @@ CASES = [
         command=shlex.join(["sh", "-c", f"setsid {IMITATE} monitor & sleep 1"]),
         printed=["foreground"],
     ),
-    Case("throws-at-start", "baseline", ERROR, printed=["orders.yml is missing", "Main.java:6"]),
+    Case("throws-at-start", "no-faults", ERROR, printed=["orders.yml is missing", "Main.java:6"]),
     Case(
         "sends-no-token",
-        "baseline",
+        "no-faults",
         FAIL,
         {"sends failing requests"},
         state="",
@@ -394,9 +394,9 @@ CASES = [
         flags="""-token-rules 'key_prefix "app/" { policy = "read" }'""",
         printed=["CONSUL_HTTP_TOKEN"],
     ),
-    Case("needs-scheme", "baseline", INCONCLUSIVE, printed=["http://", "scheme is missing"]),
-    Case("needs-metadata", "baseline", INCONCLUSIVE, printed=["-instances", "has DAPR_PORT"]),
-    Case("needs-listed-service", "baseline", INCONCLUSIVE, printed=["-instances"]),
+    Case("needs-scheme", "no-faults", INCONCLUSIVE, printed=["http://", "scheme is missing"]),
+    Case("needs-metadata", "no-faults", INCONCLUSIVE, printed=["-instances", "has DAPR_PORT"]),
+    Case("needs-listed-service", "no-faults", INCONCLUSIVE, printed=["-instances"]),
 ]
 
 

@@ -96,7 +96,7 @@ def check_exams(browser, folder):
     exam, program = ("exam", "-only"), ("--", "sh", "-c", POLLER)
     # Only the diagram of a failed test case is open.
     for test_case, status, start, labels in (
-        ("baseline", 0, "PASS: 1 test case", []),
+        ("no-faults", 0, "PASS: 1 test case", []),
         ("frozen", 2, "FAIL: 1 test case", ["pause", "replica-1", "slowest: ", "s3"]),
         ("session-gone", 3, "INCONCLUSIVE: no test case applies", []),
     ):

@@ -62,14 +62,14 @@ VERDICTS = [
     ("python", "no-back-off", "-only connection-refused", "no back-off"),
     # Quiet programs get a verdict.
     ("swift", "every-minute", "-only rpc-limit", None),
-    ("swift", "reads-once", "-only baseline,no-leader,late-agent", None),
+    ("swift", "reads-once", "-only no-faults,no-leader,late-agent", None),
 ]
 
 # The argument of exam_program.py, the test cases, and the rule that the program violates.
 CALLS = [
-    ("keep-alive", "baseline,returned-instance,refusing-instance,deployment", None),
+    ("keep-alive", "no-faults,returned-instance,refusing-instance,deployment", None),
     ("keeps-dead", "dead-instance", "calls dead instances"),
-    ("one-only", "baseline", "calls one instance only"),
+    ("one-only", "no-faults", "calls one instance only"),
     ("never-returns", "returned-instance", "forgets instances that return"),
     ("no-timeout", "silent-instance", "waits for a silent instance"),
     ("no-retry", "refusing-instance", "tries no other instance"),
@@ -213,11 +213,11 @@ def busy_loops():
 
 def load(programs):
     # These faults fail or end requests, but delay none.
-    test_cases = ["baseline", "one-rejection", "one-reset", "rpc-limit", "acl-not-found"]
+    test_cases = ["no-faults", "one-rejection", "one-reset", "rpc-limit", "acl-not-found"]
     for language, program in programs.items():
         with check(f"{language}, {LOAD_RUNS} schedules under load"), busy_loops():
             # Without faults, a request only fails because the exam deletes keys and sessions.
-            _, logs = examine(language, program, ["-only", "baseline"])
+            _, logs = examine(language, program, ["-only", "no-faults"])
             outcomes = collections.Counter(request.outcome for log in logs for request in log)
             expect(set(outcomes) <= {"200", "404"}, f"the outcomes are {dict(outcomes)}")
 
@@ -316,7 +316,7 @@ def check_start(call, error, status, message):
     """Checks the exam's message when one of the tracer's system calls fails."""
     with check(f"system call {call} fails with {errno.errorcode[error]}"):
         result = subprocess.run(
-            [BINARY, *"exam -only baseline -- true".split()],
+            [BINARY, *"exam -only no-faults -- true".split()],
             preexec_fn=lambda: tracing.break_call(call, error),
             capture_output=True,
             text=True,

@@ -17,18 +17,18 @@ struct LiveExamTests {
                 "$0" sim advance 2s
             done
             """
-        let flags = ["-only", "baseline", "-servers", "1", "-clients", "0"]
+        let flags = ["-only", "no-faults", "-servers", "1", "-clients", "0"]
         let outcome = try await BuiltCommand.run(
             ["exam", "-real-time"] + flags + ["--", "sh", "-c", script, BuiltCommand.path],
             environment: ["no_proxy": "*"]
         )
         expectEqual(outcome.status, 2, outcome.errors)
-        expect(outcome.output, contains: "FAIL: sends failing requests (baseline)")
+        expect(outcome.output, contains: "FAIL: sends failing requests (no-faults)")
     }
 
     @Test func programThatDoesNotStart_endsTheExam_withItsOutput() async throws {
         let outcome = try await BuiltCommand.run([
-            "exam", "-real-time", "-baseline-duration", "1h", "--", "sh", "-c", "echo no such port; exit 3",
+            "exam", "-real-time", "-warm-up", "1h", "--", "sh", "-c", "echo no such port; exit 3",
         ])
         expectEqual(outcome.status, 1)
         expect(outcome.output, contains: "The program's output:\n  no such port")

@@ -21,15 +21,13 @@ while True:
 
 
 def examine(command, test_case):
-    return fake_consul.exam(
-        command, only=[test_case], options=["-real-time", "-baseline-duration", "1s"]
-    )
+    return fake_consul.exam(command, only=[test_case], options=["-real-time", "-warm-up", "1s"])
 
 
 def test_an_exam_finds_a_program_that_sends_too_many_requests():
-    report = examine([sys.executable, "-c", PROGRAM], "baseline")
+    report = examine([sys.executable, "-c", PROGRAM], "no-faults")
     assert report.findings == ["sends too many requests"], str(report)
-    assert report.verdicts == {"baseline": "failed"}
+    assert report.verdicts == {"no-faults": "failed"}
     assert not report.passed
 
 
@@ -47,4 +45,4 @@ def test_an_exam_without_a_program_is_rejected():
 
 def test_an_exam_that_could_not_run_raises(tmp_path):
     with pytest.raises(fake_consul.FakeConsulError, match="could not run"):
-        examine([str(tmp_path / "no-such-program")], "baseline")
+        examine([str(tmp_path / "no-such-program")], "no-faults")

@@ -89,7 +89,7 @@ final class Calibration: ReplicaObserver {
     private var hasFinished: Bool { replica.hasFinished }
 
     private func observe() {
-        let earliestEnd = replicas.now + exam.baselineDuration
+        let earliestEnd = replicas.now + exam.warmUpTime
         let hasSeenEnough = { [self] in
             guard !hasFinished, replica.quickExits < 2, replicas.exposure.requests > 0 else { return true }
             guard replicas.now >= earliestEnd, !needsStates || replica.state != nil else { return false }
@@ -97,7 +97,7 @@ final class Calibration: ReplicaObserver {
             return !replicas.log.rules.activities.isEmpty
         }
         replicas.wait(
-            exam.baselineDuration + (exam.isVirtual ? Self.observationTime : Self.timeout),
+            exam.warmUpTime + (exam.isVirtual ? Self.observationTime : Self.timeout),
             orUntil: hasSeenEnough
         ) { [self] in
             result.output = replica.output
@@ -207,7 +207,7 @@ final class Calibration: ReplicaObserver {
     private func restart(then resume: @escaping () -> Void) {
         destroySessions()
         _ = try? testbed.perform(.inject(Injection(.restart(.named(replica.name), down: .seconds(1)))))
-        replicas.wait(exam.baselineDuration + usage.startupTime + model.settlingTime) { [self] in
+        replicas.wait(exam.warmUpTime + usage.startupTime + model.settlingTime) { [self] in
             let isReady = { [self] in
                 replica.state != nil && replica.firstSuccess != nil
                     && (holdsLocks || replicas.rivals.contains(where: \.isActive))

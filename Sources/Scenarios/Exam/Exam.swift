@@ -36,7 +36,7 @@ package struct Exam: Sendable {
     /// The text that the state contains while the program leads; nil to learn that.
     package var claim: String?
     /// The least time for which the program runs before the first fault.
-    package var baselineDuration = Duration.seconds(15)
+    package var warmUpTime = Duration.seconds(15)
     /// A shell command that runs before the program, to load the data that it needs into Consul.
     package var setupCommand = ""
     package var state: StateSource?

@@ -176,7 +176,7 @@ package struct ExamReport: Sendable {
                 }
 
                 // No fault is to blame for something that also happens without one.
-                let names = example.name == TestCase.baselineName ? [example.name] : entries.map(\.name)
+                let names = example.name == TestCase.noFaultsName ? [example.name] : entries.map(\.name)
                 all.append(
                     Finding(
                         rule: rule,
@@ -218,7 +218,7 @@ package struct ExamReport: Sendable {
     }
 
     private var lackOfEffect: String? {
-        let withFaults = testCases.filter { $0.hasRun && $0.name != TestCase.baselineName }
+        let withFaults = testCases.filter { $0.hasRun && $0.name != TestCase.noFaultsName }
         guard !withFaults.isEmpty, withFaults.allSatisfy({ $0.verdict == nil }) else { return nil }
         return "no fault has reached the program: give it more work, or select other test cases"
     }

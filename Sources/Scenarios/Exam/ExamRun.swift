@@ -244,7 +244,7 @@ final class ExamRun: ReplicaObserver {
         // A running program only has to show its usual calls.
         let startup = firstFaults == nil ? max(usage.round, usage.startupTime) : .zero
         let pause = min(usage.services.compactMap(\.longestPause).max() ?? .zero, Self.minFaultPeriod)
-        let usual = max(replicas.exam.baselineDuration, max(startup, pause) + .seconds(5))
+        let usual = max(replicas.exam.warmUpTime, max(startup, pause) + .seconds(5))
         replicas.wait(min(usual, (usage.lifetime ?? usual * 3) / 3)) { [self] in
             isWarm = true
             replicas.recordEvent()

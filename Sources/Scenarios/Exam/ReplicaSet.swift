@@ -134,7 +134,7 @@ final class ReplicaSet {
         guard observer != nil else { return }
         guard let replica = waiting.first else {
             let hasStarted = { [self] in all.allSatisfy { $0.firstRequest != nil || $0.quickExits > 1 } }
-            return wait(max(Self.setupTimeout, exam.baselineDuration), orUntil: hasStarted, then: resume)
+            return wait(max(Self.setupTimeout, exam.warmUpTime), orUntil: hasStarted, then: resume)
         }
 
         stopOnError { try testbed.addProgram(replica.name, at: replica.agent, restart: restart) }

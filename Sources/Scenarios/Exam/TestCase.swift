@@ -24,7 +24,7 @@ package struct TestCase: Sendable {
     let faults: @Sendable (Planner) throws -> [ScheduledFault]
 
     private static let maxServices = 3
-    static let baselineName = "baseline"
+    static let noFaultsName = "no-faults"
     package static let searchName = "search"
     package static let searchSummary = "Faults that are aimed at the program's requests, and random ones."
 
@@ -45,7 +45,7 @@ package struct TestCase: Sendable {
     /// These run first, because each shows a common bug. After the last two, later outages also reveal old
     /// addresses and old deadlines.
     static let mostPromising = [
-        baselineName, "no-leader", "dead-node", "agent-replaced", "frozen", "session-gone", "index-goes-back",
+        noFaultsName, "no-leader", "dead-node", "agent-replaced", "frozen", "session-gone", "index-goes-back",
         "dns-silence", "deployment", "long-outage",
     ]
 
@@ -71,7 +71,7 @@ package struct TestCase: Sendable {
 
     private static let ofRequests: [Self] = [
         Self(
-            baselineName,
+            noFaultsName,
             "There are no faults. Each key is changed, emptied, deleted and created again.",
             needs: .allReplicas
         ) { _ in [] },

@@ -60,7 +60,7 @@ private enum ExamRunner {
     /// Returns the command line without the flags that select runs. In real time, -jobs 1 gives it the usual ports.
     private static func commandLine(of exam: Exam, _ call: CommandCall, on cluster: ClusterOptions) -> String {
         let own = [
-            "setup", "state", "traffic", "claim", "baseline-duration", "replicas", "token-rules", "value", "limit",
+            "setup", "state", "traffic", "claim", "warm-up", "replicas", "token-rules", "value", "limit",
             "disable-rule",
         ]
         let mode = (exam.isVirtual ? [] : ["-real-time"]) + (exam.isVirtual || exam.jobs == 1 ? ["-jobs", "1"] : [])
@@ -177,13 +177,13 @@ private enum ExamRunner {
         guard exam.jobs > 0 else { throw CommandError("-jobs: must be at least 1") }
         exam.jobs = min(exam.jobs, exam.isVirtual ? TracedRun.processors : TestCase.all.count)
 
-        if let text = call.values["baseline-duration"] {
-            guard let baselineDuration = try? GoDuration.parse(text),
-                (.seconds(1)...Duration.seconds(3_600)).contains(baselineDuration)
+        if let text = call.values["warm-up"] {
+            guard let warmUpTime = try? GoDuration.parse(text),
+                (.seconds(1)...Duration.seconds(3_600)).contains(warmUpTime)
             else {
-                throw CommandError("-baseline-duration: must be a duration from 1s to 1h, not \(text)")
+                throw CommandError("-warm-up: must be a duration from 1s to 1h, not \(text)")
             }
-            exam.baselineDuration = baselineDuration
+            exam.warmUpTime = warmUpTime
         }
 
         exam.setupCommand = call.values["setup"] ?? ""
@@ -273,7 +273,7 @@ private enum ExamRunner {
         return { [files = SharedFiles(), tls = certificates?.material] job, seed, begin in
             var run = TracedRun()
             run.processor = job
-            run.maxBusyTime = max(.seconds(2), exam.baselineDuration * 2)
+            run.maxBusyTime = max(.seconds(2), exam.warmUpTime * 2)
             run.tls = tls ?? run.tls
             run.sharedFiles = files
             run.logPath = Environment["FAKE_CONSUL_TRACER_LOG"]

@@ -14,7 +14,7 @@ struct CallRuleTests {
 
     @Test func carefulCaller_passes() throws {
         let testCases = [
-            "baseline", "dead-instance", "returned-instance", "silent-instance", "refusing-instance", "deployment",
+            "no-faults", "dead-instance", "returned-instance", "silent-instance", "refusing-instance", "deployment",
             "empty-list", "no-address", "drained-instance", "connection-refused",
         ]
         let report = try exam(testCases, nil).run()
@@ -47,7 +47,7 @@ struct CallRuleTests {
     @Test(
         arguments: [
             (.keepsDead(.infinity), "dead-instance", "calls dead instances"),
-            (.callsOne, "baseline", "calls one instance only"),
+            (.callsOne, "no-faults", "calls one instance only"),
             (.avoidsFailed(.infinity), "returned-instance", "forgets instances that return"),
             (.waits(3_600), "silent-instance", "waits for a silent instance"),
             (.givesUp, "refusing-instance", "tries no other instance"),

@@ -10,7 +10,7 @@ import Testing
 struct ExamChangeTests {
     @Test(arguments: [true, false])
     func changeDuringAReload_mustNotBeLost(isLost: Bool) throws {
-        let report = try examine("baseline", showsState: true) { program in
+        let report = try examine("no-faults", showsState: true) { program in
             var (reloadEnd, seen) = (program.now, "")
             program.watch("/v1/kv/color?raw") { response in
                 if response.text != seen, program.now >= reloadEnd || !isLost {
@@ -25,7 +25,7 @@ struct ExamChangeTests {
 
     @Test(arguments: [1, 2])
     func transaction_mustBeAppliedInFull(keysPerResponse: Int) throws {
-        var script = ScriptedExam(["baseline"], showsState: true) { program in
+        var script = ScriptedExam(["no-faults"], showsState: true) { program in
             var values: [String: String] = [:]
             program.watch("/v1/kv/app/?recurse") { response in
                 let pairs = response.json.elements.filter { ["app/a", "app/b"].contains($0.text("Key")) }
@@ -73,7 +73,7 @@ struct ExamChangeTests {
 
     @Test(arguments: ["Tags", "Meta"], [true, false])
     func attributeOfAnInstance_mustBeUpdated(field: String, isCached: Bool) throws {
-        var script = ScriptedExam(["baseline"], showsState: true) { program in
+        var script = ScriptedExam(["no-faults"], showsState: true) { program in
             var known: [String: String] = [:]
             program.watch("/v1/health/service/web?passing") { response in
                 let pairs = response.json.elements.compactMap { $0["Service"] }.map { service in

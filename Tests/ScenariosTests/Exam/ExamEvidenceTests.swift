@@ -41,7 +41,7 @@ struct ExamEvidenceTests {
     }
 
     @Test func idleProgram_passesNoOutage() throws {
-        let outages = TestCase.all.map(\.name).filter { !["baseline", "late-agent", "start-with-errors"].contains($0) }
+        let outages = TestCase.all.map(\.name).filter { !["no-faults", "late-agent", "start-with-errors"].contains($0) }
         let report = try ScriptedExam(outages) { program in
             program.send("GET /v1/health/service/web?passing")
             program.send("PUT /v1/kv/a")
@@ -67,7 +67,7 @@ struct ExamEvidenceTests {
     }
 
     @Test func faultThatCannotAffectTheProgram_isSkipped_butIsNoEvidence() throws {
-        var script = ScriptedExam(["baseline", "quorum-loss"]) { $0.poll("GET /v1/agent/services") }
+        var script = ScriptedExam(["no-faults", "quorum-loss"]) { $0.poll("GET /v1/agent/services") }
         script.datacenters = "dc1=3+1"
         try expectOutcome(script.run(), "inconclusive")
 
@@ -97,8 +97,8 @@ struct ExamEvidenceTests {
         try expectOutcome(script.run(), "passed", saying: "not checked: no timeout")
     }
 
-    @Test func ttlThatOutlastsTheBaseline_isAwaited() throws {
-        try expectOutcome(examine("baseline") { $0.register(ttl: 60, heartbeat: 90) }, "misses heartbeats")
+    @Test func ttlThatOutlastsTheWarmUp_isAwaited() throws {
+        try expectOutcome(examine("no-faults") { $0.register(ttl: 60, heartbeat: 90) }, "misses heartbeats")
     }
 
     @Test func pass_saysThatRetriesAtAClosedPortAreNotChecked() throws {

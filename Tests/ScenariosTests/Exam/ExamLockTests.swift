@@ -103,7 +103,7 @@ struct ExamLockTests {
 
     @Test(arguments: [(["a", "b"], false), (["a"], false), (["a", "b"], true)])
     func independentElections_mayHaveDifferentLeaders(shown: [String], hasMemberKey: Bool) throws {
-        var script = ScriptedExam(["connection-refused", "baseline"], showsState: true) { program in
+        var script = ScriptedExam(["connection-refused", "no-faults"], showsState: true) { program in
             var states: [() -> String?] = []
             if hasMemberKey {
                 program.work(key: "members/{session}")
@@ -199,7 +199,7 @@ struct ExamLockTests {
 
     @Test func lockWithAnotherNameAtEachStart_doesNotMakeAStandby() throws {
         var starts = 0
-        let report = try examine("baseline", showsState: true) { program in
+        let report = try examine("no-faults", showsState: true) { program in
             starts += 1
             program.work(key: "members/\(starts)")
             program.lockBriefly(every: 50)

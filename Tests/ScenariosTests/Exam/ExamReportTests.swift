@@ -9,7 +9,7 @@ import Testing
 struct ExamReportTests {
     private func poller(
         hasTimeout: Bool = true,
-        in testCases: [String] = ["baseline", "frozen", "session-gone"]
+        in testCases: [String] = ["no-faults", "frozen", "session-gone"]
     ) -> ScriptedExam {
         ScriptedExam(testCases) { program in
             program.timeout = hasTimeout ? .seconds(10) : nil
@@ -116,7 +116,7 @@ struct ExamReportTests {
         let lines = Locked<[String]>([])
         let running = Locked<ExamSearch?>(nil)
         defer { running { $0 = nil } }
-        var script = poller(hasTimeout: false, in: ["baseline", "frozen", "late-agent"])
+        var script = poller(hasTimeout: false, in: ["no-faults", "frozen", "late-agent"])
         script.output.announce = { line in
             lines { $0.append(line) }
             running { $0?.isInterrupted = true }

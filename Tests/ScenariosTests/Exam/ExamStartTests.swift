@@ -130,7 +130,7 @@ struct ExamStartTests {
         try expectEqual(reproduce(finding, with: script).findings.first?.message, finding.message)
     }
 
-    @Test(arguments: [[], ["baseline"]])
+    @Test(arguments: [[], ["no-faults"]])
     func violationThatDoesNotRepeat_isNotConfirmedByAnotherTestCase(after earlier: [String]) throws {
         var hasFailedOnce = false
         var script = ScriptedExam(earlier + ["rpc-limit", "acl-not-found"]) { program in

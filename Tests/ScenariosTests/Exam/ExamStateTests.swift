@@ -9,7 +9,7 @@ import Testing
 /// Exams of programs whose state shows keys or instances.
 struct ExamStateTests {
     @Test func report_listsWhatTheStateShows_andWhatItDoesNot() throws {
-        let report = try examine("baseline", showsState: true) { program in
+        let report = try examine("no-faults", showsState: true) { program in
             program.watch("/v1/kv/color?raw")
             program.watch("/v1/health/service/web?passing") {
                 program.show(#"{"backends": \#($0.json.elements.count)}"#)
@@ -118,7 +118,7 @@ struct ExamStateTests {
 
     @Test(arguments: [200, 404])
     func watch_mustSurviveAnEmptyAndADeletedKey(status: Int) throws {
-        let report = try examine("baseline", showsState: true) { program in
+        let report = try examine("no-faults", showsState: true) { program in
             var isBroken = false
             program.watch("/v1/kv/color?raw") { response in
                 isBroken = isBroken || response.status == status && response.body.isEmpty
@@ -163,7 +163,7 @@ struct ExamStateTests {
     }
 
     @Test func slowState_failsOnlyWithALimit() throws {
-        var script = ScriptedExam(["baseline"], showsState: true) { program in
+        var script = ScriptedExam(["no-faults"], showsState: true) { program in
             program.watch("/v1/kv/color?raw") { response in program.after(65) { program.show(response.text) } }
         }
         let report = try script.run()
@@ -247,7 +247,7 @@ struct ExamStateTests {
     }
 
     @Test func previousValue_isNotOutdated() throws {
-        let report = try examine("baseline", showsState: true) { program in
+        let report = try examine("no-faults", showsState: true) { program in
             var (current, index) = ("none", UInt64.zero)
             program.watch("/v1/kv/color?raw") { response in
                 guard !response.text.isEmpty, response.indexOrZero != index else { return }
@@ -261,7 +261,7 @@ struct ExamStateTests {
 
     @Test(arguments: [(true, ".b follows the value"), (false, ".b keeps the old one")])
     func eachSettingOfAValue_isLearnedOrListed(follows: Bool, text: String) throws {
-        var script = ScriptedExam(["baseline"], showsState: true) { program in
+        var script = ScriptedExam(["no-faults"], showsState: true) { program in
             var first: JSONValue?
             program.watch("/v1/kv/color?raw") { response in
                 first = first ?? response.json

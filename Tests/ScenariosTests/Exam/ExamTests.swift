@@ -13,7 +13,7 @@ struct ExamTests {
     @Test(arguments: ["/v1/health/service/db?passing&stale", "/v1/catalog/service/db?tag=v2"])
     func firstLookup_findsInstances(target: String) throws {
         var counts: Set<Int> = []
-        _ = try examine("baseline") { program in
+        _ = try examine("no-faults") { program in
             program.timeout = .milliseconds(300)
             program.send("GET " + target) { counts.insert($0.json.elements.count) }
         }
@@ -24,7 +24,7 @@ struct ExamTests {
     func firstDNSQuery_waitsForInstances_andIsJournaledOnce(name: String) throws {
         var counts: Set<Int?> = []
         var statuses: Set<[String?]> = []
-        _ = try examine("baseline") { program in
+        _ = try examine("no-faults") { program in
             program.lookUp(name) { addresses in
                 counts.insert(addresses?.count)
                 statuses.insert(program.testbed.journal.requests(after: 0).map(\.dnsStatus))
@@ -44,7 +44,7 @@ struct ExamTests {
 
     @Test func serviceWithOnlyCriticalInstances_getsNoNewOnes() throws {
         var counts: Set<Int> = []
-        var script = ScriptedExam(["baseline"]) { program in
+        var script = ScriptedExam(["no-faults"]) { program in
             program.send("GET /v1/health/service/db") { _ in counts.insert(program.testbed.state.instanceCount) }
         }
         script.configuration = #"service { name = "db"  check { ttl = "1h" } }"#
@@ -173,7 +173,7 @@ struct ExamTests {
     }
 
     @Test func jobThatFinishes_passes() throws {
-        let report = try examine("baseline", "start-with-errors") { program in
+        let report = try examine("no-faults", "start-with-errors") { program in
             program.send("PUT /v1/kv/a") { program.exit($0.status == 200 ? 0 : 1) }
         }
         expectOutcome(report, "passed")
@@ -185,7 +185,7 @@ struct ExamTests {
         ("state", "reading the state fails with status 7"),
     ])
     func exam_cannotRun_whenACommandFailsWithoutFaults(role: String, reason: String) throws {
-        var script = ScriptedExam(["baseline"], showsState: true) { program in
+        var script = ScriptedExam(["no-faults"], showsState: true) { program in
             program.state = { nil }
             role == "program" ? program.exit(3, printing: "no such port") : program.register()
         }

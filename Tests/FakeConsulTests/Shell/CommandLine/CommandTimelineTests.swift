@@ -76,7 +76,7 @@ struct CommandTimelineTests {
     }
 
     @Test(
-        arguments: ["run", "run -sim-random-faults 1m", "scenario run s.hcl", "exam -real-time -only baseline"],
+        arguments: ["run", "run -sim-random-faults 1m", "scenario run s.hcl", "exam -real-time -only no-faults"],
         [SIGINT, SIGTERM]
     )
     func interrupt_hasTheSameStatusInAllTools(tool: String, signal: Int32) async throws {

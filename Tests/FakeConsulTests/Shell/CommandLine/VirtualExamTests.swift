@@ -64,7 +64,7 @@ struct VirtualExamTests {
     @Test func violationWithoutFaults_hidesNoOtherBug() async throws {
         let script = "while :; do curl -sm5 localhost:8500/v1/kv/a || sleep 9999; sleep 30; done"
         let (_, report) = try await exam(
-            "-only baseline,connection-refused -replicas 2 -claim leader=true",
+            "-only no-faults,connection-refused -replicas 2 -claim leader=true",
             state: "echo leader=true",
             script
         )
@@ -82,7 +82,7 @@ struct VirtualExamTests {
 
     @Test(arguments: ["a", "b"])
     func tokenRules_limitTheProgram(key: String) async throws {
-        let flags = #"-only baseline,late-agent -token-rules key"a"{policy="read"}"#
+        let flags = #"-only no-faults,late-agent -token-rules key"a"{policy="read"}"#
         let script = """
             get() { curl -sm5 "localhost:8500/v1/kv/$1?token=$CONSUL_HTTP_TOKEN"; }
             get \(key); while :; do get a; sleep 30; done
@@ -94,7 +94,7 @@ struct VirtualExamTests {
 
     @Test(arguments: [("echo leader=true", 2), ("[ $EXAM_REPLICA = 1 ] && echo leader=true || echo leader=false", 0)])
     func exam_allowsOneLeader(state: String, status: Int) async throws {
-        let result = try await exam("-only baseline -replicas 2 -claim leader=true", state: state, Self.poller)
+        let result = try await exam("-only no-faults -replicas 2 -claim leader=true", state: state, Self.poller)
         expectEqual(Int(result.status), status, reasons(in: result.report))
         expectEqual(result.report.list("findings").map { $0.text("rule") }, status == 0 ? [] : ["two leaders"])
     }
@@ -143,22 +143,22 @@ struct VirtualExamTests {
                 sleep 2
             done'
             """
-        let (status, report) = try await exam("-only baseline", script)
+        let (status, report) = try await exam("-only no-faults", script)
         expectEqual(status, 0, reasons(in: report))
         expectEqual(report.list("findings").map { $0.text("rule") }, rules)
     }
 
     @Test func repeatedOnly_selectsAllOfItsTestCases() async throws {
-        let (_, report) = try await exam("-only baseline -only frozen,baseline", Self.poller)
-        expectEqual(report.list("test_cases").map { $0.text("name") }, ["baseline", "frozen"])
+        let (_, report) = try await exam("-only no-faults -only frozen,no-faults", Self.poller)
+        expectEqual(report.list("test_cases").map { $0.text("name") }, ["no-faults", "frozen"])
     }
 
     @Test func also_addsASchedule() async throws {
         let schedule = #"{"seed":1,"faults":[{"at":"5s","kind":"crash","selector":"c1","for":"45s"}]}"#
         folder.write(Array(schedule.utf8), to: "own.json")
-        let (status, report) = try await exam("-only baseline -also own.json", Self.poller)
+        let (status, report) = try await exam("-only no-faults -also own.json", Self.poller)
         expectEqual(status, 0, reasons(in: report))
-        expectEqual(report.list("test_cases").map { $0.text("name") }, ["baseline", "own.json"])
+        expectEqual(report.list("test_cases").map { $0.text("name") }, ["no-faults", "own.json"])
     }
 
     @Test func leftoverSchedule_isNamedInTheReport() async throws {
@@ -180,12 +180,12 @@ struct VirtualExamTests {
     }
 
     @Test func emptyState_isNone() async throws {
-        let (status, report) = try await exam("-only baseline -state=", Self.poller)
+        let (status, report) = try await exam("-only no-faults -state=", Self.poller)
         expectEqual(status, 0, reasons(in: report))
     }
 
     /// The search starts a second replica only for a program that writes.
-    @Test(arguments: [("baseline", "GET"), ("search -seeds 2", "PUT")])
+    @Test(arguments: [("no-faults", "GET"), ("search -seeds 2", "PUT")])
     func replicaThatFinishesEarly_isNamed(testCase: String, method: String) async throws {
         let script = "[ $EXAM_REPLICA = 2 ] && exit; curl -sX \(method) localhost:8500/v1/kv/own; " + Self.poller
         let (_, report) = try await exam("-only \(testCase) -replicas 2", script)
@@ -201,7 +201,7 @@ struct VirtualExamTests {
         let acl =
             #"{"acl":{"enabled":true,"default_policy":"deny","tokens":{"initial_management":"secret","dns":"secret"}}}"#
         folder.write(Array(acl.utf8), to: "acl.json")
-        let (status, report) = try await exam("-only baseline -config-file acl.json", script)
+        let (status, report) = try await exam("-only no-faults -config-file acl.json", script)
         expectEqual(status, 0, reasons(in: report))
     }
 
@@ -255,7 +255,7 @@ struct VirtualExamTests {
     @Test(arguments: [("state", 3), ("$TMPDIR/state", 0)])
     func stateFile_mustNotBeShared(file: String, status: Int) async throws {
         let result = try await exam(
-            "-only baseline -replicas 2 -claim number-1",
+            "-only no-faults -replicas 2 -claim number-1",
             state: "cat \(file)",
             "echo number-$EXAM_REPLICA > \(file); " + Self.poller
         )
@@ -264,7 +264,7 @@ struct VirtualExamTests {
 
     @Test func temporaryFolders_areRemoved_withoutTheTargetsOfTheirLinks() async throws {
         folder.write([1], to: "own")
-        _ = try await exam("-only baseline", "mkdir $TMPDIR/a && ln -s $PWD $TMPDIR/a/link && " + Self.poller)
+        _ = try await exam("-only no-faults", "mkdir $TMPDIR/a && ln -s $PWD $TMPDIR/a/link && " + Self.poller)
         expectEqual(try FileManager.default.contentsOfDirectory(atPath: folder.path), ["own"])
     }
 
