@@ -85,6 +85,7 @@ let package = Package(
             exclude: ["Library", "Clients"],
             swiftSettings: lean
         ),
+        .target(name: "FakeConsulExam", dependencies: ["FakeConsul", "Scenarios"], swiftSettings: lean),
         // Only the command uses the tracer. It handles every read and write of a program, so it is optimized.
         .target(name: "CFakeConsulTracer"),
         .target(
@@ -97,7 +98,7 @@ let package = Package(
         ),
         .executableTarget(
             name: "fake-consul",
-            dependencies: ["FakeConsul", "FakeConsulLibC", "FakeConsulTracer", "Scenarios"],
+            dependencies: ["FakeConsul", "FakeConsulExam", "FakeConsulLibC", "FakeConsulTracer", "Scenarios"],
             exclude: ["agent-flags.txt", "commands.txt", "client-types.json", "snapshot-requests.json"],
             swiftSettings: lean
         ),
@@ -125,6 +126,11 @@ let package = Package(
         .testTarget(
             name: "ScenariosTests",
             dependencies: ["FakeConsul", "FakeConsulTestSupport", "Scenarios"],
+            swiftSettings: lean
+        ),
+        .testTarget(
+            name: "ExamTests",
+            dependencies: ["FakeConsul", "FakeConsulExam", "FakeConsulTestSupport", "Scenarios"],
             swiftSettings: lean
         ),
         .executableTarget(name: "TracerProbe", path: "Tests/TracerProbe"),

@@ -20,7 +20,7 @@ package struct RunRemarks: Sendable {
     /// The notes about refused connections, which are gaps only if the program stays unhealthy.
     package var closedPorts: [String] = []
     /// True if another attempt may have no gap.
-    var needsRepetition = false
+    package var needsRepetition = false
     /// The description of a thread that ended the run by never sleeping.
     package var busyThread: String?
 

@@ -113,7 +113,7 @@ package final class ProgramLauncher {
     private static let lastPort = Locked(Int.random(in: 20_000..<30_000))
 
     /// Returns the first of `count` consecutive free ports. Each call returns a different range.
-    static func freePorts(_ count: Int) -> Int {
+    package static func freePorts(_ count: Int) -> Int {
         lastPort { last in
             var first = last + 1
             for port in last + 1..<32_000 where port - first < count {

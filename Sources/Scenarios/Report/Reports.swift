@@ -8,9 +8,9 @@ package enum JUnit {
     package struct Check {
         let name: String
         /// Nil if the check does not apply. The details then say why.
-        let verdict: Verdict?
+        package let verdict: Verdict?
         let details: String
-        var duration: Duration?
+        package var duration: Duration?
 
         package init(_ name: String, _ verdict: Verdict?, details: String = "") {
             self.name = name

@@ -3,7 +3,7 @@
 import FakeConsul
 
 /// A simulated client, which sends its requests sequentially.
-final class Client {
+package final class Client {
     /// The latest result of a client's watch.
     enum WatchResult: Hashable {
         case nothing
@@ -243,7 +243,7 @@ final class Client {
         }
     }
 
-    static func path(of key: String) -> String {
+    package static func path(of key: String) -> String {
         "/v1/kv/" + PercentEncoding.encodePath(key)
     }
 

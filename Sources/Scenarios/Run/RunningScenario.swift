@@ -104,7 +104,7 @@ package final class RunningScenario {
     private static let conditionTimeout = Duration.seconds(600)
     /// An upper limit that no reasonable scenario reaches.
     private static let maxEvents = 10_000_000
-    static let journalCapacity = 200_000
+    package static let journalCapacity = 200_000
     /// The exit statuses of a command that `timeout`, SIGINT or SIGTERM has ended.
     private static let stopStatuses: [Int32] = [124, 130, 143]
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import FakeConsulExam
 import FakeConsulLibC
 import FakeConsulTracer
 import Scenarios
@@ -148,7 +149,7 @@ private enum ExamRunner {
         return text
     }
 
-    private static func stateSource(_ text: String) throws -> Exam.StateSource? {
+    private static func stateSource(_ text: String) throws -> Replica.StateSource? {
         guard !text.isEmpty else { return nil }
         guard !text.contains(" ") else { return .command(text) }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import Scenarios
 
 /// Compares the state of one replica with Consul's data, as far as the calibration has learned its meaning.
 final class StateObserver {

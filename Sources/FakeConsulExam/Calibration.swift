@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import Scenarios
 
 /// Watches one replica without faults, and then learns what its state means: it switches one thing in Consul on and off
 /// twice, and keeps the features that follow. It judges nothing.

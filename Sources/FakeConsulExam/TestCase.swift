@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import Scenarios
 
 /// A named schedule of the exam. Its targets and durations come from the program.
 package struct TestCase: Sendable {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import Scenarios
 
 /// Another replica of the program, which takes over a lock that the program has lost.
 final class Rival {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import Scenarios
 
 /// A program's use of Consul without faults. It decides which test cases apply, and how long everything lasts.
 struct ProgramUsage: Sendable {
@@ -198,12 +199,6 @@ extension JournalEntry {
     var endedAt: Instant? { duration.map { at + $0 } }
     /// The service that it looks up.
     var service: String? { access?.operations.last?.service }
-    /// True if the request got no successful response. A client that disconnects is assumed to have timed out.
-    var hasFailed: Bool {
-        // A transaction gets this status for a missing key.
-        guard status != 409 || access?.isRead != true else { return false }
-        return isError || status == nil && dnsStatus == nil && duration != nil
-    }
     /// True for a successful read that has found nothing.
     var isEmptyResult: Bool {
         !hasFailed

@@ -4,6 +4,7 @@ import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
+@testable import FakeConsulExam
 @testable import Scenarios
 
 /// A test case passes only if its fault has reached the program. `EvidenceTableTests` covers the other tools.

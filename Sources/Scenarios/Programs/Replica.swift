@@ -3,32 +3,40 @@
 import FakeConsul
 import FakeConsulLibC
 
-/// One copy of the program on its own machine, with its supervisor and the exam's commands.
-final class Replica {
-    /// The name in faults and timelines.
-    let name: String
-    let agent: Int
-    private(set) var process: ApplicationProcess?
-    /// The latest start, or the end of the latest freeze; nil while the program doesn't run.
-    private(set) var runningSince: Instant?
-    private(set) var lastExit: (at: Instant, status: Int32, summary: String)?
-    private(set) var hasLeftChildren = false
-    /// The number of exits in a row that came soon after a start.
-    private(set) var quickExits = 0
-    /// The latest state; nil if reading it has failed, or the program doesn't run.
-    private(set) var state: String?
-    private(set) var stateError = ""
-    /// The latest response of a `-state` URL, if its status was an error.
-    private(set) var errorPage: String?
-    /// The best result of a request of `-traffic`: a success, or else an error status.
-    private(set) var traffic: ProbeResult?
-    var firstRequest: Instant?
-    /// The first successful request since its latest start.
-    var firstSuccess: Instant?
-    var lastFailure: Instant?
-    var locks: [ClusterInspector.HeldLock] = []
+/// One copy of a program on its own machine, with its supervisor and its probes.
+package final class Replica {
+    /// The way to read the program's current state. A URL or a path may contain variables, such as `$TMPDIR`.
+    package enum StateSource: Sendable {
+        case url(String)
+        case file(String)
+        case command(String)
+    }
 
-    private let exam: Exam
+    /// The name in faults and timelines.
+    package let name: String
+    package let agent: Int
+    package private(set) var process: ApplicationProcess?
+    /// The latest start, or the end of the latest freeze; nil while the program doesn't run.
+    package private(set) var runningSince: Instant?
+    package private(set) var lastExit: (at: Instant, status: Int32, summary: String)?
+    package private(set) var hasLeftChildren = false
+    /// The number of exits in a row that came soon after a start.
+    package private(set) var quickExits = 0
+    /// The latest state; nil if reading it has failed, or the program doesn't run.
+    package private(set) var state: String?
+    package private(set) var stateError = ""
+    /// The latest response of the state's URL, if its status was an error.
+    package private(set) var errorPage: String?
+    /// The best result of `sendTraffic`: a success, or else an error status.
+    package private(set) var traffic: ProbeResult?
+    package var firstRequest: Instant?
+    /// The first successful request since its latest start.
+    package var firstSuccess: Instant?
+    package var lastFailure: Instant?
+    package var locks: [ClusterInspector.HeldLock] = []
+
+    private let command: [String]
+    private let tokenRules: String?
     private unowned let host: any ProgramHost
     private let testbed: Testbed
     private let variables: [String]
@@ -39,27 +47,37 @@ final class Replica {
     private var lines: [String] = []
 
     /// A process that lasts this long has started successfully.
-    static let minUptime = Duration.seconds(30)
+    package static let minUptime = Duration.seconds(30)
     private static let maxLines = 16
     private static let stateTimeout = Duration.seconds(5)
 
-    /// - Parameter number: counts from 1.
-    init(_ number: Int, of exam: Exam, on host: any ProgramHost, variables: [String]) {
-        self.exam = exam
+    /// - Parameters:
+    ///   - variables: additional environment variables of the program and its probes, as `NAME=value`.
+    ///   - tokenRules: the ACL rules of a token that the cluster has; nil for the management token.
+    package init(
+        _ name: String,
+        command: [String],
+        variables: [String],
+        tokenRules: String?,
+        agent: Int,
+        on host: any ProgramHost
+    ) {
+        self.name = name
+        self.command = command
+        self.variables = variables
+        self.tokenRules = tokenRules
+        self.agent = agent
         self.host = host
         testbed = host.testbed
-        name = "replica-\(number)"
-        agent = testbed.agents(for: nil)[number - 1]
-        self.variables = variables + ["EXAM_PORT=\(ProgramLauncher.freePorts(10))", "EXAM_REPLICA=\(number)"]
     }
 
-    var hasFinished: Bool { lastExit?.status == 0 && runningSince == nil }
+    package var hasFinished: Bool { lastExit?.status == 0 && runningSince == nil }
 
     /// The output for a report.
-    var output: [String] { lines.map { $0.shortenedInTheMiddle(to: 300) } }
+    package var output: [String] { lines.map { $0.shortenedInTheMiddle(to: 300) } }
 
     /// Does with the program what the cluster has done with its process.
-    func follow(_ new: ApplicationProcess) {
+    package func follow(_ new: ApplicationProcess) {
         let old = process
         process = new
         state = nil
@@ -81,20 +99,20 @@ final class Replica {
     }
 
     /// Ignores all further events of its process.
-    func detach() {
+    package func detach() {
         process = nil
     }
 
     private func launch(_ new: ApplicationProcess) {
         guard process == new, new.state == .running, handle == nil else { return }
 
-        var launch = ProgramLaunch(exam.command, as: .program, agent: agent) { [weak self] status, _ in
+        var launch = ProgramLaunch(command, as: .program, agent: agent) { [weak self] status, _ in
             if self?.process?.sender == new.sender {
                 self?.exited(with: status)
             }
         }
         launch.variables =
-            variables + (exam.tokenRules.map { ["CONSUL_HTTP_TOKEN=" + testbed.state.token(for: $0)] } ?? [])
+            variables + (tokenRules.map { ["CONSUL_HTTP_TOKEN=" + testbed.state.token(for: $0)] } ?? [])
         launch.sender = new.sender
         launch.onLine = { [weak self] in self?.record(line: $0) }
         lines = []
@@ -129,7 +147,7 @@ final class Replica {
     }
 
     /// Forgets the events of an earlier schedule.
-    func forgetFailures() {
+    package func forgetFailures() {
         lastExit = nil
         lastFailure = nil
         quickExits = 0
@@ -137,7 +155,7 @@ final class Replica {
 
     // MARK: The state and the traffic
 
-    func queryState(from source: Exam.StateSource, completion: @escaping () -> Void) {
+    package func queryState(from source: StateSource, completion: @escaping () -> Void) {
         let finish = { [self, asked = process] (text: String?, error: String) in
             state = process == asked ? text : nil
             stateError = text == nil ? error : stateError
@@ -168,8 +186,8 @@ final class Replica {
     }
 
     /// A client that gives up can hide a proxy's missing timeout, so one request at a time has none to speak of.
-    func sendTraffic() {
-        guard let url = exam.trafficURL, runningSince != nil else { return }
+    package func sendTraffic(to url: String) {
+        guard runningSince != nil else { return }
 
         let isPatient = !hasPatientRequest
         hasPatientRequest = true
@@ -195,7 +213,7 @@ final class Replica {
         return expanded
     }
 
-    func run(
+    package func run(
         _ script: String,
         as role: ProgramLaunch.Role,
         within limit: Duration,
@@ -210,5 +228,5 @@ final class Replica {
 
 extension ProbeResult {
     /// The output without the body of the response.
-    var summary: String { output.cut(at: " Output: ")?.0 ?? output }
+    package var summary: String { output.cut(at: " Output: ")?.0 ?? output }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import Scenarios
 
 /// Checks the first replica's calls to service instances, in a run with at most one outage.
 final class CallObserver {

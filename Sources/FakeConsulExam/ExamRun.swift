@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import Scenarios
 
 /// Performs one schedule on the replicas of a program, and checks all rules. It doesn't matter who has chosen it.
 ///

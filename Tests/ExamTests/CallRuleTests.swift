@@ -4,6 +4,7 @@ import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
+@testable import FakeConsulExam
 @testable import Scenarios
 
 /// Exams of a program that calls service instances.

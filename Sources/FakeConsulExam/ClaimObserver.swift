@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import Scenarios
 
 /// Compares each replica's claim to lead with its locks, and with the claims of the others.
 final class ClaimObserver {

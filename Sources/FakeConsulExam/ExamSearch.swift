@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import Scenarios
 
 /// Runs an exam: the calibration, and then a `SeedSearch` whose first schedules are the test cases.
 package final class ExamSearch: Sendable {

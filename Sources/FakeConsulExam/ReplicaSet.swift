@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import Scenarios
 
 /// The replicas of a program in one cluster. It starts them, and samples their states and locks for a `Calibration` or
 /// an `ExamRun`. It is confined to the simulation's thread.
@@ -54,7 +55,16 @@ final class ReplicaSet {
         self.request = request
         self.host = host
         testbed = host.testbed
-        all = variables.enumerated().map { Replica($0 + 1, of: exam, on: host, variables: $1) }
+        all = variables.enumerated().map { index, variables in
+            Replica(
+                "replica-\(index + 1)",
+                command: exam.command,
+                variables: variables + ["EXAM_PORT=\(ProgramLauncher.freePorts(10))", "EXAM_REPLICA=\(index + 1)"],
+                tokenRules: exam.tokenRules,
+                agent: host.testbed.agents(for: nil)[index],
+                on: host
+            )
+        }
         datacenter = testbed.agents[all[0].agent].datacenter
         sampledAt = testbed.now
         lastEvent = testbed.now
@@ -193,8 +203,10 @@ final class ReplicaSet {
         if all[0].process != nil {
             updateLocks()
             observer.tick()
-            for replica in all {
-                replica.sendTraffic()
+            if let url = exam.trafficURL {
+                for replica in all {
+                    replica.sendTraffic(to: url)
+                }
             }
         }
         if let (deadline, condition, resume) = waiter, now >= deadline || condition() {

@@ -4,6 +4,7 @@ import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
+@testable import FakeConsulExam
 @testable import Scenarios
 
 /// Tests that schedules share a start of the program, and that this changes no verdict.

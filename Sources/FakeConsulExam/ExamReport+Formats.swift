@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import Scenarios
 
 extension ExamReport: CustomStringConvertible {
     private static let lineWidth = 80

@@ -4,6 +4,7 @@ import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
+@testable import FakeConsulExam
 @testable import Scenarios
 
 struct ProgramStateTests {

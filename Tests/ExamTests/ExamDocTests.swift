@@ -5,12 +5,13 @@ import Foundation
 import Testing
 
 @testable import FakeConsul
+@testable import FakeConsulExam
 @testable import Scenarios
 
 struct ExamDocTests {
     @Test func examDoc_describesEveryRule() throws {
         let path = #filePath.replacing(
-            "/Tests/ScenariosTests/Exam/ExamDocTests.swift",
+            "/Tests/ExamTests/ExamDocTests.swift",
             with: "/docs/reference/rules.md"
         )
         let page = try String(contentsOfFile: path, encoding: .utf8)
@@ -21,7 +22,7 @@ struct ExamDocTests {
     /// writes them.
     @Test func examDoc_listsEveryTestCase() throws {
         let path = #filePath.replacing(
-            "/Tests/ScenariosTests/Exam/ExamDocTests.swift",
+            "/Tests/ExamTests/ExamDocTests.swift",
             with: "/docs/reference/exam.md"
         )
 

@@ -3,6 +3,7 @@
 import FakeConsulTestSupport
 
 @testable import FakeConsul
+@testable import FakeConsulExam
 @testable import Scenarios
 
 /// An exam of a `ScriptedProgram`. Its clock is always virtual, even if `exam.isVirtual` selects the smaller budget.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import Scenarios
 
 /// A key or a service.
 struct DataSource: Hashable, Sendable {

@@ -1,16 +1,10 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import Scenarios
 
 /// The settings of `fake-consul exam`, which checks how a program behaves when Consul fails. `ExamSearch` runs it.
 package struct Exam: Sendable {
-    /// The way to read the program's current state. A URL or a path may contain `$EXAM_PORT` and `$TMPDIR`.
-    package enum StateSource: Sendable {
-        case url(String)
-        case file(String)
-        case command(String)
-    }
-
     package let command: [String]
     /// The names of the test cases to run.
     package var testCases = TestCase.all.map(\.name)
@@ -39,7 +33,7 @@ package struct Exam: Sendable {
     package var warmUpTime = Duration.seconds(15)
     /// A shell command that runs before the program, to load the data that it needs into Consul.
     package var setupCommand = ""
-    package var state: StateSource?
+    package var state: Replica.StateSource?
     /// A URL of the program that gets a request every second.
     package var trafficURL: String?
     /// The ACL rules of the program's `CONSUL_HTTP_TOKEN`, in HCL or JSON. Nil for the management token.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import FakeConsulExam
 import FakeConsulTestSupport
 import Scenarios
 import Testing
