@@ -42,7 +42,9 @@ struct ExamEvidenceTests {
     }
 
     @Test func idleProgram_passesNoOutage() throws {
-        let outages = TestCase.all.map(\.name).filter { !["no-faults", "late-agent", "start-with-errors"].contains($0) }
+        let outages = TestCase.all.map(\.name).filter {
+            !["no-faults", "late-agent", "start-with-errors"].contains($0)
+        }
         let report = try ScriptedExam(outages) { program in
             program.send("GET /v1/health/service/web?passing")
             program.send("PUT /v1/kv/a")

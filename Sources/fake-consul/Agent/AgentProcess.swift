@@ -102,7 +102,8 @@ final class AgentProcess {
         var nodeIDs: [String] = []
         var directories: [Int: DataDirectory] = [:]
         for member in cluster.members {
-            let hostID = cluster.isSingleAgent && !configuration.identity.disableHostNodeID ? ConfigurationLoader.nodeID : nil
+            let hostID =
+                cluster.isSingleAgent && !configuration.identity.disableHostNodeID ? ConfigurationLoader.nodeID : nil
             let newID = hostID ?? cluster.generatedNodeID(of: member)
             let path = cluster.configuration(of: member, from: configuration).identity.dataDirectory
             guard !configuration.isDevMode, !path.isEmpty else {

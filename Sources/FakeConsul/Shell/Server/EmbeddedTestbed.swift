@@ -70,9 +70,8 @@ package final class EmbeddedTestbed: Testbed {
     }
 
     /// The addresses of the real machine, without those for loopback.
-    package static let interfaceAddresses = ConfigurationLoader.interfaceAddresses.map(\.address).filter { !$0.isLoopback }.map(
-        \.description
-    )
+    package static let interfaceAddresses = ConfigurationLoader.interfaceAddresses.map(\.address)
+        .filter { !$0.isLoopback }.map(\.description)
 
     /// This process's environment, with Consul's client variables pointing to the agent on a program's own machine.
     package var environmentForPrograms: [String] {

@@ -165,7 +165,9 @@ package struct SeedSearch {
     }
 
     /// A test with a single seed gets that seed's random faults.
-    private var startsWithoutFaults: Bool { options.reproduction == nil && (options.seeds.count > 1 || options.isOpenEnded) }
+    private var startsWithoutFaults: Bool {
+        options.reproduction == nil && (options.seeds.count > 1 || options.isOpenEnded)
+    }
     private var isSearching: Bool { endReason == nil && failures.activeIndex == nil }
 
     /// They come before any shrinking, because each may show another bug.
