@@ -46,7 +46,7 @@ struct ArchitectureTests {
     }
 
     /// The files and folders that the developer docs mention must exist.
-    @Test(arguments: ["ARCHITECTURE.md", "CONTRIBUTING.md"])
+    @Test(arguments: ["ARCHITECTURE.md", "CONTRIBUTING.md", "docs/running-user-code.md"])
     func documentedPaths_exist(_ page: String) {
         let folders = [
             ".ci", "Benchmarks/Sources", "Examples/Sources", "Examples/Tests", "Integrations", "Sources", "Tests",

@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: MIT
-"""Runs unchanged code in virtual time. ARCHITECTURE.md in the repository explains the design."""
+"""Runs unchanged code in virtual time. See docs/running-user-code.md in the repository."""
