@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Takes the screenshots in docs/images: a cluster after a leader crash, and a scenario playback.
+"""Takes the screenshots in docs/images: two clusters after crashes, and a scenario playback.
 
 usage: screenshots.py BINARY
 """
@@ -47,7 +47,7 @@ def send(method, url, body, program="screenshots"):
         pass  # Crashed targets return errors or don't respond.
 
 
-def generate_load(cluster, workers, seconds):
+def generate_load(cluster, workers, seconds, load=REQUESTS):
     """Sends requests while advancing a paused clock, so that every run is the same."""
     with urllib.request.urlopen("http://%s/sim/v1/instances" % cluster.sim_addr) as response:
         addresses = {
@@ -57,7 +57,7 @@ def generate_load(cluster, workers, seconds):
 
     requests = {}
     for _ in range(seconds * 10):
-        for program, method, name, path, probability in REQUESTS:
+        for program, method, name, path, probability in load:
             is_waiting = name + path in requests and not requests[name + path].done()
             if random.random() < probability and not is_waiting:
                 requests[name + path] = workers.submit(
@@ -130,6 +130,22 @@ def take_cluster(browser, cluster):
     save(browser, "cluster.png", "body", "bottom")
 
 
+def take_leader_crash(browser, cluster):
+    """The README's picture has only one fault and one client."""
+    writes = REQUESTS[:1]
+    with concurrent.futures.ThreadPoolExecutor() as workers:
+        generate_load(cluster, workers, 4, writes)
+        cluster.sim("crash", "leader")
+        generate_load(cluster, workers, 6, writes)
+
+    browser.open("http://%s/" % cluster.sim_addr)
+    browser.click("button", "Whole run")
+    browser.click("h1")
+    cluster.sim("clock", "resume")
+    browser.find("button", "Pause")
+    save(browser, "leader-crash.png", "body", "bottom")
+
+
 def take_scenario(browser, cluster):
     browser.click("a", "Scenarios and recordings")
     browser.type("careless-deployment", "#runs select", "careless-deployment")
@@ -162,3 +178,8 @@ flags = [
 with Browser(WIDTH) as chromium, Cluster(sys.argv[1], *flags) as simulation:
     take_cluster(chromium, simulation)
     take_scenario(chromium, simulation)
+
+random.seed(1)
+flags = ["-dev", "-sim-seed", "1", "-sim-paused", "-sim-clients", "1"]
+with Browser(WIDTH) as chromium, Cluster(sys.argv[1], *flags) as simulation:
+    take_leader_crash(chromium, simulation)
