@@ -9,8 +9,9 @@ extension Scenario {
     /// and durations, as long as the first failure stays the same.
     ///
     /// - Parameter progress: called after each attempt with the number of attempts so far.
-    public func minimized(seed: UInt64, progress: (Int) -> Void = { _ in }) -> Scenario {
-        (try? run(seed: seed)).map { minimized(from: $0, progress: progress) } ?? self
+    /// - Throws: `FakeConsulError` if the scenario can't run.
+    public func minimized(seed: UInt64, progress: (Int) -> Void = { _ in }) throws(FakeConsulError) -> Scenario {
+        try minimized(from: run(seed: seed), progress: progress)
     }
 
     /// Returns the smallest scenario found that fails in the same way as a run of this one, such as that of a search.

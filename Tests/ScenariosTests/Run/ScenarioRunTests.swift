@@ -86,7 +86,7 @@ struct ScenarioRunTests {
         expect(run.description, contains: #"step 1: crash = "leader""#)
         expect(run.description, contains: "fake-consul scenario run FILE -seed 1")
 
-        let short = scenario.minimized(seed: 1)
+        let short = try scenario.minimized(seed: 1)
         try expect(short.run(seed: 1).verdict.isFailure)
         expectEqual(short.loads.count, 1)
         expectEqual(short.steps.count, 1)
@@ -94,17 +94,23 @@ struct ScenarioRunTests {
     }
 
     @Test(arguments: [Fault.partition([["c1"]], only: .rpc), .lose("c1", to: .servers, Ratio(1, in: 1))])
-    func minimizedScenario_doesNotWidenAFault(_ fault: Fault) {
+    func minimizedScenario_doesNotWidenAFault(_ fault: Fault) throws {
         let scenario = Scenario("The client agent cannot reach its server.", servers: 1, clients: 1) {
             Load("orders", .writers(1, keys: "orders/", rate: .perSecond(1)))
             Step(at: .seconds(1), .fault(fault), for: .seconds(60))
             Expect("errors of orders < 1")
         }
 
-        let short = scenario.minimized(seed: 1)
+        let short = try scenario.minimized(seed: 1)
         expectEqual(short.seed, 1)
         let kept: Fault? = if case .fault(let fault)? = short.steps.first?.action { fault } else { nil }
         expectEqual(kept, fault)
+    }
+
+    @Test func minimizing_throws_whenTheScenarioCannotRun() throws {
+        let steps = #"step { register = "web"  instances = 100000  times = 10000  every = "1s" }"#
+        let scenario = try Scenario(parsing: steps)
+        #expect(throws: FakeConsulError.self) { try scenario.minimized(seed: 1) }
     }
 
     @Test func minimizedScenario_failsTheSameExpectation() throws {
