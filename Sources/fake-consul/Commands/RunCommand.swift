@@ -5,14 +5,6 @@ import FakeConsulLibC
 import Scenarios
 
 extension Subcommand {
-    static let agent: Subcommand = Subcommand(
-        "agent",
-        AgentCommand.help.summary,
-        flags: AgentCommand.flags.flags,
-        usage: AgentCommand.usage,
-        run: AgentCommand.run
-    )
-
     static let run: Subcommand = Subcommand(
         "run",
         CommandHelp(of: "run").summary,
@@ -20,143 +12,6 @@ extension Subcommand {
         usage: RunCommand.usage,
         run: RunCommand.run
     )
-
-    static let validate: Subcommand = consul("validate", apiOptions: .none, action: validate).rejectingInvalidFlags(
-        repeatedAs: ""
-    )
-
-    private static func validate(_ call: CommandCall) throws {
-        guard !call.arguments.isEmpty else {
-            throw CommandError("Must specify at least one config file or directory")
-        }
-
-        let format = call.values["config-format"] ?? ""
-        guard format.isEmpty || ConfigurationFormat(rawValue: format) != nil else {
-            throw CommandError("-config-format must be either 'hcl' or 'json")
-        }
-
-        let warnings: [String]
-        do {
-            let files = call.arguments.map { "-config-file=\($0)" }
-            let flags = try AgentFlags(parsing: format.isEmpty ? files : files + ["-config-format=\(format)"])
-            warnings = try ConfigurationLoader.validate(flags)
-        } catch {
-            throw CommandError("Config validation failed: \(AgentCommand.describe(error))")
-        }
-
-        if call.isOn("quiet") {
-            return
-        }
-
-        for warning in warnings {
-            Terminal.printError(warning)
-        }
-
-        Terminal.print("Configuration is valid!")
-    }
-
-    /// `version`: prints the Consul version, which some clients parse (`consul command/version`).
-    static let version: Subcommand = consul("version", apiOptions: .none) { call in
-        switch call.values["format"] ?? "pretty" {
-        case "pretty": Terminal.print(release.versionText)
-        case "json": Terminal.print(release.versionJSON)
-        case let format: throw CommandError("Unknown format: \(format)")
-        }
-    }
-
-    static let keygen: Subcommand = consul("keygen", apiOptions: .none) { _ in
-        Terminal.print(Base64.standard.encode((0..<32).map { _ in .random(in: 0...255) }))
-    }
-}
-
-enum AgentCommand {
-    fileprivate static let help = CommandHelp(of: "agent")
-    fileprivate static let flags = FlagSet(help.flags)
-    fileprivate static let usage = help.usage(of: "fake-consul agent", [("Command Options", help.flags)])
-
-    /// Returns the message for invalid flags, or the help text if the user requested it.
-    static func explanation(of error: FlagSet.ParseError) -> String {
-        switch error {
-        case .help:
-            usage
-        case .invalid(let message):
-            flags.explanation(of: error) + "==> error parsing flags: \(message)" + advice(for: error)
-        case .extra(let arguments):
-            "==> Unexpected extra arguments: [\(arguments.joined(separator: " "))]"
-        }
-    }
-
-    private static func advice(for error: FlagSet.ParseError) -> String {
-        let advice = FlagSet.unknownName(in: error).flatMap { CommonFlags.advice(for: $0, flags) }
-        return advice.map { "; " + $0 } ?? ""
-    }
-
-    fileprivate static func run(_ arguments: [String]) -> Int32 {
-        var flags: AgentFlags
-        do throws(FlagSet.ParseError) {
-            flags = try AgentFlags(parsing: arguments)
-        } catch {
-            Terminal.printError(explanation(of: error))
-            return 1
-        }
-
-        flags.translatesSite = flags.isDevMode && flags.describesCluster && !flags.configurationPaths.isEmpty
-        do {
-            return try start(flags).run()
-        } catch {
-            Terminal.printError("==> \(describe(error))")
-            return 1
-        }
-    }
-
-    /// Starts the agent or the cluster that the flags and files describe.
-    static func start(_ flags: AgentFlags) throws -> AgentProcess {
-        let (configuration, warnings) = try ConfigurationLoader.load(flags)
-        try configuration.checkBeforeStart()
-        if flags.randomFaultsDuration == nil, !flags.excludedFaults.isEmpty {
-            throw CommandError("-sim-random-faults-without: requires -sim-random-faults")
-        }
-        // A join replaces this process's world, with its faults.
-        if flags.randomFaultsDuration != nil, !(configuration.join.lan + configuration.join.wan).isEmpty {
-            throw CommandError("-sim-random-faults: cannot be combined with a join; use `sim random-faults` after it")
-        }
-
-        let kinds = try randomFaultKinds(without: flags.excludedFaults)
-        let process = try AgentProcess(
-            configuration,
-            warnings: warnings + ConfigurationLoader.bindWarnings(for: configuration),
-            scenarios: .library,
-            configurationPaths: flags.configurationPaths,
-            watchStarter: AgentWatches.start
-        ) { try ConfigurationLoader.load(flags, copy: configuration.simulation.copy).configuration }
-
-        process.randomFaults = flags.randomFaultsDuration.map { duration in
-            var scenario = Scenario("") {
-                Step(at: .zero, .fault(.randomFaults(kinds, seed: process.seed)), for: duration)
-            }
-            scenario.source.name = "random faults"
-            scenario.source.reproduction = "-sim-seed \(process.seed)"
-            return scenario
-        }
-        return process
-    }
-
-    private static func randomFaultKinds(without names: [String]) throws -> [RandomFault] {
-        do {
-            let excluded = try names.flatMap { try RandomFault.read(.string($0), at: "") }
-            return try RandomFault.select(RandomFault.defaults, without: excluded)
-        } catch let error as FakeConsulError {
-            throw FakeConsulError(error.reason, field: "-sim-random-faults-without")
-        }
-    }
-
-    static func describe(_ error: any Error) -> String {
-        switch error {
-        case let error as FormatError: error.message
-        case let error as FakeConsulError: error.description
-        default: "\(error)"
-        }
-    }
 }
 
 enum RunCommand {
@@ -200,13 +55,13 @@ enum RunCommand {
 
         let allowsInconclusive = FlagSet.bool(values[allowInconclusive.name] ?? "") == true
         guard let list = values["sim-consul-version"], list.contains(",") else {
-            return run(command, flags, allowsInconclusive: allowsInconclusive)
+            return runOnce(command, flags, allowsInconclusive: allowsInconclusive)
         }
 
         do {
             let names = list.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
             let releases = try names.map { try ClusterOptions.release($0, of: "sim-consul-version") }.sorted()
-            let verdict = try run(command, options, releases, recordingTo: values["sim-record"] ?? "")
+            let verdict = try runEachRelease(command, options, releases, recordingTo: values["sim-record"] ?? "")
             Terminal.printError("\n\(verdict)")
             return verdict.exitStatus(allowingInconclusive: allowsInconclusive)
         } catch {
@@ -215,9 +70,9 @@ enum RunCommand {
     }
 
     /// Runs the command against a new simulation. Returns its exit status, unless random faults haven't tested it.
-    static func run(_ command: [String], _ flags: AgentFlags, allowsInconclusive: Bool = false) -> Int32 {
+    private static func runOnce(_ command: [String], _ flags: AgentFlags, allowsInconclusive: Bool) -> Int32 {
         do {
-            let run = try run(command, in: start(flags))
+            let run = try execute(command, in: start(flags))
             guard let verdict = run.scenarioRun?.verdict, run.status == 0 else { return run.status ?? 1 }
             return verdict.exitStatus(allowingInconclusive: allowsInconclusive)
         } catch {
@@ -235,7 +90,7 @@ enum RunCommand {
     }
 
     /// Runs the command, and prints the report of its random faults or its failure.
-    private static func run(_ command: [String], in process: AgentProcess) throws -> UserCommandRun {
+    private static func execute(_ command: [String], in process: AgentProcess) throws -> UserCommandRun {
         let simulation = process.configuration.simulation
         simulation.copy?.summary.forEach(Terminal.printError)
         let run = UserCommandRun(command, in: process)
@@ -273,7 +128,7 @@ enum RunCommand {
     ///
     /// - Parameter path: the file for the recording of the first run that fails, or else of the last; empty for none.
     /// - Returns: the verdict for all runs.
-    private static func run(
+    private static func runEachRelease(
         _ command: [String],
         _ options: [String],
         _ releases: [ConsulRelease],
@@ -311,7 +166,7 @@ enum RunCommand {
         }
 
         let simulation = process.configuration.simulation
-        let run = try run(command, in: process)
+        let run = try execute(command, in: process)
         let failure = run.status == 0 ? nil : "the command exited with status \(run.status ?? 1)"
         if let failure, run.wasOverloaded {
             return .inconclusive("\(failure), but the machine was overloaded")
