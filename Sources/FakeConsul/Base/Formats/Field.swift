@@ -217,6 +217,31 @@ extension Field<Duration> {
     }
 }
 
+extension Field<Duration?> {
+    /// A duration, or nil for `forever`.
+    package static func durationOrForever(_ name: String, _ summary: String) -> Self {
+        Self(members: [Schema.Member(name, .text(), summary)]) { object in
+            var copy = object
+            if (try? copy.text(name)) == "forever" {
+                object = copy
+                return nil
+            }
+
+            let time = try object.duration(name, in: Field<Duration>.positive)
+            return try object.required(name, time)
+        } write: { time, json in
+            json.key(name)
+            json.string(time.map(GoDuration.format) ?? "forever")
+        }
+    }
+}
+
+extension Field<Ratio> {
+    package static func ratio(_ name: String, _ summary: String) -> Self {
+        Self(name, .ratio, summary, else: nil, write: { $1.string($0.text) }) { try $0.ratio(name) }
+    }
+}
+
 extension Field where Value: Equatable & LosslessStringConvertible {
     /// A value that is encoded as its string representation.
     ///
