@@ -216,7 +216,7 @@ package struct ClientURL: Sendable {
     /// Returns the path unchanged if it is validly escaped. Otherwise re-encodes it.
     private static func escapedPath(_ path: ArraySlice<UInt8>) throws(FormatError) -> String {
         guard let decoded = PercentEncoding.decodePath(path) else {
-            throw FormatError("invalid URL escape \"\(invalidEscape(in: path))\"")
+            throw FormatError("invalid URL escape \"\(PercentEncoding.invalidEscape(in: path))\"")
         }
 
         let canBeSent = path.allSatisfy {
@@ -224,12 +224,15 @@ package struct ClientURL: Sendable {
         }
         return canBeSent ? String(decoding: path, as: UTF8.self) : PercentEncoding.encodePath(decoded)
     }
+}
 
-    private static func invalidEscape(in path: ArraySlice<UInt8>) -> String {
+extension PercentEncoding {
+    /// Returns the first invalid escape, at most three bytes long, as Go reports it.
+    static func invalidEscape(in path: ArraySlice<UInt8>) -> String {
         var rest = path
         while let percent = rest.firstIndex(of: UInt8(ascii: "%")) {
             let escape = rest[percent...].prefix(3)
-            if PercentEncoding.decodePath(escape) == nil {
+            if decodePath(escape) == nil {
                 return String(decoding: escape, as: UTF8.self)
             }
             rest = rest[(percent + 1)...]
