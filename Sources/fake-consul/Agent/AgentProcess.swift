@@ -179,7 +179,7 @@ final class AgentProcess {
     /// Replaces port 0 with the port that the system chose.
     private static func resolvePort(_ port: inout Int, by addresses: [String]) {
         guard port == 0,
-            let boundPort = addresses.first?.split(separator: ":").last.flatMap({ Int($0) })
+            let boundPort = addresses.first.flatMap(HostPort.splitAtLastColon).flatMap({ Int($0.port) })
         else {
             return
         }

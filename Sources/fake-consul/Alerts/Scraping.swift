@@ -148,9 +148,9 @@ struct TargetAddress {
     let port: String
 
     init(_ address: String) {
-        let colon = address.hasSuffix("]") ? nil : address.lastIndex(of: ":")
-        host = address[..<(colon ?? address.endIndex)].filter { $0 != "[" && $0 != "]" }
-        port = colon.map { String(address[$0...].dropFirst()) } ?? ""
+        let parts = address.hasSuffix("]") ? nil : HostPort.splitAtLastColon(address)
+        host = HostPort.removingBrackets(parts?.host ?? address)
+        port = parts?.port ?? ""
     }
 
     var isLocal: Bool { ["localhost", "127.0.0.1", "::1"].contains(host) }

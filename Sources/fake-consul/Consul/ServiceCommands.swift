@@ -406,7 +406,7 @@ enum ServiceAddress {
     /// Reads the address and the port of a flag.
     static func parse(_ text: String) throws(CommandError) -> JSONValue {
         let message: String
-        do throws(IOError) {
+        do throws(FormatError) {
             let (host, port) = try HostPort.split(text)
             if let port = Int(port) {
                 return ["Address": .string(host), "Port": .number(port)]

@@ -96,12 +96,12 @@ package struct ClientURL: Sendable {
             )
         }
 
-        return portStart.map { String(host[..<$0]) } ?? host
+        return hostAndPort?.host ?? host
     }
 
     /// The port, or the scheme's default.
     var port: String {
-        let given = portStart.map { String(host[host.index(after: $0)...]) } ?? ""
+        let given = hostAndPort?.port ?? ""
         let defaultPort = scheme == "https" ? "443" : "80"
         return given.isEmpty ? defaultPort : given
     }
@@ -109,9 +109,9 @@ package struct ClientURL: Sendable {
     /// The address to connect to, in Go's form `host:port`.
     package var dialAddress: String { hostName.withPort(port) }
 
-    private var portStart: String.Index? {
-        guard let colon = host.lastIndex(of: ":"), !host[colon...].contains("]") else { return nil }
-        return colon
+    private var hostAndPort: (host: String, port: String)? {
+        guard let parts = HostPort.splitAtLastColon(host), !parts.port.contains("]") else { return nil }
+        return parts
     }
 
     /// Resolves a `Location` header against this URL (RFC 3986 §5.2).

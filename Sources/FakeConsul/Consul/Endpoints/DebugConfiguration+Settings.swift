@@ -42,7 +42,7 @@ extension DebugConfiguration {
 
     /// Returns the port of the first address that has one, or else the configured port.
     private static func port(_ configured: Int, _ addresses: [String]) -> Int {
-        let digits = addresses.first { !isUnixSocket($0) }?.split(separator: ":").last
+        let digits = addresses.first { !isUnixSocket($0) }.flatMap(HostPort.splitAtLastColon)?.port
         return digits.flatMap { Int($0) } ?? configured
     }
 

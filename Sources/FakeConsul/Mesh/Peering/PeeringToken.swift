@@ -98,15 +98,7 @@ extension PeeringToken {
 
     /// Returns true for a host with a port from 1 to 65535.
     private static func isAddress(_ text: String) -> Bool {
-        guard let colon = text.utf8.lastIndex(of: UInt8(ascii: ":")) else { return false }
-
-        let host = text[..<colon]
-        let isBracketed = host.hasPrefix("[") && host.hasSuffix("]")
-        if host.utf8.contains(UInt8(ascii: ":")) && !isBracketed {
-            return false
-        }
-
-        guard let port = Int(text[text.utf8.index(after: colon)...]) else { return false }
+        guard let parts = try? HostPort.split(text), let port = Int(parts.port) else { return false }
         return (1...65535).contains(port)
     }
 }

@@ -278,46 +278,18 @@ package final class Resolver: @unchecked Sendable {
     }
 }
 
-/// A `host:port`, parsed like in Go's `net.Dial`. Errors have Go's messages: `address db: missing port in address`.
-package struct HostPort {
-    package let host: String
-    package let port: UInt16
-
+extension HostPort {
+    /// Parses an address like Go's `net.Dial`, which also accepts the name of a service as the port.
     package init(_ text: String, network: String) throws(IOError) {
-        let parts = try Self.split(text)
-        host = parts.host
-        port = try Self.port(parts.port, network)
+        do throws(FormatError) {
+            let parts = try Self.split(text)
+            self.init(host: parts.host, port: try Self.port(parts.port, network))
+        } catch {
+            throw IOError(error.message)
+        }
     }
 
-    /// Splits an address like Go's `net.SplitHostPort`. The port can be any string.
-    package static func split(_ text: String) throws(IOError) -> (host: String, port: String) {
-        let bytes = Array(text.utf8)
-        guard let colon = bytes.lastIndex(of: UInt8(ascii: ":")) else {
-            throw failure(text, "missing port in address")
-        }
-
-        var host = bytes[..<colon]
-        if host.first == UInt8(ascii: "[") {
-            guard let close = bytes.firstIndex(of: UInt8(ascii: "]")) else {
-                throw failure(text, "missing ']' in address")
-            }
-
-            if close + 1 > colon {
-                throw failure(text, "missing port in address")
-            }
-            if close + 1 < colon {
-                throw failure(text, "too many colons in address")
-            }
-
-            host = bytes[1..<close]
-        } else if host.contains(UInt8(ascii: ":")) {
-            throw failure(text, "too many colons in address")
-        }
-
-        return (String(decoding: host, as: UTF8.self), String(decoding: bytes[(colon + 1)...], as: UTF8.self))
-    }
-
-    private static func port(_ text: String, _ network: String) throws(IOError) -> UInt16 {
+    private static func port(_ text: String, _ network: String) throws(FormatError) -> UInt16 {
         if text.isEmpty {
             return 0
         }
@@ -331,7 +303,7 @@ package struct HostPort {
     }
 
     /// Looks up a service name, such as `http`, in `/etc/services`.
-    private static func port(named name: String, _ network: String) throws(IOError) -> UInt16 {
+    private static func port(named name: String, _ network: String) throws(FormatError) -> UInt16 {
         var hints = addrinfo()
         hints.ai_family = AF_INET
         hints.ai_protocol = network == "udp" ? Int32(IPPROTO_UDP) : Int32(IPPROTO_TCP)
@@ -340,14 +312,10 @@ package struct HostPort {
             getaddrinfo(nil, name.lowercased(), &hints, &found) == 0,
             let address = found?.pointee.ai_addr
         else {
-            throw IOError("lookup \(network)/\(name): unknown port")
+            throw FormatError("lookup \(network)/\(name): unknown port")
         }
 
         defer { freeaddrinfo(found) }
         return UInt16(bigEndian: UnsafeRawPointer(address).loadUnaligned(as: sockaddr_in.self).sin_port)
-    }
-
-    private static func failure(_ address: String, _ message: String) -> IOError {
-        IOError(address.isEmpty ? message : "address \(address): \(message)")
     }
 }

@@ -24,9 +24,10 @@ package struct VirtualAddress: Hashable {
 extension VirtualAddress {
     /// Parses `host`, `host:port` or `[host]:port`.
     init(_ text: String, defaultPort: @autoclosure () -> Int) {
-        let colon = text.utf8.lastIndex(of: UInt8(ascii: ":"))
-        let port = colon.flatMap { Int(text[$0...].dropFirst()) }
-        let host = text[..<(port == nil ? text.endIndex : colon ?? text.endIndex)]
-        self.init(host: String(host.hasPrefix("[") ? host.dropFirst().dropLast() : host), port: port ?? defaultPort())
+        if let parts = HostPort.splitAtLastColon(text), let port = Int(parts.port) {
+            self.init(host: HostPort.removingBrackets(parts.host), port: port)
+        } else {
+            self.init(host: HostPort.removingBrackets(text), port: defaultPort())
+        }
     }
 }

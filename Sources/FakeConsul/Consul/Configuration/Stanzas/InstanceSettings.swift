@@ -243,9 +243,9 @@ extension InstanceSettings {
         }
 
         if !forward.isEmpty {
-            let parts = forward.split(separator: ":", omittingEmptySubsequences: false)
-            let forwardPort = parts.last.flatMap { UInt16($0) } ?? 0
-            let isValid = parts.count == 2 && forwardPort > 0
+            let (host, digits) = HostPort.splitAtLastColon(forward) ?? (forward, "")
+            let forwardPort = UInt16(digits) ?? 0
+            let isValid = !host.contains(":") && forwardPort > 0
             try reject(
                 if: !isValid,
                 name + "forward must be host:port, such as 127.0.0.1:9000, not \(forward)"

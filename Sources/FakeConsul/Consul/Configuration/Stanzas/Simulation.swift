@@ -123,17 +123,9 @@ extension AgentConfiguration {
 
         /// Parses `127.0.0.1:8400`, `[::1]:8400` or `localhost:8400`.
         private static func address(_ text: String) -> ConfiguredAddress? {
-            guard let colon = text.lastIndex(of: ":"),
-                let port = UInt16(text[text.index(after: colon)...])
-            else {
-                return nil
-            }
+            guard let parts = HostPort.splitAtLastColon(text), let port = UInt16(parts.port) else { return nil }
 
-            var host = String(text[..<colon])
-            if host.hasPrefix("["), host.hasSuffix("]") {
-                host = String(host.dropFirst().dropLast())
-            }
-
+            let host = HostPort.removingBrackets(parts.host)
             let ip = host == "localhost" ? .loopbackV4 : IPAddress(host)
             return ip.map { .ip($0, port: Int(port)) }
         }

@@ -130,18 +130,8 @@ enum EnvoyAuthorizationRule {
 
     /// Returns the host in `host:port`, with or without a scheme; nil without a port. An empty host means `localhost`.
     private static func host(of uri: String) -> String? {
-        var address = Array(uri.utf8)[...]
-        let separator = Array("://".utf8)
-        if let start = address.indices.first(where: { address[$0...].starts(with: separator) }) {
-            address = address[(start + separator.count)...]
-        }
-
-        guard let colon = address.lastIndex(of: UInt8(ascii: ":")),
-            Int(String(decoding: address[(colon + 1)...], as: UTF8.self)) != nil
-        else {
-            return nil
-        }
-
-        return colon == address.startIndex ? "localhost" : String(decoding: address[..<colon], as: UTF8.self)
+        let address = uri.cut(at: "://")?.1 ?? uri
+        guard let (host, port) = HostPort.splitAtLastColon(address), Int(port) != nil else { return nil }
+        return host.isEmpty ? "localhost" : host
     }
 }
