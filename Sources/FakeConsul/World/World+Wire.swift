@@ -205,7 +205,7 @@ extension World {
             return
         }
 
-        if cluster.faults.rules.entries.contains(where: { $0.serial == match.serial && $0.isExhausted }),
+        if cluster.faults.rules.isExhausted(match.serial),
             let fault = cluster.faults.active.first(where: { $0.ruleSerial == match.serial })
         {
             history.recordEnd(of: fault.id, at: cluster.now)

@@ -44,6 +44,11 @@ struct WireRuleTable {
 
     var isEmpty: Bool { entries.isEmpty }
 
+    /// Returns true if a rule has applied to as many requests as its count allows.
+    func isExhausted(_ serial: UInt64?) -> Bool {
+        entries.contains { $0.serial == serial && $0.isExhausted }
+    }
+
     /// Adds the rule of a valid injection after the existing ones.
     mutating func add(_ rule: WireRule, random: SeededRandom) throws(FakeConsulError) -> Entry {
         let plan = try WirePlan(rule, checksValues: false)

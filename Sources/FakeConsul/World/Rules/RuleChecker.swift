@@ -245,9 +245,8 @@ package final class RuleChecker {
     /// False once all faults have ended, or have met their requests.
     package var hasActiveFaults: Bool {
         !cluster.faults.restarts.isEmpty
-            || cluster.faults.active.contains { fault in
-                !fault.fault.isSchedule
-                    && !cluster.faults.rules.entries.contains { $0.serial == fault.ruleSerial && $0.isExhausted }
+            || cluster.faults.active.contains {
+                !$0.fault.isSchedule && !cluster.faults.rules.isExhausted($0.ruleSerial)
             }
     }
 
