@@ -337,10 +337,8 @@ struct SingleFaults {
     private func powerLoss(_ priority: Priority, like instance: AgentDirectory.ServiceInstance) -> Candidate? {
         let directory = period.directory
         let used = Set(profile.clients.map(\.agent) + directory.applications.map { directory.name(of: $0.agent) })
-        let datacenter = directory.members[instance.agent].datacenter
-        let all = directory.instances.filter {
-            $0.service == instance.service && directory.members[$0.agent].datacenter == datacenter
-        }
+        let wanted = group(of: instance)
+        let all = directory.instances.filter { group(of: $0) == wanted }
         let hosts = all.map { directory.members[$0.agent] }
         if allows(.machine), let host = hosts.first(where: { !$0.isServer && $0.isRunning && !used.contains($0.name) })
         {
