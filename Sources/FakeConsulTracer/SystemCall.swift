@@ -225,7 +225,7 @@ func systemCall(_ number: Int32, _ a: Int, _ b: Int = 0, _ c: Int = 0, _ d: Int 
 
 /// Calls a closure with the address of a value, as an argument for `systemCall`.
 @discardableResult
-func withAddress<Value>(of value: inout Value, _ body: (Int) -> Int) -> Int {
-    withUnsafeMutablePointer(to: &value) { body(Int(bitPattern: $0)) }
+func withAddress<Value, Result>(of value: inout Value, _ body: (Int) throws -> Result) rethrows -> Result {
+    try withUnsafeMutablePointer(to: &value) { try body(Int(bitPattern: $0)) }
 }
 #endif

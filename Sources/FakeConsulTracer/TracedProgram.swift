@@ -82,9 +82,8 @@ final class TracedProgram: ProgramHandle {
 
         let name = "JAVA_TOOL_OPTIONS="
         let own = environment.filter { $0.hasPrefix(name) }.map { " " + $0.dropFirst(name.count) }.joined()
-        return environment.filter { !$0.hasPrefix(name) } + [
-            "\(name)-Djava.io.tmpdir=\"\(folder)\" -XX:-UsePerfData\(own)"
-        ]
+        let options = "\(name)-Djava.io.tmpdir=\"\(folder)\" -XX:-UsePerfData\(own)"
+        return ProgramLaunch.merge([options], over: environment)
     }
 
     fileprivate func add(_ id: pid_t) {

@@ -131,7 +131,7 @@ final class Tracee {
     @discardableResult
     private func ptrace<Value>(_ request: __ptrace_request, with value: Value) throws -> Value {
         var value = value
-        try withUnsafeMutablePointer(to: &value) { try ptrace(request, Int(bitPattern: $0)) }
+        try withAddress(of: &value) { try ptrace(request, $0) }
         return value
     }
 

@@ -68,11 +68,12 @@ final class ProgramNetwork {
     }
 
     func canBind(_ address: VirtualAddress, at agent: Int) -> Bool {
-        let host = address.host
-        let isMulticast = host.hasPrefix("ff") || Int(host.prefix { $0 != "." }).map { $0 >= 224 } == true
-        let own =
-            [VirtualAddress.anyHost, "::1", simulated.machine(of: agent).address] + EmbeddedTestbed.interfaceAddresses
-        return isMulticast || host.hasPrefix("127.") || own.contains(host)
+        if let ip = IPAddress(address.host), ip.isLoopback || ip.isMulticastOrReserved {
+            return true
+        }
+
+        let own = [VirtualAddress.anyHost, simulated.machine(of: agent).address] + EmbeddedTestbed.interfaceAddresses
+        return own.contains(address.host)
     }
 
     func nextListenerID() -> Int {

@@ -62,7 +62,7 @@ package struct ProgramLaunch {
     }
 
     /// Programs disagree about which of two equal names counts.
-    static func merge(_ variables: [String], over inherited: [String]) -> [String] {
+    package static func merge(_ variables: [String], over inherited: [String]) -> [String] {
         let prefixes = variables.map { ($0.cut(at: "=")?.0 ?? $0) + "=" }
         return variables + inherited.filter { !prefixes.contains(where: $0.hasPrefix) }
     }

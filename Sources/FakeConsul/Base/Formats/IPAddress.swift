@@ -34,6 +34,8 @@ extension IPAddress {
 
     var isUnspecified: Bool { self == Self.anyV4 || self == Self.anyV6 }
     package var isLoopback: Bool { v4.map { $0 >> 24 == 127 } ?? (high == 0 && low == 1) }
+    /// True for multicast addresses, and for the IPv4 addresses above them, which include the broadcast address.
+    package var isMulticastOrReserved: Bool { v4.map { $0 >> 24 >= 224 } ?? (high >> 56 == 0xff) }
 
     static let anyV4 = IPAddress(v4: 0)
     static let anyV6 = IPAddress(high: 0, low: 0)
