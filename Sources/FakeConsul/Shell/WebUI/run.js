@@ -26,6 +26,14 @@ export class Run {
     this.retention = retention;
   }
 
+  // Returns a finished run for a report, which shows each random fault but not their period.
+  static forReport(history) {
+    const run = new Run({ retention: Infinity });
+    run.add(history);
+    run.faults = run.faults.filter(({ what }) => what !== "random_faults");
+    return run;
+  }
+
   // Applies an update from the simulation. The first one has the full state; later ones are
   // incremental.
   add(update) {
