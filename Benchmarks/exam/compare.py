@@ -19,25 +19,9 @@ import tempfile
 import threading
 import time
 
-HAPROXY_CONFIGURATION = """\
-global
-  nbthread 1
-  maxconn 100
-defaults
-  mode http
-  timeout connect 1s
-  timeout client 10s
-  timeout server 10s
-frontend front
-  bind 127.0.0.1:8080
-  stats enable
-  stats uri /stats
-backend web
-  server-template web 8 _web._tcp.service.consul resolvers consul init-addr none check
-resolvers consul
-  nameserver dns 127.0.0.1:8600
-  accepted_payload_size 8192
-"""
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "Tests/Clients"))
+from proxies import HAPROXY_CONFIGURATION, HAPROXY_STATE, TRAEFIK, TRAEFIK_STATE
+
 JARS = {
     "tomcat9": "annotations-api api catalina coyote jaspic-api jni juli servlet-api util util-scan",
     "spring3": "aop beans context core expression web web.servlet",
@@ -57,15 +41,10 @@ Program = collections.namedtuple("Program", "command url old_filter flags", defa
 PROGRAMS = {
     "haproxy": Program(
         "haproxy -db -f haproxy.cfg",
-        "http://127.0.0.1:8080/stats;csv",
+        HAPROXY_STATE,
         " | grep -c '^web,web.*,UP' || true",
     ),
-    "traefik": Program(
-        "traefik --global.checknewversion=false --global.sendanonymoususage=false --api.insecure"
-        " --entrypoints.traefik.address=127.0.0.1:8080 --entrypoints.web.address=127.0.0.1:8000"
-        " --providers.consulcatalog",
-        "http://127.0.0.1:8080/api/http/services",
-    ),
+    "traefik": Program(TRAEFIK + " --providers.consulcatalog", TRAEFIK_STATE),
     "watch": Program("consul watch -type=service -service=web cat"),
     "jvm": Program(
         f"java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp .:{CLASS_PATH} Orders",

@@ -23,6 +23,7 @@ from collections.abc import Collection
 from xml.etree import ElementTree
 
 import tracing
+from proxies import HAPROXY_CONFIGURATION, HAPROXY_STATE, TRAEFIK, TRAEFIK_STATE
 
 if len(sys.argv) < 2:
     sys.exit(__doc__)
@@ -66,26 +67,6 @@ class Case:
     checks_baseline: bool = False
 
 
-HAPROXY_CONFIGURATION = """\
-global
-  nbthread 1
-  maxconn 100
-defaults
-  mode http
-  timeout connect 1s
-  timeout client 10s
-  timeout server 10s
-frontend front
-  bind 127.0.0.1:8080
-  default_backend web
-  stats enable
-  stats uri /stats
-backend web
-  server-template web 8 _web._tcp.service.consul resolvers consul init-addr none check
-resolvers consul
-  nameserver dns 127.0.0.1:8600
-  accepted_payload_size 8192
-"""
 LONG_HOLDS = """\
   hold timeout 1d
   hold refused 1d
@@ -113,12 +94,6 @@ FILES = {
     "power.json": '{"seed":1,"faults":[{"kind":"crash","selector":"machine:c1","for":"9.4s"}]}',
 }
 
-HAPROXY_STATE = "http://127.0.0.1:8080/stats;csv"
-TRAEFIK = (
-    "traefik --global.checknewversion=false --global.sendanonymoususage=false --api.insecure"
-    " --entrypoints.traefik.address=127.0.0.1:8080 --entrypoints.web.address=127.0.0.1:8000"
-)
-TRAEFIK_STATE = "http://127.0.0.1:8080/api/http/services"
 TRAEFIK_KEY = "traefik/http/services/s/loadbalancer/servers/0/url"
 TERRAFORM = "cp main.tf $TMPDIR && cd $TMPDIR && terraform init && terraform apply -auto-approve"
 GREETING = {"app/greeting": "hello"}
