@@ -36,6 +36,8 @@ public struct JournalEntry: Sendable, Hashable {
     package let explanation: String
     /// True if the request failed. A missing key or name is not a failure, and neither is a client that disconnects.
     public let isError: Bool
+    /// True if the request has ended without a result. A client that disconnects is assumed to have timed out.
+    package let hasFailed: Bool
     /// The response status; nil if there is no response (yet), and for DNS queries.
     public let status: Int?
     /// The response code of a DNS response, such as `NXDOMAIN`.
@@ -101,6 +103,7 @@ public struct JournalEntry: Sendable, Hashable {
         outdatedFor = record.outdatedFor
         explanation = record.explanation
         isError = record.isError
+        hasFailed = record.hasFailed && (record.networkError != nil || !record.hasResultInStatus)
         status = record.status == 0 || record.networkError != nil ? nil : record.status
         dnsStatus = record.dnsCode.map(DNSResponseCode.name)
         responseIndex = record.responseIndex == 0 ? nil : record.responseIndex

@@ -81,6 +81,17 @@ extension JournalRecord {
         return !isTruncated && !isFiltered && (status >= 200 && status < 300 || status == 404 && responseIndex > 0)
     }
 
+    /// True if an error status is Consul's result: a transaction was rolled back, or a service is unhealthy.
+    var hasResultInStatus: Bool {
+        guard let access, rule.isEmpty, !isTruncated, missingPermission == nil else { return false }
+
+        return switch status {
+        case 409: !access.operations.isEmpty
+        case 429, 503: access.operations == [.readLocalHealth]
+        default: false
+        }
+    }
+
     /// A key that is equal for requests whose responses are comparable.
     var endpoint: String {
         guard method != .get else { return path }

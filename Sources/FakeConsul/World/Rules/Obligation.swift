@@ -48,16 +48,7 @@ struct ObservedRequest {
     }
 
     /// True if Consul has served the request, even if its status says that a key is missing or a service is unhealthy.
-    var hasSucceeded: Bool {
-        guard !record.hasSucceeded else { return true }
-        guard record.rule.isEmpty, !record.isTruncated, record.missingPermission == nil else { return false }
-
-        return switch record.status {
-        case 409: !access.operations.isEmpty
-        case 429, 503: access.operations == [.readLocalHealth]
-        default: false
-        }
-    }
+    var hasSucceeded: Bool { record.hasSucceeded || record.hasResultInStatus }
 
     /// True if a write has had no effect, because its condition was false.
     var isDeclined: Bool { record.isDeclined || record.status == 409 && !access.isRead }

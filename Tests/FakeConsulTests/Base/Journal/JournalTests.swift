@@ -26,6 +26,18 @@ struct JournalTests {
         world.world.journalReader.verify(JournalCheck(JournalMatch(match), expectation))
     }
 
+    @Test func transaction_hasNotFailed_whenItIsRolledBack() throws {
+        let world = try world()
+        world.world.recordAccesses()
+        for verb in ["get", "cas"] {
+            _ = world.text("PUT", "/v1/txn", #"[{"KV": {"Verb": "\#(verb)", "Key": "b", "Index": 1}}]"#)
+        }
+        _ = world.text("PUT", "/v1/txn", "invalid")
+
+        expectEqual(entries(world).suffix(3).map(\.status), [409, 409, 400])
+        expectEqual(entries(world).suffix(3).map(\.hasFailed), [false, false, true])
+    }
+
     @Test func request_isRecorded_withoutItsToken() throws {
         let world = try world()
         let response = world.send("GET", "/v1/kv/a?stale&token=secret-1&wait=5s")
