@@ -52,8 +52,8 @@ final class CallObserver {
         let outages = faults.filter { !$0.isVariation && $0 != .fail(.watchesAbandoned) }
         let rules = replicas.log.rules
         guard !services.isEmpty, replicas.settings.schedule.faults != nil,
-            outages.count <= (rules.hasHadOtherFaults ? 1 : 2),
-            replicas.all[0].lastExit == nil, !rules.hasHadProcessFaults
+            outages.count <= (rules.scheduleFaults.hitOthers ? 1 : 2),
+            replicas.all[0].lastExit == nil, !rules.scheduleFaults.hitProcesses
         else { return resume() }
 
         let deadline = now + run.reactionTimeout
@@ -89,14 +89,15 @@ final class CallObserver {
             checkBalance(of: connections, to: service)
         } else if case .deploy? = faults.first {
             checkDeployment(calls, to: service, during: window)
-        } else if !replicas.log.rules.hasHadOtherFaults {
+        } else if !replicas.log.rules.scheduleFaults.hitOthers {
             checkWaits(calls)
             checkRetries(calls, during: window, isHealthSteady: periods.isEmpty)
             for period in periods {
                 checkCalls(calls, in: period)
                 checkReturn(of: period, among: connections, instanceCount: service.instances.count)
             }
-        } else if !replicas.log.rules.hasHadInstanceFaults, !run.hasImpairedInstances, !run.usage.has(\.isOnSessions),
+        } else if !replicas.log.rules.scheduleFaults.hitInstances, !run.hasImpairedInstances,
+            !run.usage.has(\.isOnSessions),
             faults.first != .fail(.startsEmpty)
         {
             checkOutage(calls, to: service, during: window)

@@ -216,7 +216,9 @@ final class ExamRun: ReplicaObserver {
             hasGotLowerIndex = hasGotLowerIndex || index < indexes[access.target, default: 0]
             indexes[access.target] = index
         }
-        if !hasHadEffect, rules.hasHadInstanceFaults && request.service != nil || !testbed.state.variations.isEmpty {
+        if !hasHadEffect,
+            rules.scheduleFaults.hitInstances && request.service != nil || !testbed.state.variations.isEmpty
+        {
             hasHadEffect = true
         }
     }
@@ -289,8 +291,8 @@ final class ExamRun: ReplicaObserver {
         hasBegunFaults = true
         firstFaults = firstFaults ?? now
         delay = now - (firstFaults ?? now)
-        rules.activitiesWithoutFaults = usage.activities.union(rules.activitiesWithoutFaults ?? [])
-        rules.maxAwaitedWait = usage.isVirtual ? Self.maxAwaitedWait.virtual : Self.maxAwaitedWait.real
+        let wait = usage.isVirtual ? Self.maxAwaitedWait.virtual : Self.maxAwaitedWait.real
+        rules.expect(usage.activities, maxAwaitedWait: wait)
         testbed.omitSetupFromTimeline()
         calls.tick()
         for replica in replicas.all {
@@ -349,7 +351,7 @@ final class ExamRun: ReplicaObserver {
     private func check(after window: ClosedRange<Instant>) {
         // A poll that has stopped is only late after more than a round. If that is long, the data changes meanwhile.
         let end = window.upperBound + usage.round * 2 + .seconds(10)
-        let overlaps = usage.round > .seconds(60) && !faults.isEmpty && !rules.hasHadInstanceFaults
+        let overlaps = usage.round > .seconds(60) && !faults.isEmpty && !rules.scheduleFaults.hitInstances
         let steps: [ReplicaSet.Step] = [
             { self.replicas.wait(overlaps ? .seconds(30) : end - self.now, then: $0) },
             awaitLowerIndex,
@@ -397,19 +399,20 @@ final class ExamRun: ReplicaObserver {
     }
 
     private var isOnlyProgramDown: Bool {
-        faults.count == 1 && rules.hasHadProcessFaults && !rules.isInOutage && replicas.all[0].runningSince == nil
+        faults.count == 1 && rules.scheduleFaults.hitProcesses && !rules.isInOutage
+            && replicas.all[0].runningSince == nil
     }
 
     private var changesDuringFaults: [DataChange] {
         guard !isOnlyProgramDown else { return Array(changes.prefix(1)) }
 
         // A change could repair a state that has been wrong since a start.
-        guard let observer = observers[replicas.all[0].name], !rules.hasHadProcessFaults else { return [] }
+        guard let observer = observers[replicas.all[0].name], !rules.scheduleFaults.hitProcesses else { return [] }
 
         // The program misses a change at the end of an outage, and has to catch up.
         guard !rules.isInOutage else {
             // If a fault has made one, a second change could repair the state.
-            guard !rules.hasHadInstanceFaults || data.changedSources.isEmpty else { return [] }
+            guard !rules.scheduleFaults.hitInstances || data.changedSources.isEmpty else { return [] }
             return rules.outageEnd.map { $0 - now <= .seconds(3) } == true ? Array(changes.prefix(1)) : []
         }
         let isUntidy = !testbed.state.variations.isEmpty
@@ -484,7 +487,8 @@ final class ExamRun: ReplicaObserver {
             }
             // Without that rule, the recovery doesn't wait for a request that never ends.
             let isWaiting =
-                rules.disabledRules.contains(.noTimeout) && replicas.all.contains { rules.isWaiting(process: $0.name) }
+                rules.options.disabledRules.contains(.noTimeout)
+                && replicas.all.contains { rules.isWaiting(process: $0.name) }
             rules.hasStalledClient || isWaiting ? replicas.stop() : resume()
         }
     }
@@ -586,7 +590,7 @@ final class ExamRun: ReplicaObserver {
         }
         for replica in replicas.all {
             if let exit = replica.lastExit, let success = replica.firstSuccess, success > exit.at,
-                !rules.hasHadProcessFaults
+                !rules.scheduleFaults.hitProcesses
             {
                 measure(.exits, success - exit.at, "\(exit.summary), and works \((success - exit.at).roughText) later")
             }
@@ -598,10 +602,10 @@ final class ExamRun: ReplicaObserver {
                 "print with -state whether the program leads, and name that text with -claim if it isn't learned"
             )
         }
-        if rules.hasHadOtherFaults, testbed.journal.mayLackRefusals {
+        if rules.scheduleFaults.hitOthers, testbed.journal.mayLackRefusals {
             report(.noBackOff, .notChecked, "a real port can't count the connections that it refuses")
         }
-        if !usage.services.isEmpty, rules.hasHadInstanceFaults, !usage.services[0].isCalled,
+        if !usage.services.isEmpty, rules.scheduleFaults.hitInstances, !usage.services[0].isCalled,
             !model.showsInstances
         {
             report(.ignoresHealthChecks, .notChecked, "print the instances in use with -state")
@@ -636,7 +640,7 @@ final class ExamRun: ReplicaObserver {
         let result = makeResult(gap: nil)
         self.result = result
         // Only the setup can restore all data. A state that a fault has kept from following may stay that way.
-        let isDamaged = rules.hasHadOtherFaults && observers.values.contains(where: \.hasReported)
+        let isDamaged = rules.scheduleFaults.hitOthers && observers.values.contains(where: \.hasReported)
         let mayKeepFailing = result.outcome.faults.leavesVariation && !result.violatedRules.isEmpty
         guard usage.isVirtual, usage.lifetime == nil, !usage.activities.isEmpty,
             !isDamaged, result.outcome.gaps.isEmpty, !has(.startsEmpty), !mayKeepFailing

@@ -17,7 +17,7 @@ final class ReplicaSet {
     let all: [Replica]
     let datacenter: String
     // These are created after the setup, whose services and requests are not the program's.
-    private(set) lazy var log = RunLog(testbed, settings)
+    private(set) lazy var log = RunLog(testbed, settings, options: ruleOptions)
     private(set) lazy var services = ServiceTracker(on: testbed, agent: all[0].agent)
     var rivals: [Rival] = []
     /// The start of the latest state commands.
@@ -103,7 +103,7 @@ final class ReplicaSet {
         self.observer = observer
         hasResumed = true
         testbed.raiseIndexes(to: Self.firstIndex)
-        log = RunLog(testbed, settings, after: log)
+        log = RunLog(testbed, settings, options: ruleOptions, after: log)
         beginSchedule()
         for replica in all {
             replica.forgetFailures()
@@ -113,17 +113,21 @@ final class ReplicaSet {
     private func beginSchedule() {
         lastEarlierRequest = testbed.journal.newestRequest
         earlierExposure = testbed.journal.exposure
+    }
+
+    private var ruleOptions: RuleChecker.Options {
         // The calibration has shown that the program starts, so a crash loop violates `exits`.
-        log.rules.disabledRules = exam.disabledRules.union(request.skippedRules).union([.neverStarts])
+        let disabled = exam.disabledRules.union(request.skippedRules).union([.neverStarts])
+        return RuleChecker.Options(disabledRules: disabled, hasConstantLoad: true, acceptsLongTimeouts: true)
     }
 
     private func observeCluster() {
         beginSchedule()
         exposureOfSetup = testbed.journal.exposure
         sessionsOfSetup = testbed.state.locks(in: datacenter).map(\.session)
-        log.rules.hasConstantLoad = true
-        log.rules.acceptsLongTimeouts = true
-        (testbed as? EmbeddedTestbed)?.socketNetwork.throttleFloods(provenBy: log.rules)
+        // The first use creates the log, which begins the run.
+        let rules = log.rules
+        (testbed as? EmbeddedTestbed)?.socketNetwork.throttleFloods(provenBy: rules)
 
         testbed.holdRequests { [weak self, weak services] access in
             guard let self, let services else { return true }

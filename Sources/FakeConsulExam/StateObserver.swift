@@ -373,9 +373,11 @@ final class StateObserver {
         let rule: ClientRule =
             switch item.change.kind {
             case _ where isSpared(item.change.source): .stopsAtOneFailure
-            case .removal where isOn && !rules.hasHadOtherFaults, .addition where !isOn && !rules.hasHadOtherFaults:
+            case .removal where isOn && !rules.scheduleFaults.hitOthers,
+                .addition where !isOn && !rules.scheduleFaults.hitOthers:
                 .trustsDeadInstances
-            case .failure where isOn && (!rules.hasHadOtherFaults || inputs?.variations.unique == [.severalChecks]):
+            case .failure
+            where isOn && (!rules.scheduleFaults.hitOthers || inputs?.variations.unique == [.severalChecks]):
                 .ignoresHealthChecks
             default: .missesUpdates
             }

@@ -63,13 +63,18 @@ extension FakeConsul {
 
         let callSite = CallSite(fileID, line)
         let body: @Sendable (Simulation) async throws -> Void = { sim in
-            sim.run.log.rules.disabledRules = disabledRules
             try await body(sim)
             try await sim.awaitRecovery()
         }
 
         test.seedRun?.beginSimulation()
-        var outcome = try await runOnce(body, at: callSite, run.settings, timeLimit: timeLimit)
+        var outcome = try await runOnce(
+            body,
+            at: callSite,
+            run.settings,
+            timeLimit: timeLimit,
+            disabledRules: disabledRules
+        )
         test.seedRun?.endFirstRun(.init(run: outcome, allowsInconclusive: allowsInconclusive))
         try await test.seedRun?.turn.wait()
 
@@ -77,7 +82,13 @@ extension FakeConsul {
         test.seedRun?.printNotices()
         // The reruns of an earlier run get a new call of the test, whose body may depend on its seed.
         while let rerun = search.state({ $0.currentID == run.id ? $0.nextRerun() : nil }) {
-            outcome = try await runOnce(body, at: callSite, rerun.settings, timeLimit: timeLimit)
+            outcome = try await runOnce(
+                body,
+                at: callSite,
+                rerun.settings,
+                timeLimit: timeLimit,
+                disabledRules: disabledRules
+            )
             search.record(outcome, of: rerun)
             test.seedRun?.printNotices()
         }
@@ -185,13 +196,14 @@ extension FakeConsul {
         _ body: @escaping @Sendable (Simulation) async throws -> Void,
         at callSite: CallSite,
         _ settings: RunSettings,
-        timeLimit: Duration
+        timeLimit: Duration,
+        disabledRules: Set<ClientRule>
     ) async throws -> SimulationOutcome {
         try Task.checkCancellation()
         guard !isStopPending else { throw FakeConsulError.stopped }
 
         restartInIsolation(for: settings.schedule)
-        let run = SimulationRun(on: host, settings, timeLimit: timeLimit)
+        let run = SimulationRun(on: host, settings, timeLimit: timeLimit, disabledRules: disabledRules)
         let outcome = await withTaskCancellationHandler {
             await withUnsafeContinuation { continuation in
                 run.begin({ try await body(Simulation(consul: self, run: run)) }, at: callSite) {

@@ -34,8 +34,7 @@ final class LockstepRun {
         rulesOption = test.rulesOption
         let seed = assignment.settings.schedule.seed
         driver = EmbeddedWorld(WorldPlan(configuration, seed: seed), now: .simulationStart, keepsHistory: false)
-        log = RunLog(on: driver, assignment.settings)
-        log.rules.disabledRules = test.disabledRules
+        log = RunLog(on: driver, assignment.settings, options: .init(disabledRules: test.disabledRules))
         network = ClientNetwork(on: driver, hasLatency: true)
         network.throttleFloods(provenBy: log.rules)
         network.startDNS()

@@ -74,13 +74,13 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     /// Tests replace this, to run as if the self-test had failed.
     static let loadRuntime = TaskLocal<@Sendable () -> ConcurrencyRuntime?>(wrappedValue: ConcurrencyRuntime.load)
 
-    init(on host: Host, _ settings: RunSettings, timeLimit: Duration) {
+    init(on host: Host, _ settings: RunSettings, timeLimit: Duration, disabledRules: Set<ClientRule>) {
         self.host = host
         self.settings = settings
         self.timeLimit = timeLimit
         scheduler = TaskScheduler(on: host.loop, runtime: Self.loadRuntime.get()(), schedule: settings.schedule)
         start = host.now
-        log = RunLog(on: host, settings)
+        log = RunLog(on: host, settings, options: .init(disabledRules: disabledRules))
         orderRandom = SeededRandom(seed: host.plan.seed, name: "task order")
         var random = SeededRandom(seed: host.plan.seed, name: "periodic checks")
         checkPhase = random.duration(in: .zero ..< .seconds(1))

@@ -54,7 +54,7 @@ final class CheckObserver {
     /// A standby may be critical on purpose, and so may a service in a test without random faults.
     var unmet: [Obligation] {
         let checker = client.checker
-        guard client.isProcess, !client.keepsContending, !checker.hasHadFaults, !checker.hasHadInstanceFaults,
+        guard client.isProcess, !client.keepsContending, !checker.hasHadFaults, !checker.scheduleFaults.hitInstances,
             checker.randomFaultsEnd != nil
         else { return [] }
 

@@ -173,7 +173,7 @@ final class QueryObserver {
             return client.observation(for: .timesOutTooEarly, "has cancelled \(query.name)", until: end)
         }
 
-        guard !query.open.isEmpty, query.wait <= checker.maxAwaitedWait, !checker.hasHadInstanceFaults,
+        guard !query.open.isEmpty, query.wait <= checker.maxAwaitedWait, !checker.scheduleFaults.hitInstances,
             query.longestOpenTime < query.requestedWait
         else { return nil }
 
@@ -271,7 +271,7 @@ final class QueryObserver {
             .recoversSlowly,
             activity(of: query),
             "has not repeated \(query.name) since an error",
-            isRead || checker.hasConstantLoad ? .silence : .suspicion,
+            isRead || checker.options.hasConstantLoad ? .silence : .suspicion,
             since: interruptedAt,
             ownTime: isRead ? max(interval, roundTime(for: query)) : interval
         )
@@ -306,7 +306,7 @@ final class QueryObserver {
     }
 
     private func isExpectedPoll(_ query: ObservedQuery) -> Bool {
-        let hasCause = checker.hasHadFaults || checker.hasHadInstanceFaults || checker.hasHadUnusualData
+        let hasCause = checker.hasHadFaults || checker.scheduleFaults.hitInstances || checker.hasHadUnusualData
         guard hasCause, query.access.isRead, !query.isCancelled else { return false }
 
         return checker.isOngoing(client.activity(.poll, query.name)) == true

@@ -336,7 +336,8 @@ final class RegistrationObserver {
         }
 
         // Only the run without faults shows whether the check should pass. It may probe an instance that has moved.
-        guard check.status == .critical, !client.hasRoles, runner.kind == .ttl || !client.checker.hasHadInstanceFaults,
+        guard check.status == .critical, !client.hasRoles,
+            runner.kind == .ttl || !client.checker.scheduleFaults.hitInstances,
             client.checker.isOngoing(activity) == true
         else { return nil }
         let problem =

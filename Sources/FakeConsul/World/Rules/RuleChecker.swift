@@ -5,20 +5,43 @@
 /// Small observers follow each client's requests. They report some violations at once. The others are obligations,
 /// which a client has until the end of the recovery to meet. The checker only observes, so it never changes a run.
 package final class RuleChecker {
+    /// What the checker may assume and must accept during one schedule.
+    package struct Options {
+        package fileprivate(set) var disabledRules: Set<ClientRule>
+        /// True if the clients work for as long as the run lasts. A test, in contrast, may start and stop its load.
+        let hasConstantLoad: Bool
+        /// True if any timeout is acceptable, however long.
+        let acceptsLongTimeouts: Bool
+        /// The result of `activities` without faults; nil if there was no such run.
+        var activitiesWithoutFaults: Set<ClientActivity>?
+        /// The same, for only the activity that a reproduction is about.
+        var reproducedActivity: ClientActivity?
+
+        package init(
+            disabledRules: Set<ClientRule> = [],
+            hasConstantLoad: Bool = false,
+            acceptsLongTimeouts: Bool = false
+        ) {
+            self.disabledRules = disabledRules
+            self.hasConstantLoad = hasConstantLoad
+            self.acceptsLongTimeouts = acceptsLongTimeouts
+        }
+    }
+
+    /// What the faults of one schedule have targeted so far.
+    package struct ScheduleFaults {
+        package fileprivate(set) var hitInstances = false
+        package fileprivate(set) var hitProcesses = false
+        /// True for any target but an instance. `hasHadFaults` also counts a failed call to an instance.
+        package fileprivate(set) var hitOthers = false
+    }
+
     /// The time for a client's back-off, in addition to its own intervals. Kubernetes has the longest, five minutes.
     package let retryTime = Duration.seconds(330)
     package let maxRecoveryTime = Duration.seconds(1_200)
     /// The longest blocking query whose end a run without faults waits for. A test decides its own duration.
-    package var maxAwaitedWait = Duration.zero
-    /// True if any timeout is acceptable, however long.
-    package var acceptsLongTimeouts = false
-    /// True if the clients work for as long as the run lasts. A test, in contrast, may start and stop its load.
-    package var hasConstantLoad = false
-    package var disabledRules: Set<ClientRule> = []
-    /// The result of `activities` without faults; nil if there was no such run.
-    package var activitiesWithoutFaults: Set<ClientActivity>?
-    /// The same, for only the activity that a reproduction is about.
-    var reproducedActivity: ClientActivity?
+    private(set) var maxAwaitedWait = Duration.zero
+    package private(set) var options: Options
     /// The end of the test's latest random faults; nil if it has none.
     var randomFaultsEnd: Instant?
     /// Called with each finding that is reported at once, even if its rule is disabled or already has one.
@@ -29,13 +52,10 @@ package final class RuleChecker {
     private(set) lazy var locks = LockObserver(self)
     private lazy var history = HistoryChecker(self)
     private(set) var clients: [ObservedClient] = []
-    /// True once any fault may have affected a client.
+    package private(set) var scheduleFaults = ScheduleFaults()
+    /// True once any fault may have affected a client, even in an earlier schedule.
     package private(set) var hasHadFaults = false
-    package private(set) var hasHadInstanceFaults = false
-    package private(set) var hasHadProcessFaults = false
-    /// True once a fault has targeted more than instances. `hasHadFaults` also counts a failed call to an instance.
-    package private(set) var hasHadOtherFaults = false
-    /// True once the data has taken a form at which a client may give up, such as an empty value.
+    /// True once the data has taken a form at which a client may give up, such as an empty value, in any schedule.
     private(set) var hasHadUnusualData = false
 
     private let driver: any WorldDriver
@@ -56,7 +76,8 @@ package final class RuleChecker {
     var cluster: Cluster { driver.world.cluster }
     var now: Instant { cluster.now }
 
-    init(on driver: any WorldDriver, commits: CommitTracker) {
+    init(on driver: any WorldDriver, commits: CommitTracker, options: Options) {
+        self.options = options
         self.driver = driver
         self.commits = commits
         journal = driver.world.cluster.journal
@@ -141,11 +162,11 @@ package final class RuleChecker {
     private func observe(_ observation: Observation) {
         switch observation {
         case .fault(let fault, _) where isOnInstances(fault):
-            hasHadInstanceFaults = true
+            scheduleFaults.hitInstances = true
         case .fault(let fault, _) where !fault.fault.isSchedule && !fault.isArmed:
             hasHadFaults = true
-            hasHadOtherFaults = true
-            hasHadProcessFaults = hasHadProcessFaults || fault.agents.contains { !isAgent($0) }
+            scheduleFaults.hitOthers = true
+            scheduleFaults.hitProcesses = scheduleFaults.hitProcesses || fault.agents.contains { !isAgent($0) }
             if !fault.fault.isVariation {
                 lastOutage = now
             }
@@ -197,7 +218,7 @@ package final class RuleChecker {
     }
 
     /// The time at which the test may stop its load.
-    var loadEnd: Instant? { hasConstantLoad ? nil : randomFaultsEnd }
+    var loadEnd: Instant? { options.hasConstantLoad ? nil : randomFaultsEnd }
 
     /// Returns true if an attempt was close to the end of the random faults, or later. Many tests stop their load
     /// then, so the client may be idle.
@@ -210,21 +231,27 @@ package final class RuleChecker {
 
     /// The activities that are known to outlast the test.
     var expectedActivities: Set<ClientActivity> {
-        (activitiesWithoutFaults ?? []).union(reproducedActivity.map { [$0] } ?? [])
+        (options.activitiesWithoutFaults ?? []).union(options.reproducedActivity.map { [$0] } ?? [])
+    }
+
+    /// Adds activities that the clients are known to continue without faults, and sets `maxAwaitedWait` for them.
+    package func expect(_ activities: Set<ClientActivity>, maxAwaitedWait: Duration) {
+        options.activitiesWithoutFaults = activities.union(options.activitiesWithoutFaults ?? [])
+        self.maxAwaitedWait = maxAwaitedWait
     }
 
     /// Returns true if an activity outlasts the test without faults; nil if that is unknown.
     func isOngoing(_ activity: ClientActivity) -> Bool? {
-        activity == reproducedActivity ? true : activitiesWithoutFaults?.contains(activity)
+        activity == options.reproducedActivity ? true : options.activitiesWithoutFaults?.contains(activity)
     }
 
     /// Returns false for something that has begun in the second half of a test, and so may be only one of its steps.
     func hasBegunEarly(_ rhythm: Rhythm) -> Bool {
-        hasConstantLoad || rhythm.first - start <= now - rhythm.first
+        options.hasConstantLoad || rhythm.first - start <= now - rhythm.first
     }
 
     /// True if there were faults, but none of a service instance or a process.
-    var hasOnlyConsulFailed: Bool { hasHadFaults && !hasHadInstanceFaults && !hasHadProcessFaults }
+    var hasOnlyConsulFailed: Bool { hasHadFaults && !scheduleFaults.hitInstances && !scheduleFaults.hitProcesses }
 
     /// The longest time for which a client has waited for a late response.
     package var slowestWait: (start: Instant, time: Duration, request: String, hasGivenUp: Bool)? {
@@ -269,7 +296,7 @@ package final class RuleChecker {
         guard cluster.journal === journal else { return [] }
 
         return (locks.unmet + history.unmet + clients.flatMap(\.unmet)).filter { obligation in
-            guard !disabledRules.contains(obligation.rule) else { return false }
+            guard !options.disabledRules.contains(obligation.rule) else { return false }
             guard obligation.proof != .incomplete else { return now < obligation.since }
             return severity(of: obligation) != nil && !timeouts(delaying: obligation).contains(where: \.isStuck)
         }
@@ -346,12 +373,17 @@ package final class RuleChecker {
         maxAwaitedWait = .zero
     }
 
+    /// Continues with another schedule of the same clients.
+    func beginSchedule(with options: Options) {
+        self.options = options
+    }
+
     /// Forgets the faults and the findings so far, so that another schedule can follow.
     ///
     /// - Parameter longestPause: that between two requests without faults. A longer one would excuse a later silence.
     /// - Returns: false if a fault, an obligation or a violation remains, even of a disabled rule.
     package func endSchedule(longestPause: Duration) -> Bool {
-        disabledRules = []
+        options.disabledRules = []
         reported = []
         for client in clients {
             client.timeouts.forgetSlowestWait()
@@ -359,9 +391,7 @@ package final class RuleChecker {
         }
         guard cluster.faults.active.isEmpty, !isInOutage, unmet.isEmpty, !hasStalledClient else { return false }
 
-        hasHadInstanceFaults = false
-        hasHadProcessFaults = false
-        hasHadOtherFaults = false
+        scheduleFaults = ScheduleFaults()
         recoveryStart = nil
         return !findings().contains { $0.severity == .violation }
     }
@@ -375,7 +405,9 @@ package final class RuleChecker {
         let all = Array([ofRequests, permissions.findings, observed, unmet.compactMap(finding)].joined())
         guard !all.isEmpty else { return [] }
 
-        return ClientRule.all.filter { !disabledRules.contains($0) }.flatMap { rule in all.filter { $0.rule == rule } }
+        return ClientRule.all.filter { !options.disabledRules.contains($0) }.flatMap { rule in
+            all.filter { $0.rule == rule }
+        }
     }
 
     /// Moves a finding to the response that follows at once, so that its timeline doesn't end with an open request.

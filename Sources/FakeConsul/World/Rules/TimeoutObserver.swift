@@ -28,7 +28,7 @@ final class TimeoutObserver {
 
     /// The longest acceptable timeout. Many clients have one for all requests, which must suit their longest wait.
     private var limit: Duration {
-        guard !client.checker.acceptsLongTimeouts else { return Self.maxLimit }
+        guard !client.checker.options.acceptsLongTimeouts else { return Self.maxLimit }
         return min(Self.maxLimit, max(Self.minLimit, longestWait * 2 + .seconds(10)))
     }
 

@@ -21,7 +21,12 @@ package final class RunLog {
     private var elapsed: Duration { cluster.now - start }
 
     /// - Parameter earlier: the log of the previous schedule of the same programs, whose obligations go on.
-    init(on driver: any WorldDriver, _ settings: RunSettings, after earlier: RunLog? = nil) {
+    init(
+        on driver: any WorldDriver,
+        _ settings: RunSettings,
+        options: RuleChecker.Options = .init(),
+        after earlier: RunLog? = nil
+    ) {
         self.driver = driver
         self.settings = settings
         retries = RetryStormDetector(maxRetries: settings.schedule.maxRetries)
@@ -29,9 +34,13 @@ package final class RunLog {
         start = driver.world.cluster.now
         evidence = SimulationEvidence(driver.world.cluster)
         commits = earlier?.commits ?? CommitTracker(driver.world.cluster)
-        rules = earlier?.rules ?? RuleChecker(on: driver, commits: commits)
-        rules.activitiesWithoutFaults = settings.activities
-        rules.reproducedActivity = settings.schedule.activity
+
+        var options = options
+        options.activitiesWithoutFaults = settings.activities
+        options.reproducedActivity = settings.schedule.activity
+        earlier?.rules.beginSchedule(with: options)
+        rules = earlier?.rules ?? RuleChecker(on: driver, commits: commits, options: options)
+
         if let recorder = earlier?.faults.profiler {
             faults.profiler?.inherit(from: recorder)
         }
@@ -48,14 +57,19 @@ package final class RunLog {
     }
 
     /// Creates the log of a run of programs, which `Testbed.addProgram` starts.
-    package convenience init(_ testbed: Testbed, _ settings: RunSettings, after earlier: RunLog? = nil) {
+    package convenience init(
+        _ testbed: Testbed,
+        _ settings: RunSettings,
+        options: RuleChecker.Options = .init(),
+        after earlier: RunLog? = nil
+    ) {
         let hasAllRefusals = testbed.cluster.journal.hasAllRefusals
         if earlier != nil {
             testbed.driver.world.timeline = nil
             testbed.cluster.journal.details = nil
             testbed.cluster.journal.dropEndedRequests()
         }
-        self.init(on: testbed.driver, settings, after: earlier)
+        self.init(on: testbed.driver, settings, options: options, after: earlier)
 
         cluster.journal.hasAllRefusals = hasAllRefusals
         if earlier == nil {
@@ -79,7 +93,7 @@ package final class RunLog {
     private func recordFlood(_ finding: RuleFinding) {
         guard finding.isFlood else { return }
 
-        if settings.knownRules.contains(finding.rule) || rules.disabledRules.contains(finding.rule) {
+        if settings.knownRules.contains(finding.rule) || rules.options.disabledRules.contains(finding.rule) {
             hasThrottledFlood = true
         } else if flood == nil {
             flood = finding

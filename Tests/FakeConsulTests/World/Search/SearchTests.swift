@@ -16,6 +16,7 @@ struct SearchTests {
         regressions: [String] = [],
         environment: [String: String] = [:],
         cores: Int = 1,
+        disabledRules: Set<ClientRule> = [],
         onRun: @escaping @Sendable (SimulationReport) -> Void = { _ in },
         _ body: @escaping Body
     ) async throws -> String {
@@ -33,7 +34,9 @@ struct SearchTests {
             }
             return try await SeedRunner.capacity.withValue(SeedCapacity(cores: cores)) {
                 try await ReportFile.directory.withValue("") {
-                    try await runner.run { onRun(try await $0.simulate(timeLimit: .seconds(200), body)) }
+                    try await runner.run {
+                        onRun(try await $0.simulate(timeLimit: .seconds(200), disabledRules: disabledRules, body))
+                    }
                 }
             } ?? ""
         } catch let error as FakeConsulError {
@@ -176,11 +179,12 @@ struct SearchTests {
     }
 
     @Test func pass_saysWhatTheBudgetAndTheDurationWereTooShortFor() async throws {
-        let summary = try await search(runs: 2) { sim in
-            // The recovery would give the second leader the time to show.
-            sim.run.log.rules.disabledRules = Set(ClientRule.all)
-            try await Self.election([.crash], seconds: 10)(sim)
-        }
+        // The recovery would give the second leader the time to show.
+        let summary = try await search(
+            runs: 2,
+            disabledRules: Set(ClientRule.all),
+            Self.election([.crash], seconds: 10)
+        )
         expect(summary.contains(/1 of \d+ single faults.*; too few runs for \d+ of these faults;/), summary)
         expect(summary, hasSuffix: "the program's TTLs and waits need 1m10s of faults")
     }
