@@ -15,6 +15,7 @@ extension World {
     /// Records what variations need to know about a request. A replay must find the same, so this ignores the journal.
     func updateFixtures(for request: Request, at agent: Int) {
         cluster.faults.fixtures.record(request, at: agent)
+        // Finding the operations runs the handler a second time. A GET doesn't need that, because its URL has them.
         guard cluster.faults.isPartOfRun, request.method != .get, !request.isOwn else { return }
 
         for operation in access(of: request, at: agent).operations {
