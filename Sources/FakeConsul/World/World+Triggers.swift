@@ -92,7 +92,7 @@ extension World {
             var rule = WireRule(action.rawValue)
             rule.actions = fire(armed, action, for: duration, request, id: id, at: agent)
             guard !rule.actions.isEmpty, let plan = try? WirePlan(rule, checksValues: false) else { return nil }
-            return WireRuleTable.Match(rule: rule.name, serial: 0, plan: plan)
+            return WireRuleTable.Match(rule: rule.name, serial: 0, plan: plan, isOfScheduledTrigger: armed.id.hasOwner)
         }
 
         return nil
@@ -156,7 +156,6 @@ extension World {
         let hasNoRPC = id.hasOwner && cluster.agents[agent].servesAlone(request.rawPath)
         let part: Fault
         switch action {
-        case .reject where hasNoRPC: return [.respond(status: 429, body: ConnectionLimiter.message)]
         case .failResponse where hasNoRPC: return [.reset()]
         case .reject, .lateWrite, .failResponse: return [.rpcError]
         case .halfOpen: return [.delay(.fixed(Self.halfOpenTimeout)), .reset()]

@@ -251,6 +251,8 @@ extension World {
     }
 
     private func isRandomServerError(_ match: WireRuleTable.Match) -> Bool {
+        // A server's error is the only response that a trigger substitutes.
+        guard !match.isOfScheduledTrigger else { return true }
         guard let fault = cluster.faults.active.first(where: { $0.ruleSerial == match.serial }),
             case .wire(let rule) = fault.fault
         else { return false }

@@ -37,6 +37,8 @@ struct WireRuleTable {
         var cacheKey: String?
         /// False if the rule's actions leave this request alone.
         var hasEffect = true
+        /// True if a trigger of a schedule has produced it, instead of a rule in the table.
+        var isOfScheduledTrigger = false
     }
 
     private(set) var entries: [Entry] = []
