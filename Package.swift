@@ -99,7 +99,7 @@ let package = Package(
         .executableTarget(
             name: "fake-consul",
             dependencies: ["FakeConsul", "FakeConsulExam", "FakeConsulLibC", "FakeConsulTracer", "Scenarios"],
-            exclude: ["agent-flags.txt", "commands.txt", "client-types.json", "snapshot-requests.json"],
+            exclude: ["commands.txt", "client-types.json", "snapshot-requests.json"],
             swiftSettings: lean
         ),
         .target(name: "FakeConsulTestSupport", dependencies: ["FakeConsulLibC"], path: "Tests/Support"),

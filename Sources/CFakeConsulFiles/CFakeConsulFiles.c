@@ -48,6 +48,7 @@
     EACH(viewer_js, "viewer.js")
 
 #define TABLE_FILES(EACH) \
+    EACH(agent_flags_txt, "agent-flags.txt") \
     EACH(ca_settings_txt, "ca-settings.txt") \
     EACH(changes_txt, "changes.txt") \
     EACH(client_fields_txt, "client-fields.txt") \
@@ -61,7 +62,6 @@
 
 /* What only the command line needs. */
 #define COMMAND_FILES(EACH) \
-    EACH(agent_flags_txt, "agent-flags.txt") \
     EACH(commands_txt, "commands.txt") \
     EACH(client_types_json, "client-types.json") \
     EACH(snapshot_requests_json, "snapshot-requests.json")

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MIT
 
 @testable import FakeConsul
-@testable import fake_consul
 
 /// A machine for tests: `node1`, with `eth0` (10.0.1.7/24) on the default route, and a loopback.
 enum TestMachine {

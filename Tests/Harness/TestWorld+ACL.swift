@@ -8,7 +8,7 @@ extension TestWorld {
         """
 
     static func policy(named name: String) -> String {
-        #"{"Name": "\#(name)", "Rules": \#(JSONValue.string(applicationRules).compact)}"#
+        #"{"Name": "\#(name)", "Rules": \#(GoQuote.quote(applicationRules))}"#
     }
 
     /// Starts clusters that deny by default. `acl` has further members of that stanza, in JSON.

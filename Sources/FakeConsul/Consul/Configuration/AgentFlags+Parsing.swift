@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-import FakeConsul
-
 extension AgentFlags {
-    init(parsing arguments: [String]) throws(FlagSet.ParseError) {
+    package init(parsing arguments: [String]) throws(FlagSet.ParseError) {
         self.init()
         let table = Self.table
         let rest = try FlagSet(table.map(\.flag)).parse(arguments) { name, value in
@@ -18,7 +16,7 @@ extension AgentFlags {
         }
     }
 
-    mutating func set(_ entry: Entry, _ value: String) throws(FormatError) {
+    package mutating func set(_ entry: Entry, _ value: String) throws(FormatError) {
         let key = entry.setting[0]
         switch entry.target {
         case .dev:
@@ -31,7 +29,7 @@ extension AgentFlags {
             formatName = value
             format = ConfigurationFormat(rawValue: value)
         case .randomFaults:
-            randomFaultsDuration = Duration(goText: value)
+            randomFaultsDuration = try? GoDuration.parse(value)
             guard (try? FaultSchedule.checkDuration(randomFaultsDuration, field: "")) != nil else {
                 throw FormatError("must be a positive duration of at most 24h, such as 2m")
             }
@@ -91,8 +89,8 @@ extension AgentFlags {
         case map
     }
 
-    struct Entry {
-        let flag: FlagSet.Flag
+    package struct Entry: Sendable {
+        package let flag: FlagSet.Flag
         let target: Target
         /// The path of the setting.
         let setting: [String]
@@ -115,5 +113,5 @@ extension AgentFlags {
     }
 
     /// All agent flags. Their descriptions are in `commands.txt`.
-    static let table = BuiltInFile.lines(of: "agent-flags.txt").map { Entry($0.name, $0.text) }
+    package static let table = BuiltInFile.lines(of: "agent-flags.txt").map { Entry($0.name, $0.text) }
 }
