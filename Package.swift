@@ -1,32 +1,6 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// Set FAKE_CONSUL_NO_UNSAFE_FLAGS=1 if your toolchain rejects one of the flags below. Most only save time.
-// From tools version 6.2, SwiftPM accepts them even in a dependency on a version.
-nonisolated var allowsUnsafeFlags: Bool { Context.environment["FAKE_CONSUL_NO_UNSAFE_FLAGS"] != "1" }
-
-func unsafeFlags(_ flags: [String], in configuration: BuildConfiguration) -> [SwiftSetting] {
-    guard allowsUnsafeFlags else { return [] }
-    return [.unsafeFlags(flags, .when(configuration: configuration))]
-}
-
-// Tests use debug builds, so these must be fast too. See "Debug builds" in ARCHITECTURE.md.
-let lean =
-    unsafeFlags(["-enforce-exclusivity=unchecked"], in: .debug)
-    + unsafeFlags(["-Xfrontend", "-gline-tables-only"], in: .debug)
-    + unsafeFlags(["-Xfrontend", "-disable-debugger-shadow-copies"], in: .debug)
-    // Every batch parses the whole module again, but much larger ones take longer for each file.
-    + unsafeFlags(["-driver-batch-size-limit", "150"], in: .debug)
-let optimized = lean + unsafeFlags(["-O", "-assert-config", "Debug"], in: .debug)
-// Lets other targets specialize Raft. `-cross-module-optimization` would ignore `package` symbols. Only one target can
-// have this flag, because two would define the same specializations.
-let inlinable = unsafeFlags(["-enable-cmo-everything"], in: .release)
-
-// Debian's Swift 6.2 lacks a library that every test executable links. The linker searches this folder last.
-let debianFolder = Context.packageDirectory + "/Sources/FakeConsulTesting/Debian"
-let debianFallback: [LinkerSetting] =
-    allowsUnsafeFlags ? [.unsafeFlags(["-Xlinker", "-L" + debianFolder], .when(platforms: [.linux]))] : []
-
 let package = Package(
     name: "fake-consul",
     platforms: [.macOS(.v15)],
@@ -51,12 +25,12 @@ let package = Package(
             ]
         ),
         .target(name: "FakeConsulLibC"),
-        .target(name: "FakeConsulCollections", swiftSettings: optimized),
+        .target(name: "FakeConsulCollections", swiftSettings: .optimized),
         .target(
             name: "FakeConsulPrimitives",
             dependencies: ["FakeConsulCollections"],
             exclude: ["README.md"],
-            swiftSettings: optimized + inlinable
+            swiftSettings: .optimized + .inlinable
         ),
         .target(
             name: "FakeConsul",
@@ -68,7 +42,7 @@ let package = Package(
             ],
             exclude: ["Shell/WebUI", "Tables", "Base/Faults/failures.json"]
                 + ["API", "Shell", "World", "Mesh", "Consul", "Base"].map { $0 + "/README.md" },
-            swiftSettings: lean
+            swiftSettings: .lean
         ),
         // Replaces functions of the C library, so only a test target that asks for it may link it.
         .target(name: "FakeConsulSystemClocks"),
@@ -77,15 +51,15 @@ let package = Package(
             name: "FakeConsulTesting",
             dependencies: ["FakeConsul"],
             exclude: ["Debian"],
-            linkerSettings: debianFallback
+            linkerSettings: .debianFallback
         ),
         .target(
             name: "Scenarios",
             dependencies: ["FakeConsul", "FakeConsulLibC"],
             exclude: ["Library", "Clients"],
-            swiftSettings: lean
+            swiftSettings: .lean
         ),
-        .target(name: "FakeConsulExam", dependencies: ["FakeConsul", "Scenarios"], swiftSettings: lean),
+        .target(name: "FakeConsulExam", dependencies: ["FakeConsul", "Scenarios"], swiftSettings: .lean),
         // Only the command uses the tracer. It handles every read and write of a program, so it is optimized.
         .target(name: "CFakeConsulTracer"),
         .target(
@@ -94,55 +68,82 @@ let package = Package(
                 "FakeConsul", "FakeConsulLibC", "Scenarios",
                 .target(name: "CFakeConsulTracer", condition: .when(platforms: [.linux])),
             ],
-            swiftSettings: optimized
+            swiftSettings: .optimized
         ),
         .executableTarget(
             name: "fake-consul",
             dependencies: ["FakeConsul", "FakeConsulExam", "FakeConsulLibC", "FakeConsulTracer", "Scenarios"],
             exclude: ["commands.txt", "client-types.json", "snapshot-requests.json"],
-            swiftSettings: lean
+            swiftSettings: .lean
         ),
+
+        // CONTRIBUTING.md describes the test targets.
         .target(name: "FakeConsulTestSupport", dependencies: ["FakeConsulLibC"], path: "Tests/Support"),
         // It has no tests, but only a test target can use `@testable` in every configuration.
         .testTarget(
             name: "FakeConsulHarness",
-            dependencies: ["FakeConsul", "FakeConsulLibC", "FakeConsulTestSupport", "fake-consul"],
+            dependencies: ["FakeConsul", "FakeConsulLibC", "FakeConsulTestSupport"],
             path: "Tests/Harness",
-            swiftSettings: lean
-        ),
-        .testTarget(
-            name: "FakeConsulTests",
-            dependencies: [
-                "FakeConsulHarness",
-                "FakeConsulTestSupport", "FakeConsul", "FakeConsulLibC", "FakeConsulPrimitives", "FakeConsulTracer",
-                "FakeConsulSystemClocks", "Scenarios",
-            ],
-            swiftSettings: lean
-        ),
-        .testTarget(
-            name: "FakeConsulTestingTests",
-            dependencies: ["FakeConsul", "FakeConsulTestSupport", "FakeConsulTesting", "Scenarios"]
-        ),
-        .testTarget(
-            name: "ScenariosTests",
-            dependencies: ["FakeConsul", "FakeConsulTestSupport", "Scenarios"],
-            swiftSettings: lean
-        ),
-        .testTarget(
-            name: "ExamTests",
-            dependencies: ["FakeConsul", "FakeConsulExam", "FakeConsulTestSupport", "Scenarios"],
-            swiftSettings: lean
+            swiftSettings: .lean
         ),
         .executableTarget(name: "TracerProbe", path: "Tests/TracerProbe"),
-        .testTarget(
-            name: "TracerTests",
-            dependencies: ["FakeConsul", "FakeConsulTestSupport", "FakeConsulTracer", "Scenarios", "TracerProbe"]
-        ),
-        .testTarget(
-            name: "CommandTests",
-            dependencies: ["FakeConsulHarness", "FakeConsulTestSupport", "fake-consul", "FakeConsul", "Scenarios"],
-            swiftSettings: lean
-        ),
+        .tests("FakeConsulTests", using: ["FakeConsulHarness", "FakeConsulSystemClocks", "Scenarios"]),
+        .tests("FakeConsulTestingTests", using: ["FakeConsulTesting", "Scenarios"]),
+        .tests("ScenariosTests", using: ["Scenarios"]),
+        .tests("ExamTests", using: ["FakeConsulExam"]),
+        .tests("TracerTests", using: ["FakeConsulTracer", "TracerProbe"]),
+        .tests("CommandTests", using: ["FakeConsulHarness", "fake-consul"]),
     ],
     swiftLanguageModes: [.v6]
 )
+
+// `swift test` compiles every test target, so the long tests exist only on request. They use the others' helpers.
+if Context.environment["FAKE_CONSUL_LONG_TESTS"] == "1" {
+    package.targets.append(
+        .tests("LongTests", using: ["FakeConsulTests", "ScenariosTests", "ExamTests", "TracerTests", "CommandTests"])
+    )
+}
+
+extension Target {
+    static func tests(_ name: String, using others: [Dependency]) -> Target {
+        .testTarget(name: name, dependencies: ["FakeConsul", "FakeConsulTestSupport"] + others, swiftSettings: .tests)
+    }
+}
+
+// Set FAKE_CONSUL_NO_UNSAFE_FLAGS=1 to use a debugger, or if your toolchain rejects one of the flags below. Most only
+// save time. From tools version 6.2, SwiftPM accepts them even in a dependency on a version.
+nonisolated var allowsUnsafeFlags: Bool { Context.environment["FAKE_CONSUL_NO_UNSAFE_FLAGS"] != "1" }
+
+extension [SwiftSetting] {
+    /// Tests use debug builds, so these must be fast too. See "Debug builds" in ARCHITECTURE.md.
+    static var lean: Self {
+        flags("-enforce-exclusivity=unchecked")
+            + flags("-Xfrontend", "-gline-tables-only", "-Xfrontend", "-disable-debugger-shadow-copies")
+            // Every batch parses the whole module again, but much larger ones take longer for each file.
+            + flags("-driver-batch-size-limit", "150")
+    }
+
+    static var optimized: Self { lean + flags("-O", "-assert-config", "Debug") }
+
+    /// Lets other targets specialize Raft. `-cross-module-optimization` would ignore `package` symbols. Only one target
+    /// can have this flag, because two would define the same specializations.
+    static var inlinable: Self { flags("-enable-cmo-everything", in: .release) }
+
+    /// Each `@Test` expands to three async functions, whose debug information is slow to generate and to verify.
+    /// Failures still have their lines, and backtraces their function names.
+    static var tests: Self {
+        lean + flags("-Xfrontend", "-gnone", "-Xfrontend", "-disable-llvm-verify", "-Xfrontend", "-sil-verify-none")
+    }
+
+    private static func flags(_ flags: String..., in configuration: BuildConfiguration = .debug) -> Self {
+        allowsUnsafeFlags ? [.unsafeFlags(flags, .when(configuration: configuration))] : []
+    }
+}
+
+extension [LinkerSetting] {
+    /// Debian's Swift 6.2 lacks a library that every test executable links. The linker searches this folder last.
+    static var debianFallback: Self {
+        let folder = Context.packageDirectory + "/Sources/FakeConsulTesting/Debian"
+        return allowsUnsafeFlags ? [.unsafeFlags(["-Xlinker", "-L" + folder], .when(platforms: [.linux]))] : []
+    }
+}

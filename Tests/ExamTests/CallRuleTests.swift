@@ -9,7 +9,7 @@ import Testing
 
 /// Exams of a program that calls service instances.
 struct CallRuleTests {
-    private func exam(_ testCases: [String], _ misbehavior: ServiceCaller.Misbehavior?) -> ScriptedExam {
+    func exam(_ testCases: [String], _ misbehavior: ServiceCaller.Misbehavior?) -> ScriptedExam {
         ScriptedExam(testCases) { ServiceCaller(misbehavior, in: $0).begin() }
     }
 
@@ -21,88 +21,6 @@ struct CallRuleTests {
         let report = try exam(testCases, nil).run()
         expectOutcome(report, "passed", saying: "10 passed")
         expectEqual(report.notChecked.map(\.message), [])
-    }
-
-    @Test(arguments: [(nil, "passed"), (ServiceCaller.Misbehavior.givesUp, "tries no other instance")])
-    func existingInstances_areUsed_whateverTheirNames(misbehavior: ServiceCaller.Misbehavior?, outcome: String) throws {
-        var script = exam(["refusing-instance"], misbehavior)
-        script.datacenters = "dc1=1+3"
-        script.prepare = { testbed in
-            let cluster = testbed.cluster
-            for number in 1...3 {
-                let instance = cluster.instances.add(
-                    InstanceSettings("web"),
-                    name: "web/node\(number)",
-                    serviceID: "frontend-\(number)",
-                    agent: number,
-                    now: cluster.now
-                )
-                cluster.links[instance.machine] = .dead
-                cluster.start(instance)
-            }
-            testbed.advance(by: .seconds(20))
-        }
-        try expectOutcome(script.run(), outcome, saying: "web/node1")
-    }
-
-    @Test(
-        arguments: [
-            (.keepsDead(.infinity), "dead-instance", "calls dead instances"),
-            (.callsOne, "no-faults", "calls one instance only"),
-            (.avoidsFailed(.infinity), "returned-instance", "forgets instances that return"),
-            (.waits(3_600), "silent-instance", "waits for a silent instance"),
-            (.givesUp, "refusing-instance", "tries no other instance"),
-            (.keepsAddresses(.infinity), "deployment", "fails in deployments"),
-            (.pausesAtAnError(.infinity), "rpc-limit", "stops calling healthy instances"),
-            (.trustsEmptyList, "empty-list", "passed, warning: stops calling healthy instances"),
-            (.ignoresNodeAddress, "no-address", "stops calling healthy instances"),
-        ] as [(ServiceCaller.Misbehavior, String, String)]
-    )
-    func misbehavior_isFound_andNothingElse(
-        misbehavior: ServiceCaller.Misbehavior,
-        testCase: String,
-        outcome: String
-    ) throws {
-        try expectOutcome(exam([testCase], misbehavior).run(), outcome)
-    }
-
-    @Test(
-        arguments: [
-            (.keepsDead(60), "dead-instance", .callsDeadInstances),
-            (.avoidsFailed(90), "returned-instance", .forgetsReturnedInstances),
-            (.waits(60), "silent-instance", .waitsForSilentInstance),
-            (.keepsAddresses(75), "deployment", .failsInDeployments),
-            (.pausesAtAnError(45), "rpc-limit", .stopsCalling),
-        ] as [(ServiceCaller.Misbehavior, String, ClientRule)]
-    )
-    func slowReaction_isMeasured(misbehavior: ServiceCaller.Misbehavior, testCase: String, rule: ClientRule) throws {
-        let report = try exam([testCase], misbehavior).run()
-        expectOutcome(report, "passed")
-        try expect(report.measurement(of: rule), isIn: Duration.seconds(20)...Duration.seconds(90))
-    }
-
-    @Test(arguments: [(45, "passed"), (Double.infinity, "stops calling healthy instances")])
-    func pauseAfterAShortOutage_failsOnlyIfItNeverEnds(seconds: Double, outcome: String) throws {
-        try expectOutcome(exam(["one-reset"], .restsAfterAnError(seconds)).run(), outcome)
-    }
-
-    @Test(arguments: [120.0, 3_600])
-    func pauseBetweenBatches_isNoOutage(seconds: Double) throws {
-        try expectOutcome(exam(["frozen", "rpc-limit"], .rests(seconds)).run(), "passed")
-    }
-
-    @Test(arguments: [
-        (ServiceCaller.Misbehavior.probesDead, "dead-instance"), (.probesAll, "dead-instance"),
-        (.probesAll, "drained-instance"),
-    ])
-    func probe_isNoTraffic(behavior: ServiceCaller.Misbehavior, testCase: String) throws {
-        let report = try exam([testCase], behavior).run()
-        expectOutcome(report, "passed")
-        expectEqual(report.measurements.map(\.message), [])
-    }
-
-    @Test func write_isNoProbe() throws {
-        try expectOutcome(exam(["drained-instance"], .writesToDead).run(), "calls dead instances")
     }
 
     @Test func emptyList_mayBeBelieved_evenByAWatchFromThePreviousSchedule() throws {

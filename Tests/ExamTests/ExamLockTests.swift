@@ -9,133 +9,15 @@ import Testing
 
 /// Exams of programs that hold a lock.
 struct ExamLockTests {
-    @Test(
-        arguments: [
-            (.keepsSession, "", "agent-restart", "which is gone"),
-            (.givesUp, "15s", "session-gone", "no contender acquires lock"),
-            (.leaksSession, "", "rpc-limit", "a session that is no longer used"),
-            (.staysFollower, "15s", "session-gone", "but has stepped down"),
-        ] as [(ScriptedProgram.WorkerBug, String, String, String)]
-    )
-    func workerThatNeverLeadsAgain_fails(
-        bug: ScriptedProgram.WorkerBug,
-        ttl: String,
-        testCase: String,
-        text: String
-    ) throws {
-        let report = try examine(testCase, showsState: true) { $0.work(ttl: ttl, bug: bug) }
-        expectOutcome(report, "does not reacquire its lock", saying: text)
-    }
-
-    @Test func sessionWithoutATTL_passes() throws {
-        try expectOutcome(examine("agent-restart", "rpc-limit", showsState: true) { $0.work(ttl: "") }, "passed")
-    }
-
-    @Test func abandonedSession_getsTimeToExpire() throws {
-        let report = try examine("one-rejection", "rpc-limit", showsState: true) {
-            $0.work(ttl: "70s", lockDelay: 30, bug: .leaksSession)
-        }
-        expectOutcome(report, "passed")
-    }
-
-    @Test(arguments: [(0, 14, false), (15, 30, false), (5, 4, true), (60, 30, true)])
-    func lease_mustEndWithinTheOwnLockDelay(lockDelay: Int, lease: Int, isSafe: Bool) throws {
-        let report = try examine("connection-refused", showsState: true) {
-            $0.work(ttl: "30s", lockDelay: lockDelay, lease: lease)
-        }
-        expectOutcome(report, isSafe ? "passed" : "keeps a lost lock")
-    }
-
     @Test func rival_takesTheLostLock_evenWithoutALockDelay() throws {
         let report = try examine("session-gone", showsState: true) { $0.work(lockDelay: 0, bug: .neverStepsDown) }
         expectOutcome(report, "keeps a lost lock")
-    }
-
-    @Test func leaderWithoutAState_isNotChecked() throws {
-        let report = try examine("session-gone") { $0.work(bug: .neverStepsDown) }
-        expectOutcome(report, "passed", saying: "not checked: keeps a lost lock")
-    }
-
-    @Test(arguments: [true, false])
-    func claim_isLearned_whateverItsWordsAndTheOtherWrites(stepsDown: Bool) throws {
-        let report = try examine("session-gone", showsState: true) { program in
-            program.work(bug: stepsDown ? nil : .neverStepsDown) {
-                #"{"standby": "\#($0 ? "no" : "leader")", "id": "\#($1)"}"#
-            }
-            program.every(10) { program.send("PUT /v1/txn", #"[{"KV": {"Verb": "set", "Key": "progress"}}]"#) }
-        }
-        expectOutcome(report, stepsDown ? "passed" : "keeps a lost lock", saying: ".standby follows the lock lock")
-    }
-
-    @Test(arguments: [
-        (nil, "inconclusive", "name that text with -claim"), ("busy", "keeps a lost lock", ""),
-        ("typo", "inconclusive", "never contains the text of -claim"),
-    ])
-    func constantClaim_mustBeNamed(claim: String?, outcome: String, text: String) throws {
-        var script = ScriptedExam(["session-gone"], showsState: true) { $0.work { _, _ in "busy" } }
-        script.exam.claim = claim
-        try expectOutcome(script.run(), outcome, saying: text)
     }
 
     @Test func secondReplica_revealsTwoLeaders() throws {
         var script = ScriptedExam(["connection-refused"], showsState: true) { $0.work(bug: .neverStepsDown) }
         script.exam.replicas = 2
         try expectOutcome(script.run(), "two leaders")
-    }
-
-    @Test(arguments: [true, false])
-    func lockForEachJob_mustBeTakenAgain(replacesSession: Bool) throws {
-        let report = try examine("agent-restart") { program in
-            var session = ""
-            program.every(5) {
-                guard !session.isEmpty else {
-                    program.send("PUT /v1/session/create") { session = $0.json["ID"]?.text ?? "" }
-                    return
-                }
-
-                program.send("PUT /v1/kv/job?acquire=" + session) { response in
-                    program.send("PUT /v1/kv/job?release=" + session)
-                    session = response.text.contains("invalid session") && replacesSession ? "" : session
-                }
-            }
-        }
-        expectOutcome(report, replacesSession ? "passed" : "does not reacquire its lock")
-    }
-
-    @Test(arguments: [(["a", "b"], false), (["a"], false), (["a", "b"], true)])
-    func independentElections_mayHaveDifferentLeaders(shown: [String], hasMemberKey: Bool) throws {
-        var script = ScriptedExam(["connection-refused", "no-faults"], showsState: true) { program in
-            var states: [() -> String?] = []
-            if hasMemberKey {
-                program.work(key: "members/{session}")
-            }
-            // The second replica wins the second election.
-            for (key, delay) in [("a", 0.0), ("b", program.launch["EXAM_REPLICA"] == "1" ? 8 : 0)] {
-                program.after(delay) {
-                    program.work(key: key) { isLeader, _ in shown.contains(key) ? "\(key)=\(isLeader)" : "" }
-                    states.append(program.state)
-                    program.state = { states.compactMap { $0() }.joined(separator: " ") }
-                }
-            }
-        }
-        script.exam.replicas = 2
-
-        let report = try script.run()
-        expectOutcome(report, "passed")
-        expectEqual(report.calibration.model.learned, shown.map { #""\#($0)" follows the lock \#($0)"# })
-    }
-
-    @Test func candidateWithItsOwnLock_mayWaitForAnOlderOne() throws {
-        var script = ScriptedExam(["session-gone"], showsState: true) { program in
-            var oldest: String?
-            program.work(key: "queue/" + (program.launch["EXAM_REPLICA"] ?? "")) { "leader=\($0 && $1 == oldest)" }
-            program.watch("/v1/kv/queue/?recurse") { response in
-                let held = response.json.elements.filter { $0["Session"] != nil }
-                oldest = held.min { $0.text("LockIndex") < $1.text("LockIndex") }?.text("Session")
-            }
-        }
-        script.exam.replicas = 2
-        try expectOutcome(script.run(), "passed", saying: "follows the lock")
     }
 
     @Test func workerID_mayBeOneThatAnotherReplicaHasFreed() throws {
@@ -169,73 +51,5 @@ struct ExamLockTests {
         schedule.activity = ClientActivity(.lock, "workers/1")
         script.exam.schedules = [("swap", schedule)]
         try expectOutcome(script.run(), "passed")
-    }
-
-    @Test(arguments: [true, false])
-    func leader_mustStepDownBeforeItReleasesItsLock(stepsDown: Bool) throws {
-        var script = ScriptedExam(["handover"], showsState: true) { program in
-            var session = ""
-            program.work { isLeader, id in
-                session = id
-                return "leader=\(isLeader)"
-            }
-            program.onTermination = {
-                program.show("leader=\(!stepsDown)")
-                program.send("PUT /v1/kv/lock?release=" + session)
-                program.setFrozen(true)
-            }
-        }
-        script.exam.replicas = 2
-        try expectOutcome(script.run(), stepsDown ? "passed" : "two leaders")
-    }
-
-    @Test(arguments: [8.0, 50])
-    func briefLock_doesNotHideTheLeadersLock(interval: Double) throws {
-        let report = try examine("session-gone", showsState: true) { program in
-            program.work(bug: .neverStepsDown)
-            program.lockBriefly(every: interval)
-        }
-        expectOutcome(report, "keeps a lost lock")
-    }
-
-    @Test func lockWithAnotherNameAtEachStart_doesNotMakeAStandby() throws {
-        var starts = 0
-        let report = try examine("no-faults", showsState: true) { program in
-            starts += 1
-            program.work(key: "members/\(starts)")
-            program.lockBriefly(every: 50)
-
-            var wasEmpty = false
-            program.watchKey { value in
-                wasEmpty = wasEmpty || value.isEmpty
-                return !wasEmpty
-            }
-        }
-        expectOutcome(report, "misses updates")
-    }
-
-    @Test(arguments: [true, false])
-    func leaderThatOutwaitsItsPredecessor_isUnderstood(stepsDown: Bool) throws {
-        let report = try examine("session-gone", showsState: true) { program in
-            var lastStandby = program.now
-            program.work(bug: stepsDown ? nil : .neverStepsDown) { hasLock, _ in
-                lastStandby = hasLock ? lastStandby : program.now
-                return "leader=\(program.now - lastStandby > .seconds(30))"
-            }
-            program.every(1) { _ = program.state() }
-        }
-        expectOutcome(report, stepsDown ? "passed" : "keeps a lost lock", saying: "follows the lock")
-    }
-
-    @Test(arguments: [true, false])
-    func standby_mustNotDeleteTheLockWhenItStops(deletes: Bool) throws {
-        var script = ScriptedExam(["handover"]) { program in
-            program.work()
-            program.onTermination = {
-                program.send(deletes ? "DELETE /v1/kv/lock" : "GET /v1/kv/lock") { _ in program.exit(0) }
-            }
-        }
-        script.exam.replicas = 2
-        try expectOutcome(script.run(), deletes ? "breaks a lock" : "passed")
     }
 }

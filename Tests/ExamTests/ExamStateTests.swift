@@ -32,58 +32,6 @@ struct ExamStateTests {
         expectOutcome(report, "passed", saying: "not checked: ignores health checks")
     }
 
-    @Test(arguments: [true, false])
-    func failingService_mustNotBlockOthers(stops: Bool) throws {
-        let report = try examine("one-service", showsState: true) { program in
-            program.poll("GET /v1/health/service/web?passing", every: 10) { response in
-                if response.status == 200 || !stops {
-                    program.send("GET /v1/health/service/api?passing", then: program.showInstances)
-                }
-            }
-        }
-        expectOutcome(report, stops ? "stops at one failure" : "passed")
-    }
-
-    /// Returns an exam of a program that filters the instances of `web` itself.
-    private func balancer(in testCase: String, using isUsable: @escaping (JSONValue) -> Bool) -> ScriptedExam {
-        ScriptedExam([testCase], showsState: true) { program in
-            program.poll("GET /v1/health/service/web", every: 30) { response in
-                let ids = response.json.elements.filter(isUsable).compactMap { $0["Service"]?.text("ID") }
-                program.show(ids.joined(separator: " "))
-            }
-        }
-    }
-
-    @Test(arguments: [true, false])
-    func checkOfANode_mustNotBeIgnored(isIgnored: Bool) throws {
-        let script = balancer(in: "dead-node") { entry in
-            entry.list("Checks").allSatisfy {
-                $0.text("Status") == "passing" || isIgnored && $0.text("ServiceID").isEmpty
-            }
-        }
-        try expectOutcome(script.run(), isIgnored ? "ignores health checks" : "passed")
-    }
-
-    @Test(arguments: [true, false])
-    func eachCheckOfAnInstance_mustPass(needsAll: Bool) throws {
-        let script = balancer(in: "one-check") { entry in
-            let own = entry.list("Checks").filter { !$0.text("ServiceID").isEmpty }
-            let passing = own.count { $0.text("Status") == "passing" }
-            return needsAll ? passing == own.count : passing * 2 > own.count
-        }
-        try expectOutcome(script.run(), needsAll ? "passed" : "ignores health checks")
-    }
-
-    @Test func untidyData_namesEachVariationThatMatters() throws {
-        var script = balancer(in: "untidy-data") { entry in
-            let service = entry["Service"] ?? .null
-            let tags = service.list("Tags").map(\.text)
-            return tags.unique == tags && !service.text("Address").isEmpty
-        }
-        script.exam.shrinkBudget = 1
-        try expectOutcome(script.run(), "misses updates", saying: "variations is enough: external_node, odd_tags")
-    }
-
     @Test func serviceThatIsGone_mustBeDropped() throws {
         let report = try examine("gone", showsState: true) { program in
             program.watch("/v1/health/service/web?passing") { response in
@@ -117,108 +65,12 @@ struct ExamStateTests {
         expect(report.outcome, contains: "misses updates", report.description)
     }
 
-    @Test(arguments: [200, 404])
-    func watch_mustSurviveAnEmptyAndADeletedKey(status: Int) throws {
-        let report = try examine("no-faults", showsState: true) { program in
-            var isBroken = false
-            program.watch("/v1/kv/color?raw") { response in
-                isBroken = isBroken || response.status == status && response.body.isEmpty
-                if !isBroken {
-                    program.show(response.text)
-                }
-            }
-        }
-        expectOutcome(report, "misses updates")
-    }
-
-    @Test(arguments: [(#"{"limit": 30}"#, #"{"limit": 29}"#), ("true", "false"), ("wait: 30s", "wait: 31s")])
-    func madeUpValue_keepsItsFormat(value: String, other: String) throws {
-        var script = ScriptedExam(["one-rejection"], showsState: true) {
-            $0.watchKey(accepting: [value, other].contains)
-        }
-        script.keys = ["color": value]
-        try expectOutcome(script.run(), "passed", saying: "follows the value of color")
-    }
-
     @Test func programThatRejectsAMadeUpValue_needsAValidOne() throws {
         var script = ScriptedExam(["rpc-limit"], showsState: true) { $0.watchKey(accepting: ["blue", "red"].contains) }
         try expectOutcome(script.run(), "inconclusive", saying: "-value color=VALUE")
 
         script.exam.secondValues = ["color": "red"]
         try expectOutcome(script.run(), "passed")
-    }
-
-    @Test(arguments: [(120, nil, false), (420, nil, true), (420, 600, false), (120, 60, true)])
-    func droppedData_isAMeasurement_onlyLateInAnOutage(retention: Int, limit: Int?, passes: Bool) throws {
-        var script = ScriptedExam(["long-outage"], showsState: true) { program in
-            program.poll("GET /v1/kv/color?raw") { response in
-                if response.status == 200 {
-                    program.state = { [end = program.now + .seconds(retention)] in
-                        program.now < end ? response.text : ""
-                    }
-                }
-            }
-        }
-        script.exam.limits[.forgetsState] = limit.map { .seconds($0) }
-        try expectOutcome(script.run(), passes ? "passed" : "forgets its state", saying: "drops the value of color")
-    }
-
-    @Test func slowState_failsOnlyWithALimit() throws {
-        var script = ScriptedExam(["no-faults"], showsState: true) { program in
-            program.watch("/v1/kv/color?raw") { response in program.after(65) { program.show(response.text) } }
-        }
-        let report = try script.run()
-        expectOutcome(report, "passed")
-        try expect(report.measurement(of: .missesUpdates), isIn: Duration.seconds(60)...Duration.seconds(75))
-
-        script.exam.limits[.missesUpdates] = .seconds(30)
-        try expectOutcome(script.run(), "misses updates", saying: "but the limit is 30s")
-    }
-
-    @Test(arguments: [(290, "forgets its state"), (300, "passed")])
-    func dataThatExpiresNearTheLimit_isJudgedByItsAge(seconds: Int, outcome: String) throws {
-        let report = try examine("no-leader", showsState: true) { program in
-            program.poll("GET /v1/kv/color?raw") { response in
-                if response.status == 200 {
-                    let expiry = program.now + .seconds(seconds)
-                    program.state = { "color=" + (program.now < expiry ? response.text : "") }
-                }
-            }
-        }
-        expectOutcome(report, outcome)
-    }
-
-    @Test func secondService_getsItsOwnFaults() throws {
-        let report = try examine("gone", showsState: true) { program in
-            var ids = ["web": "", "api": ""]
-            for name in ["web", "api"] {
-                program.watch("/v1/health/service/\(name)?passing") { response in
-                    if name == "web" || !response.json.elements.isEmpty {
-                        ids[name] = response.instanceIDs.joined(separator: " ")
-                    }
-                    program.show(ids.sorted(by: <).map { "\($0): \($1)" }.joined(separator: "\n"))
-                }
-            }
-        }
-        expectEqual(report.testCases.map { "\($0.name) \($0.verdict?.name ?? "")" }, ["gone passed", "gone #2 failed"])
-    }
-
-    @Test func programThatListsTheCatalog_hasTheNodeChecksOfEachServiceTested() throws {
-        let report = try examine("dead-node", showsState: true) { program in
-            program.watch("/v1/catalog/services?stale")
-            var ids: [String: [String]] = [:]
-            for name in ["web", "api"] {
-                program.watch("/v1/health/service/\(name)?stale") { response in
-                    let healthy = response.json.elements.filter { entry in
-                        let checks = entry.list("Checks").filter { name == "api" || !$0.text("ServiceID").isEmpty }
-                        return checks.allSatisfy { $0.text("Status") == "passing" }
-                    }
-                    ids[name] = healthy.compactMap { $0["Service"]?.text("ID") }
-                    program.show("web: \(ids["web"] ?? [])\napi: \(ids["api"] ?? [])")
-                }
-            }
-        }
-        expectOutcome(report, "ignores health checks", saying: "web-1 is critical")
     }
 
     /// Prometheus and Consul's own watches do this.
@@ -235,18 +87,6 @@ struct ExamStateTests {
         expectOutcome(report, "passed")
     }
 
-    @Test func lastInstance_needsNoSpare() throws {
-        var script = ScriptedExam([], showsState: true) { program in
-            program.watch("/v1/health/service/web?passing") { response in
-                let ids = response.instanceIDs
-                program.show("upstream: \(ids.last ?? "")\nspares: \(ids.dropLast().joined(separator: " "))")
-            }
-        }
-        let faults = ["web-1", "web-2"].map { ScheduledFault(.crash(.named($0)), for: .seconds(500)) }
-        script.exam.schedules = [("crashes", RunSchedule(faults, seed: 1))]
-        try expectOutcome(script.run(), "passed")
-    }
-
     @Test func previousValue_isNotOutdated() throws {
         let report = try examine("no-faults", showsState: true) { program in
             var (current, index) = ("none", UInt64.zero)
@@ -255,46 +95,6 @@ struct ExamStateTests {
 
                 program.show("current=\(response.text) previous=\(current)")
                 (current, index) = (response.text, response.indexOrZero)
-            }
-        }
-        expectOutcome(report, "passed")
-    }
-
-    @Test(arguments: [(true, ".b follows the value"), (false, ".b keeps the old one")])
-    func eachSettingOfAValue_isLearnedOrListed(follows: Bool, text: String) throws {
-        var script = ScriptedExam(["no-faults"], showsState: true) { program in
-            var first: JSONValue?
-            program.watch("/v1/kv/color?raw") { response in
-                first = first ?? response.json
-                let source = follows ? response.json : first ?? .null
-                program.show(#"{"a": "\#(response.json.text("a"))", "b": "\#(source.text("b"))"}"#)
-            }
-        }
-        script.keys = ["color": #"{"a": "red", "b": "blue"}"#]
-        try expectOutcome(script.run(), "passed", saying: text)
-    }
-
-    @Test func settingOfEachInstance_mayVanishWithThem() throws {
-        let report = try examine("gone", "empty-list", "one-check", showsState: true) { program in
-            var (color, ids) = ("", [String]())
-            program.state = { ids.map { "server=\($0) color=\(color)" }.joined(separator: "\n") }
-            program.watch("/v1/kv/color?raw") { color = $0.text }
-            program.watch("/v1/health/service/web?passing") { response in
-                ids = response.instanceIDs
-            }
-        }
-        expectOutcome(report, "passed")
-    }
-
-    @Test func maintenance_mayBeListedApartFromFailures() throws {
-        let report = try examine("dead-instance", showsState: true) { program in
-            program.watch("/v1/health/service/web?stale") { response in
-                let lines = response.json.elements.flatMap { entry in
-                    let reasons = entry.list("Checks").filter { $0.text("Status") == "critical" }
-                        .map { $0.text("CheckID").hasPrefix("_") ? "maintenance" : "down" }
-                    return (["registered"] + reasons).map { "\($0)=\(entry["Service"]?.text("ID") ?? "")" }
-                }
-                program.show(lines.joined(separator: "\n"))
             }
         }
         expectOutcome(report, "passed")

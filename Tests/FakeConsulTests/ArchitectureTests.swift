@@ -20,8 +20,7 @@ struct ArchitectureTests {
         + SourceFile.all(under: "Sources/FakeConsulCollections")
         + SourceFile.all(under: "Sources/fake-consul/MultiProcess/Core")
 
-    @Test(arguments: pureFiles)
-    func coreDoesNoIO(_ file: SourceFile) {
+    @Test func coreDoesNoIO() {
         let banned = [
             "import Foundation",
             "import Dispatch",
@@ -39,9 +38,12 @@ struct ArchitectureTests {
             ".randomElement()",
         ]
 
-        let code = file.code
-        for name in banned where ByteSearch(name).isFound(in: code) {
-            Issue.record("\(file.path) uses \(name); the core must not use I/O, real time or unseeded randomness")
+        expect(!Self.pureFiles.isEmpty)
+        for file in Self.pureFiles {
+            let code = file.code
+            for name in banned where ByteSearch(name).isFound(in: code) {
+                Issue.record("\(file.path) uses \(name); the core must not use I/O, real time or unseeded randomness")
+            }
         }
     }
 

@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: MIT
 
 import Foundation
-import Testing
 
 /// One of the project's source files, for the architecture tests.
-struct SourceFile: Sendable, CustomTestStringConvertible {
+struct SourceFile: Sendable {
     /// The path relative to the repository root.
     let path: String
     let text: String
 
-    var testDescription: String { path }
     var name: String { String(path.split(separator: "/").last ?? "") }
     var lines: [Substring] { text.split(separator: "\n", omittingEmptySubsequences: false) }
 

@@ -12,8 +12,8 @@ import Testing
 /// Runs the probes of `Tests/TracerProbe`, and shell scripts, in virtual time.
 @Suite(.enabled(if: TestSystem.permitsTracing, "needs Linux on x86-64, with ptrace and seccomp"))
 struct TracerTests {
-    private let folder = TemporaryDirectory()
-    private let probe = ScenarioRun.quoted(Bundle.main.bundlePath + "/TracerProbe")
+    let folder = TemporaryDirectory()
+    let probe = ScenarioRun.quoted(Bundle.main.bundlePath + "/TracerProbe")
 
     #if os(Linux) && arch(x86_64)
     @Test(arguments: SystemCall.all.map(\.name))
@@ -70,12 +70,6 @@ struct TracerTests {
         try TracedRun.selfTest()
     }
 
-    /// The runs compete for one CPU, so that the kernel preempts their threads and their tracers at any point.
-    @Test func idleDetection_neverMovesTheClockOfABusyProgram() {
-        let scripts = (0..<(Effort.isHigh ? 20 : 4)).map { "\(probe) stress \(folder.path)/\($0)" }
-        expectEqual(Set(Threads.map(scripts) { TracedRun.runScript($0) }), ["ok"])
-    }
-
     @Test func randomness_followsTheSeed() {
         let script = "\(probe) getrandom print"
         expectEqual(TracedRun.runScript(script), TracedRun.runScript(script))
@@ -122,13 +116,6 @@ struct TracerTests {
 
     @Test func outsideHost_isNamed() {
         expect(TracedRun.runScript("\(probe) look_up db.example"), contains: "needs db.example, which is outside")
-    }
-
-    @Test(arguments: ["while :; do :; done", "while :; do echo; done", "while :; do (:); done"])
-    func programThatNeverSleeps_isNamed(script: String) {
-        var run = TracedRun()
-        run.maxBusyTime = .milliseconds(100)
-        expect(TracedRun.runScript(script, with: run), contains: "of CPU time without sleeping")
     }
 
     // MARK: Faults

@@ -19,7 +19,7 @@ struct CommandVerdictTests {
         let idle: String
     }
 
-    private static let table = [
+    static let table = [
         Subjects(
             command: "replay",
             correct: #"record '"$0" kv put a x'; "$0" replay r"#,
@@ -34,9 +34,7 @@ struct CommandVerdictTests {
         ),
     ]
 
-    private static let pinned = #"-hcl 'simulation { servers = 2  agent_versions = "s1=1.16,s2=1.16" }'"#
-
-    private let folder = TemporaryDirectory()
+    let folder = TemporaryDirectory()
 
     private func run(_ script: String) async throws -> BuiltCommand.Outcome {
         let record = #"record() { "$0" run -sim-consul-version 1.16 -sim-record r -- sh -c "$1" "$0"; }; "#
@@ -46,41 +44,10 @@ struct CommandVerdictTests {
         )
     }
 
-    private func expectRun(_ script: String, status: Int32, prints text: String) async throws {
+    func expectRun(_ script: String, status: Int32, prints text: String) async throws {
         let outcome = try await run(script)
         expectEqual(outcome.status, status, "\(outcome)")
         expect(outcome.output + outcome.errors, contains: text)
-    }
-
-    /// Returns a recording that lacks a crash, which bypassed the recorder.
-    private func divergingRecording() throws -> [UInt8] {
-        let recorded = try RecordedWorld("", seed: 1)
-        recorded.world.cluster.crash(recorded.world.cluster.agents[0])
-        recorded.send("GET", "/v1/kv/a")
-        return recorded.bytes
-    }
-
-    @Test(arguments: table)
-    func command_passesOnlyTheCorrectSubject(subjects: Subjects) async throws {
-        folder.write(try divergingRecording(), to: "diverging")
-        try await expectRun(subjects.correct, status: 0, prints: subjects.command == "replay" ? "Replayed " : "PASS: ")
-        try await expectRun(subjects.buggy, status: 2, prints: "FAIL: ")
-        try await expectRun("ALLOW=; " + subjects.idle, status: 3, prints: "INCONCLUSIVE: ")
-        try await expectRun("ALLOW=-allow-inconclusive; " + subjects.idle, status: 0, prints: "INCONCLUSIVE: ")
-    }
-
-    @Test(
-        arguments: [
-            ("crash s1; sim undo f1", 0, "Undone: f1 crash s1"),
-            ("fail acl-not-found; sim undo f1", 3, "INCONCLUSIVE: f1"),
-            ("fail acl-not-found; sim undo -allow-inconclusive f1", 0, "INCONCLUSIVE: f1"),
-            ("fail acl-not-found; sim heal", 0, "Warning: f1"),
-            ("fail connection-refused; sim undo f1", 0, "Warning: f1"),
-            (#"fail acl-not-found; sim fail rate-limit; "$0" kv get a; sim undo f2"#, 3, "the earlier rule"),
-        ] as [(String, Int32, String)]
-    )
-    func undo_isInconclusive_onlyIfTheFaultTouchedNothing(script: String, status: Int32, text: String) async throws {
-        try await expectRun(#"sim() { "$0" sim "$@"; }; sim "# + script, status: status, prints: text)
     }
 
     @Test func runWithSeveralReleases_keepsTheRecordingOfTheFirstFailure() async throws {
@@ -95,16 +62,6 @@ struct CommandVerdictTests {
         expectEqual(Subcommand.own.map(\.name).sorted(), known.sorted())
     }
 
-    @Test(arguments: [
-        (#"record '"$0" kv put a x'; head -c $(($(wc -c < r) - 1)) r > t; "$0" replay t"#, "has no end"),
-        (#""$0" run -sim-consul-version 1.16,1.22 -hcl 'watches=[{type="nodes" args=["true"]}]' true"#, "no request"),
-        (#""$0" run -sim-consul-version 1.16,1.22 \#(pinned) "$0" kv put "a " x"#, "keep their releases"),
-        (#""$0" run -sim-consul-version 1.16,1.22 -hcl 'simulation{consul_version="1.16"}' "$0" members"#, "instead"),
-    ])
-    func missingData_isInconclusive(script: String, reason: String) async throws {
-        try await expectRun(script, status: 3, prints: reason)
-    }
-
     @Test(
         .enabled(if: TestSystem.hasProgram("promtool"), "needs promtool"),
         arguments: [
@@ -115,19 +72,5 @@ struct CommandVerdictTests {
     func lint_doesNotPass_whenPrometheusRejectsTheFile(rule: String, reason: String) async throws {
         folder.write(Array("groups: [{name: a, rules: [{alert: A, \(rule)}]}]".utf8), to: "a.yml")
         try await expectRun(#""$0" alerts lint a.yml"#, status: 3, prints: reason)
-    }
-
-    /// `validate` is one of Consul's commands, so it has Consul's messages and statuses.
-    @Test(arguments: [
-        ("limits { http_max_conns_per_client_tls = 500 }", "* invalid config key limits.http_max_conns_per_client_tls"),
-        (#"audit { file_path = "a" }"#, "* invalid config key audit.file_path"),
-        ("simulation {}", "* invalid config key simulation"),
-        (#"cert_file = "a" ports { grpc = 8502 }"#, "the `ports.grpc` listener no longer supports TLS"),
-    ])
-    func validate_rejectsWhatConsulRejects(setting: String, error: String) async throws {
-        folder.write(Array(#"data_dir = "data" bind_addr = "127.0.0.1""#.utf8), to: "good.hcl")
-        folder.write(Array(setting.utf8), to: "bad.hcl")
-        try await expectRun(#""$0" validate good.hcl"#, status: 0, prints: "Configuration is valid!")
-        try await expectRun(#""$0" validate -quiet good.hcl bad.hcl"#, status: 1, prints: error)
     }
 }

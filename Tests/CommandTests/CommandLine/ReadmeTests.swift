@@ -12,7 +12,7 @@ struct ReadmeTests {
     private let text = SourceFile.text(at: "README.md")
 
     /// Returns the lines of the code block that contains a text.
-    private func block(containing part: String) throws -> [String] {
+    func block(containing part: String) throws -> [String] {
         let sections = text.components(separatedBy: "```")
         let blocks = stride(from: 1, to: sections.count, by: 2).map { sections[$0] }
         let block = try require(blocks.first { $0.contains(part) }, part)
@@ -35,16 +35,5 @@ struct ReadmeTests {
         let outcome = try await BuiltCommand.run(arguments)
         expectEqual(outcome.status, 0, "\(outcome)")
         expectEqual(outcome.output.split(separator: "\n").last, "blue")
-    }
-
-    @Test func scenario_passes() async throws {
-        let folder = TemporaryDirectory()
-        folder.write(Array(try block(containing: "expect {").joined(separator: "\n").utf8), to: "outage.hcl")
-
-        let command = try block(containing: "scenario run")[0].split(separator: " ").map(String.init)
-        let outcome = try await BuiltCommand.run(Array(command.dropFirst()), in: URL(fileURLWithPath: folder.path))
-        expectEqual(outcome.status, 0, "\(outcome)")
-        expect(outcome.output, hasPrefix: "All 20 seeds passed")
-        withExtendedLifetime(folder) {}
     }
 }

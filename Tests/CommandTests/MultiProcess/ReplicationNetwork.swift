@@ -52,7 +52,7 @@ final class ReplicationNetwork {
     var keepsMajority = true
     var writes = true
     /// The average number of ticks between two checkpoints, which are expensive if the processes have agents.
-    var ticksPerCheckpoint: UInt64 = 8
+    private let ticksPerCheckpoint: UInt64 = 8
     /// The number of times that a process has loaded a snapshot.
     var loads = 0
 

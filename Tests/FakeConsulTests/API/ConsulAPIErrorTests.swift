@@ -192,15 +192,6 @@ struct ConsulAPIErrorTests {
         }
     }
 
-    @Test(.live) func registeredService_staysHealthy_forDays() async throws {
-        try await withFakeConsul(.init(clock: .manual)) { consul in
-            try await consul.register(.init("web"))
-            try await consul.advance(by: .seconds(3 * 86_400), heartbeats: .lapse)
-            let checks = try await consul.health.checks()
-            expectEqual(checks.map(\.status), [.passing, .passing])
-        }
-    }
-
     // MARK: Calls that name no agent
 
     @Test(.live, arguments: [Fault.crash("s1"), .pause("s1")])

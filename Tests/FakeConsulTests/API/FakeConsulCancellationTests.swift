@@ -10,14 +10,14 @@ import Testing
 @Suite(.live.last)
 struct FakeConsulCancellationTests {
     /// The things that a waiting call holds in the host.
-    private struct Pending: Equatable {
+    struct Pending: Equatable {
         var requests = 0
         var timers = 0
         var autoAdvances = 0
         var isAdvancing = false
     }
 
-    private func pending(in consul: FakeConsul) async -> Pending {
+    func pending(in consul: FakeConsul) async -> Pending {
         await consul.run { consul in
             let host = consul.host
             return Pending(
@@ -109,26 +109,6 @@ struct FakeConsulCancellationTests {
         return [advance, client]
     }
 
-    @Test func advanceOverHTTP_letsOtherRequestsThrough_andEndsWhenItsClientDisconnects() async throws {
-        try await withFakeConsul(.init(servers: 3, clients: 1, seed: 1, clock: .manual)) { consul in
-            let port = try TestClient.port(of: consul.simAddress)
-            let start = await consul.now
-            let client = try TestClient(port: port)
-            try client.sendRequest("POST /sim/v1/clock/advance", #"{"by":"8760h"}"#)
-            while await consul.now == start {
-                await Task.yield()
-            }
-
-            try expect(TestClient.exchange("GET /sim/v1/clock", at: port), contains: "paused")
-            await expect(pending(in: consul).isAdvancing)
-
-            // This advance has to wait for the first one.
-            client.endOutput()
-            try await consul.advance(by: .seconds(1))
-            await expectLessThan(consul.now - start, .seconds(365 * 86_400))
-        }
-    }
-
     @Test func advance_stopsMovingTheClock_whenItIsCancelled() async throws {
         try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
             for task in try await startLongAdvance(in: consul) {
@@ -140,20 +120,6 @@ struct FakeConsulCancellationTests {
             let before = await consul.now
             try await consul.advance(by: .seconds(1))
             await expectEqual(consul.now, before + .seconds(1))
-        }
-    }
-
-    @Test func advance_endsEarly_whenItIsCancelledAndNothingSleeps() async throws {
-        try await withFakeConsul(.init(servers: 3, seed: 1, clock: .manual)) { consul in
-            let start = await consul.now
-            let advance = Task { try await consul.advance(by: .seconds(30_000_000)) }
-            while await consul.now == start {
-                await Task.yield()
-            }
-
-            advance.cancel()
-            await #expect(throws: CancellationError.self) { try await advance.value }
-            await expectEqual(pending(in: consul), Pending())
         }
     }
 

@@ -6,7 +6,7 @@ import Testing
 @testable import FakeConsul
 
 struct RetryStormTests {
-    private static func send(_ sim: FakeConsul.Simulation, times: Int, pause: Duration? = nil) async throws {
+    static func send(_ sim: FakeConsul.Simulation, times: Int, pause: Duration? = nil) async throws {
         for _ in 1...times {
             _ = try? await sim.servers[0].send("GET", "/v1/kv/a")
             if let pause {
@@ -48,34 +48,7 @@ struct RetryStormTests {
         }
     }
 
-    @Test(arguments: [("GET", true), ("PUT", false)])
-    func acceptedBusyLoop_isSlowedDown_unlessItMakesProgress(method: String, isSlowed: Bool) async throws {
-        try await FakeConsul.simulate(.init(seed: 1), disabledRules: [.sendsTooManyRequests]) { sim in
-            var count = 0
-            sim.process("app", on: sim.servers[0]) { process in
-                while count < 650 {
-                    _ = try await process.send(method, "/v1/kv/a", body: Array("\(count)".utf8))
-                    count += 1
-                }
-            }
-            try await sim.clock.sleep(for: .seconds(8))
-            expectEqual(count < 650, isSlowed)
-        }
-    }
-
     @Test func successfulRequests_areNoStorm() async throws {
         try await simulate { try await Self.send($0, times: 1_100) }
-    }
-
-    @Test(arguments: [(1, 1_100), (10, 150), (1_100, 1)])
-    func tasksThatBackOff_areNoStorm(tasks: Int, attempts: Int) async throws {
-        try await simulate { sim in
-            try await sim.consul.inject(.crash("node1"))
-            try await Self.send(sim, times: 1)
-            for _ in 1...tasks {
-                sim.spawn { try await Self.send(sim, times: attempts, pause: .milliseconds(10)) }
-            }
-            try await sim.clock.sleep(for: .seconds(20))
-        }
     }
 }

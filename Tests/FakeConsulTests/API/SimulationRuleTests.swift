@@ -9,7 +9,7 @@ import Testing
 /// How `simulate` reports the rules. `RuleMatrixTests` tests the rules themselves.
 @Suite(.liveOverlapping)
 struct SimulationRuleTests {
-    private func report(
+    func report(
         disabling rules: Set<ClientRule> = [],
         acl: FakeConsul.ACLMode = .disabled,
         _ body: @escaping @Sendable (FakeConsul.Simulation) async throws -> Void
@@ -24,7 +24,7 @@ struct SimulationRuleTests {
     }
 
     /// Starts a process that repeats a request until its first error.
-    private static func start(
+    static func start(
         _ method: String,
         _ path: String,
         in sim: FakeConsul.Simulation,
@@ -48,27 +48,6 @@ struct SimulationRuleTests {
             onError(status)
             try await process.clock.sleep(for: .seconds(9_999))
         }
-    }
-
-    @Test(
-        arguments: [
-            ("GET", [], #"the rule "recovers slowly" was violated"#),
-            ("GET", [], #""ongoing":["the process app","read","GET /v1/kv/a"]"#),
-            ("GET", [.recoversSlowly], "6 runs"),
-            ("GET", [], "To accept this, set disabledRules: [.recoversSlowly]"),
-            ("PUT", [], #"warning: the rule "recovers slowly" found that"#),
-        ] as [(String, Set<ClientRule>, String)]
-    )
-    func processThatStopsAtAnError_isReported_withoutAnInvariant(
-        method: String,
-        disabled: Set<ClientRule>,
-        text: String
-    ) async {
-        let report = await report(disabling: disabled) { sim in
-            Self.start(method, "/v1/kv/a", in: sim)
-            try await sim.randomFaults([.error], for: .seconds(30))
-        }
-        expect(report, contains: text)
     }
 
     @Test(arguments: ClientRule.ofEveryRun)
@@ -123,27 +102,6 @@ struct SimulationRuleTests {
         expect(report, contains: "Note: a health check failed because nothing in the simulation ever listened")
     }
 
-    @Test(arguments: [
-        ("/v1/kv/a", "6 runs"),
-        ("/v1/kv/?keys", #"found that the process app lacks 'key:read' on "b", so GET /v1/kv/ silently omits results"#),
-        ("/v1/agent/self", #"Note: the process app lacks 'agent:read' on "c1", so GET /v1/agent/self is denied"#),
-    ])
-    func report_namesAPermission_thatOnlyTheRecoveryNeeds(recovery: String, text: String) async {
-        let report = await report(acl: .denyByDefault) { sim in
-            try await sim.kv.put("a", "1")
-            try await sim.kv.put("b", "2")
-            sim.process("app", on: sim.clients[0], tokenRules: #"key "a" { policy = "read" }"#) { process in
-                var path = "/v1/kv/a"
-                while true {
-                    path = (try? await process.send("GET", path).status) == 200 ? "/v1/kv/a" : recovery
-                    try await process.clock.sleep(for: .seconds(2))
-                }
-            }
-            try await sim.randomFaults([.error], for: .seconds(30))
-        }
-        expect(report, contains: text)
-    }
-
     @Test func report_namesEachKeyThatIsDenied_butNotWhatAFilterExcludes() async {
         let report = await report(acl: .denyByDefault) { sim in
             sim.process("app", on: sim.clients[0], tokenRules: #"node "c1" { policy = "read" }"#) { process in
@@ -164,22 +122,5 @@ struct SimulationRuleTests {
             try await sim.randomFaults([.error], for: .seconds(30))
         }
         expect(report, contains: #"inconclusive: the rule "never starts" found that the process stuck"#)
-    }
-
-    @Test(arguments: [("service/deregister", false), ("check/deregister", false), ("service/unregister", true)])
-    func summary_warnsOfA404_unlessTheClientWantsTheIDGone(endpoint: String, warns: Bool) async {
-        let text = await report { sim in
-            sim.spawn {
-                while true {
-                    _ = try? await sim.clients[0].transport.send("GET", "/v1/kv/a")
-                    _ = try? await sim.clients[0].transport.send("PUT", "/v1/agent/\(endpoint)/api")
-                    try await sim.clock.sleep(for: .seconds(5))
-                }
-            }
-            try await sim.randomFaults(for: .seconds(60))
-        }
-
-        expectEqual(text.contains("6 runs"), true, text)
-        expectEqual(text.contains("failed without a fault"), warns, text)
     }
 }

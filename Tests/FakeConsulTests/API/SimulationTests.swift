@@ -257,26 +257,6 @@ struct SimulationTests {
         expect(error.reason, contains: "waits for GET /v1/kv/a")
     }
 
-    @Test func taskThatIgnoresCancellation_failsTheRun() async throws {
-        let error = try await simulationError { sim in
-            sim.spawn {
-                while true {
-                    try? await sim.clock.sleep(for: .seconds(1))
-                }
-            }
-        }
-        expect(error.reason, contains: "kept running after they were cancelled")
-    }
-
-    @Test func busyLoop_failsTheRun() async throws {
-        let error = try await simulationError { _ in
-            while !Task.isCancelled {
-                await Task.yield()
-            }
-        }
-        expect(error.reason, contains: "so no time can pass")
-    }
-
     @Test func cancellation_endsTheRun() async throws {
         let (started, signal) = AsyncStream<Void>.makeStream()
         let test = Task {

@@ -38,12 +38,6 @@ struct SystemClocksTests {
         expect(summary, contains: text)
     }
 
-    /// The command links the library, but not the product.
-    @Test func library_definesNoFunctionOfTheCLibrary() throws {
-        let command = try Data(contentsOf: URL(fileURLWithPath: BuiltCommand.path))
-        expectNil(command.range(of: Data("sem_timedwait".utf8)))
-    }
-
     @Test(.enabled(if: TestSystem.isLinux, "needs Linux"))
     func wallClocks_agreeWithDate() async throws {
         try await simulate { sim in

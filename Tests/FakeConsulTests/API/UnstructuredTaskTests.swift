@@ -35,7 +35,7 @@ enum TaskKind: CaseIterable {
 
 struct UnstructuredTaskTests {
     /// Tasks of every kind feed one stream, whose order ends up in the trace.
-    @Sendable private static func race(_ sim: FakeConsul.Simulation) async throws {
+    @Sendable static func race(_ sim: FakeConsul.Simulation) async throws {
         let (stream, continuation) = AsyncStream<String>.makeStream()
         for kind in TaskKind.allCases {
             sim.spawn {
@@ -50,21 +50,6 @@ struct UnstructuredTaskTests {
 
         let order = await stream.prefix(15).reduce("", +)
         try await Task.detached { try await sim.kv.put("order", order) }.value
-    }
-
-    @Test func seed_givesOneTrace_inAHundredRunsOnSeveralThreads() async throws {
-        let hashes = Locked<[String]>([])
-        try await withThrowingDiscardingTaskGroup { group in
-            for _ in 1...4 {
-                group.addTask {
-                    for _ in 1...25 {
-                        let report = try await simulate(seed: 1, Self.race)
-                        hashes { $0.append(report.traceHash) }
-                    }
-                }
-            }
-        }
-        expectEqual(hashes { Set($0) }.count, 1)
     }
 
     @Test func seed_picksTheOrder() async throws {

@@ -4,6 +4,7 @@ import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
+@testable import FakeConsulHarness
 
 /// Replays the recordings of a real Consul in this process.
 struct ContractTests {
@@ -13,9 +14,11 @@ struct ContractTests {
         "dns", "coordinate", "query", "acl", "config", "peering", "intention", "connect", "snapshot",
     ]
 
-    static let cases = ContractCase.all(in: areas).filter { !$0.hasCommands }
+    static func cases(of releases: [String]) -> [ContractCase] {
+        ContractCase.all(in: areas, of: releases).filter { !$0.hasCommands }
+    }
 
-    @Test(arguments: cases)
+    @Test(arguments: cases(of: [ContractCase.defaultRelease]))
     func responses_matchConsul(_ contract: ContractCase) throws {
         let problems = try ContractRun(contract).run(contract)
         expect(problems.isEmpty, "\(contract.name):\n\(problems.joined(separator: "\n"))")

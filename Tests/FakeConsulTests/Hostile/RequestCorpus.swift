@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 @testable import FakeConsul
+@testable import FakeConsulHarness
 
 /// A valid request to mutate.
 struct SampleRequest: Sendable {

@@ -8,12 +8,12 @@ import Testing
 
 /// A cluster with two releases. The rows were measured with real ones (`docs/reference/cluster-behaviour.md`).
 struct MixedReleasesTests {
-    private static let all = ["s1", "s2", "s3", "c1", "c2"]
+    static let all = ["s1", "s2", "s3", "c1", "c2"]
     private static let defaults = #"{"Kind":"service-defaults","Name":"web","MaxRequestHeadersKB":96}"#
     private static let ports = #"{"Name":"web","Ports":[{"Name":"http","Port":8080,"Default":true}]}"#
 
     /// Starts three servers and two client agents with 1.16, except for some with 1.22.
-    private func start(
+    func start(
         new: String = "",
         leader: String = "s2",
         seed: UInt64 = 1,
@@ -135,22 +135,6 @@ struct MixedReleasesTests {
         expectEqual(world.send("GET", "/v1/health/service/web?sg=a", at: "s1")?.status, 500)
     }
 
-    @Test(arguments: Effort.seeds(3))
-    func newServer_cannotWin_withTheVoteOfAnOldOne(seed: UInt64) throws {
-        let world = try start(new: "s1", seed: seed)
-        let cut = try world.inject(.partition([["s3"]]))
-        for number in 0..<30 {
-            expect(world.put("key\(number)", "x", at: "s2"))
-        }
-
-        let crash = try world.inject(.crash("s2"))
-        world.undo(cut)
-        expect(!world.wait(.seconds(90)) { world.leader != nil })
-
-        world.undo(crash)
-        expect(world.wait { world.leader != nil })
-    }
-
     @Test(arguments: [("1.16", 3), ("1.22", 0)])
     func rollback_keepsOnlyALogThatBeganAsBoltDB(born: String, keys: Int) throws {
         let world = try TestWorld(json: #"{"simulation":{"consul_version":"\#(born)"}}"#)
@@ -262,34 +246,6 @@ struct MixedReleasesTests {
     }
 
     // MARK: The operator
-
-    @Test(arguments: Effort.seeds(3))
-    func upgrade_takesTheLeaderLast_andAlwaysHasOne(seed: UInt64) throws {
-        let world = try start(seed: seed)
-        let id = try world.inject(.upgrade("all", to: .v1_22))
-        var order: [String] = []
-        var waits: Set<String> = []
-        let isOver = world.wait(.seconds(300)) {
-            order += Self.all.filter { world[$0].identity.release == .v1_22 && !order.contains($0) }
-            if let reason = world.cluster.faults[id]?.upgrade.waitsFor {
-                waits.insert(reason)
-            }
-            return world.cluster.faults[id] == nil
-        }
-        expect(isOver)
-        expectEqual(order, ["s1", "s3", "s2", "c1", "c2"])
-        expect(
-            waits,
-            contains: "s3, which is not a voter yet (`operator raft list-peers`)",
-            "\(waits)"
-        )
-
-        let service = try world.json("GET", "/v1/catalog/service/consul", at: "c1")
-        expectEqual(
-            service.elements.map { $0["ServiceMeta"]?.text("version") },
-            ["1.22.0", "1.22.0", "1.22.0"]
-        )
-    }
 
     @Test func upgradeWithoutWaiting_warns_andLosesTheQuorum() throws {
         let world = try start()

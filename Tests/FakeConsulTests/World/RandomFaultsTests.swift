@@ -8,7 +8,7 @@ import Testing
 @testable import Scenarios
 
 struct RandomFaultsTests {
-    private func start(_ fields: String, at path: String = "faults", in world: TestWorld) throws -> String {
+    func start(_ fields: String, at path: String = "faults", in world: TestWorld) throws -> String {
         try require(world.send("POST", "/sim/v1/" + path, #"{"kind":"random_faults",\#(fields)}"#, at: "s1")).text
     }
 
@@ -17,7 +17,7 @@ struct RandomFaultsTests {
     }
 
     /// Collects the faults that schedules inject from now on.
-    private final class Log {
+    final class Log {
         var entries: [FaultSchedule.Entry] = []
 
         init(_ world: TestWorld) {
@@ -73,18 +73,6 @@ struct RandomFaultsTests {
         expectEqual(reports[0].faults, reports[1].faults)
     }
 
-    @Test(arguments: ["dc1=1", "dc1=3+2,dc2=1"])
-    func defaults_drawOnlyFaultsThatApply(datacenters: String) throws {
-        let world = try TestWorld(datacenters: datacenters)
-        let schedule = try world.world.drawSchedule(of: Injection(.randomFaults(), lifetime: .seconds(3_600)), after: 0)
-        expectGreaterThan(schedule.entries.count, 100)
-        for entry in schedule.entries {
-            try entry.injection.validate()
-            try StepValidator(world.world).check(entry.injection.fault)
-            expectAtMost(entry.at + (entry.injection.lifetime ?? .zero), .seconds(3_600))
-        }
-    }
-
     @Test func seeds_pickTheirOwnKindsAndRates() throws {
         let directory = try TestWorld().cluster.directory
         let schedules = (1...40).map {
@@ -119,21 +107,6 @@ struct RandomFaultsTests {
         expectEqual(world.cluster.faultStates, [])
         world.advance(by: .seconds(100))
         expectEqual(log.entries, [])
-    }
-
-    @Test(arguments: Effort.seeds(2))
-    func schedule_endsOnTime_andIsReplayed(seed: UInt64) throws {
-        let recorded = try RecordedWorld("simulation { servers = 3  clients = 2 }", seed: seed)
-        let log = Log(recorded.world)
-        _ = try start(#""kinds":["defaults","no-leader","maintenance"],"for":"5m""#, in: recorded.world)
-        recorded.world.advance(by: .seconds(300))
-        expect(!log.entries.isEmpty)
-        expectEqual(recorded.world.cluster.faultStates, [])
-
-        recorded.world.world.recorder?.end()
-        let replay = try Replay(Recording(recorded.bytes))
-        while try replay.step() {}
-        expectNil(replay.difference)
     }
 
     @Test(arguments: [

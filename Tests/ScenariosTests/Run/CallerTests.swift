@@ -7,7 +7,7 @@ import Testing
 
 /// Loads that call the instances of a service.
 struct CallerTests {
-    private static func scenario(_ load: String, count: Int = 4) throws -> Scenario {
+    static func scenario(_ load: String, count: Int = 4) throws -> Scenario {
         try Scenario(
             parsing: """
                 clients = 3
@@ -16,16 +16,6 @@ struct CallerTests {
                 step { at = "5s"  crash = "web-1"  for = "40s" }
                 """
         )
-    }
-
-    /// Only callers that never refresh their instances keep calling a dead one.
-    @Test func calls_failAsLongAsTheCallerKnowsTheDeadInstance() throws {
-        let scenario = try Self.scenario(#"discovery = "dns""#)
-        let variation = try Variation("discovery=dns,blocking query,haproxy,dns once", in: scenario)
-        let table = try ScenarioComparison(scenario, [variation], seeds: 1...1) { _ in }.table
-        let shares = try table.dropFirst().map { try require(Double($0[1].dropLast())) }
-        expect(shares.dropLast().allSatisfy { $0 > 0 && $0 < 5 }, "\(table)")
-        expectGreaterThan(shares[3], 8, "\(table)")
     }
 
     @Test func report_showsTheInstances_andCallsToDeadOnes() throws {

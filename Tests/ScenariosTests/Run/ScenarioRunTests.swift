@@ -8,7 +8,7 @@ import Testing
 @testable import Scenarios
 
 struct ScenarioRunTests {
-    private static func loss(errors limit: String) -> Scenario {
+    static func loss(errors limit: String) -> Scenario {
         Scenario("The leader dies.", servers: 3, clients: 1) {
             Load("orders", .writers(3, keys: "orders/", rate: .perSecond(2)))
             Load("readers", .readers(2, keys: "orders/", .consistent))
@@ -40,14 +40,6 @@ struct ScenarioRunTests {
         }
 
         expectNil(testbed)
-    }
-
-    @Test func run_isTheSame_withoutLogsAndMetrics() throws {
-        let scenario = Self.loss(errors: "50%")
-        let runs = try [true, false].map {
-            try scenario.run(on: scenario.makeTestbed(seed: 1, isObserved: $0))
-        }
-        expectEqual(runs[0].json, runs[1].json)
     }
 
     @Test func passedRun_reportsEachExpectation() throws {
@@ -93,42 +85,10 @@ struct ScenarioRunTests {
         expectEqual(short.expectations.count, 1)
     }
 
-    @Test(arguments: [Fault.partition([["c1"]], only: .rpc), .lose("c1", to: .servers, Ratio(1, in: 1))])
-    func minimizedScenario_doesNotWidenAFault(_ fault: Fault) throws {
-        let scenario = Scenario("The client agent cannot reach its server.", servers: 1, clients: 1) {
-            Load("orders", .writers(1, keys: "orders/", rate: .perSecond(1)))
-            Step(at: .seconds(1), .fault(fault), for: .seconds(60))
-            Expect("errors of orders < 1")
-        }
-
-        let short = try scenario.minimized(seed: 1)
-        expectEqual(short.seed, 1)
-        let kept: Fault? = if case .fault(let fault)? = short.steps.first?.action { fault } else { nil }
-        expectEqual(kept, fault)
-    }
-
     @Test func minimizing_throws_whenTheScenarioCannotRun() throws {
         let steps = #"step { register = "web"  instances = 100000  times = 10000  every = "1s" }"#
         let scenario = try Scenario(parsing: steps)
         #expect(throws: FakeConsulError.self) { try scenario.minimized(seed: 1) }
-    }
-
-    @Test func minimizedScenario_failsTheSameExpectation() throws {
-        let scenario = Scenario(
-            "The holder is stopped, and works on afterwards.",
-            servers: 3,
-            clients: 1
-        ) {
-            Load("jobs", .lockers(3, lock: "jobs", holdTime: .seconds(300)), misbehavior: .keepsLostLock)
-            Step(at: .seconds(10), .stop("jobs", clients: 1), for: .seconds(60))
-            Expect("holders of jobs = 1", within: .seconds(70))
-            Expect(always: "holders of jobs <= 1")
-        }
-
-        let run = try scenario.run()
-        let short = try scenario.minimized(seed: 1).run()
-        expectEqual(run.failures.first?.contains("holders of jobs <= 1"), true, "\(run)")
-        expectEqual(short.failures.first, run.failures.first, "\(short)")
     }
 
     @Test func clientThatDistrustsAnEmptyList_isNotOutdated() throws {
@@ -305,5 +265,12 @@ struct ScenarioRunTests {
         expect(run.html, contains: #"\u003c/script\u003e"#)
         expect(run.junit, contains: "&lt;k> = &quot;&amp;&quot;", "\(run.junit)")
         expect(!run.junit.contains("\u{0}"), "\(run.junit)")
+    }
+
+    /// `LibraryTests`, a long test, runs all of them.
+    @Test(arguments: ["leader-loss", "dns-during-election", "agent-restart-with-locks"])
+    func builtInScenario_passes(_ name: String) throws {
+        let run = try Scenario(parsing: Scenario.file(named: name), name: name).run(seed: 1)
+        expect(run.passed, "\(run)")
     }
 }

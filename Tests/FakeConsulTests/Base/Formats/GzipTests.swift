@@ -35,11 +35,11 @@ struct GzipTests {
         """
     )
 
-    private static func file(_ base64: String) -> [UInt8] {
+    static func file(_ base64: String) -> [UInt8] {
         (try? Base64.standard.decode(base64)) ?? []
     }
 
-    private static func noise(_ count: Int, alphabet: Int = 256) -> [UInt8] {
+    static func noise(_ count: Int, alphabet: Int = 256) -> [UInt8] {
         var mutator = Mutator(seed: 7, alphabet: [0])
         return (0..<count).map { _ in UInt8(mutator.below(alphabet)) }
     }
@@ -82,7 +82,7 @@ struct GzipTests {
         }
     }
 
-    private func errorMessage(_ file: [UInt8], limit: Int = GzipTests.limit) -> String? {
+    func errorMessage(_ file: [UInt8], limit: Int = GzipTests.limit) -> String? {
         do {
             _ = try Gzip.decompress(file, limit: limit)
             return nil
@@ -112,21 +112,6 @@ struct GzipTests {
         let bomb = Self.compressedZeros
         expectEqual(errorMessage(bomb, limit: 99_999), "decompressed data exceeds 99999 bytes")
         try expectEqual(Gzip.decompress(bomb, limit: 100_000).count, 100_000)
-    }
-
-    @Test func mutatedFiles_neverTrap() {
-        let files = [Self.compressedJSON, Self.compressedZeros, Gzip.store(Self.noise(100))]
-        var mutator = Mutator(seed: 1, alphabet: Array(0...255))
-        for round in 0..<Effort.rounds(400) {
-            let file = files[round % files.count]
-            // Most mutations keep the header intact, so that the compressed data is reached.
-            let broken =
-                round % 8 == 0
-                ? mutator.mutate(file)
-                : Array(file.prefix(10)) + mutator.mutate(Array(file.dropFirst(10)))
-
-            _ = errorMessage(broken, limit: 2_000)
-        }
     }
 
     @Test func storedFiles_areReadBack() throws {

@@ -24,7 +24,7 @@ struct NetworkSpaceTests {
         }
     }
 
-    private func matrix(_ count: Int, _ distance: (Int, Int) -> Double) -> [[Double]] {
+    func matrix(_ count: Int, _ distance: (Int, Int) -> Double) -> [[Double]] {
         (0..<count).map { a in (0..<count).map { b in a == b ? 0 : distance(min(a, b), max(a, b)) } }
     }
 
@@ -48,23 +48,5 @@ struct NetworkSpaceTests {
         expect(NetworkSpace.points([]).isEmpty)
         expectEqual(NetworkSpace.points([[0]]), [NetworkSpace.Point()])
         expectExact(matrix(2) { _, _ in 0.5 })
-    }
-
-    @Test func randomDistances_giveFinitePlaces() {
-        var random = SeededRandom(seed: 3, name: "space")
-        for _ in 0..<50 {
-            let count = 2 + Int(random.below(20))
-            var drawn: [Double] = []
-            for _ in 0..<(count * count) {
-                drawn.append(Double(random.below(1_000_000)) / 1e6)
-            }
-
-            let places = NetworkSpace.points(matrix(count) { drawn[$0 * count + $1] })
-            expect(
-                places.allSatisfy {
-                    $0.height >= 0 && ($0.vector + [$0.height]).allSatisfy(\.isFinite)
-                }
-            )
-        }
     }
 }

@@ -14,12 +14,12 @@ struct DiscoveryChainEndpointTests {
         world = try TestWorld()
     }
 
-    private func put(_ body: String) -> String {
+    func put(_ body: String) -> String {
         let response = world.text("PUT", "/v1/config", body)
         return response.status == 200 ? "ok" : response.text
     }
 
-    private func http(_ services: String...) {
+    func http(_ services: String...) {
         for service in services {
             _ = put(#"{"Kind":"service-defaults","Name":"\#(service)","Protocol":"http"}"#)
         }
@@ -144,34 +144,5 @@ struct DiscoveryChainEndpointTests {
         let response = world.takeResponse(to: waiting, within: .milliseconds(100))
         let body = String(decoding: response?.0.body ?? [], as: UTF8.self)
         expect(body, contains: "9s")
-    }
-
-    @Test func splitter_isRejected_whenTheChainHasTooManySplits() {
-        http(
-            "s0",
-            "s1",
-            "s2",
-            "s3",
-            "s4",
-            "s5",
-            "s6",
-            "s7",
-            "s8",
-            "s9",
-            "s10",
-            "s11",
-            "s12",
-            "s13",
-            "s14",
-            "s15"
-        )
-
-        let answers = (0..<15).reversed().map { step in
-            let next = "s\(step + 1)"
-            return put(
-                #"{"Kind":"service-splitter","Name":"s\#(step)","Splits":[{"Weight":50,"Service":"\#(next)"},{"Weight":50,"Service":"\#(next)","RequestHeaders":{"Remove":["x"]}}]}"#
-            )
-        }
-        expectEqual(answers.first { $0 != "ok" }, "discovery chain has too many splits")
     }
 }

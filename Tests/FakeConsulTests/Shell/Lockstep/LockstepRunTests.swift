@@ -16,12 +16,6 @@ struct LockstepRunTests {
         expectEqual(driver.now - start, .seconds(1))
     }
 
-    @Test func step_returnsEarly_whenTheDeadlineIsDistant() throws {
-        let driver = try LockstepDriver()
-        try driver.step(by: .seconds(300_000_000))
-        expectLessThan(driver.now, .seconds(300_000_000))
-    }
-
     @Test func responses_areInOrderAndHaveAFixedDate_whenRequestsArePipelined() throws {
         let driver = try LockstepDriver()
         let socket = try driver.connect()

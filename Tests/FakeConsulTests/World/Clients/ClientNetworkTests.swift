@@ -8,12 +8,12 @@ import Testing
 
 /// A process on c1 calls agents and instances. web-1 is on the same machine, and web-2 on that of c2.
 struct ClientNetworkTests {
-    private static let path = "/v1/agent/services"
+    static let path = "/v1/agent/services"
     private static let keepAlive = JSONValue.object(merging: ["idle": 30, "interval": 15])
 
-    private static let ok = "200 after 0s"
+    static let ok = "200 after 0s"
     private static let refused = "connection refused after 0s"
-    private static let timeout = "connection timed out after 131s"
+    static let timeout = "connection timed out after 131s"
 
     /// The outcomes for the own agent, the remote agent, the local instance and the remote instance.
     static let table: [(fault: Fault, outcomes: [String])] = [
@@ -29,36 +29,6 @@ struct ClientNetworkTests {
         (.partition([["web-1"]]), [ok, ok, timeout, ok]),
         (.oneWay(from: ["c2"], to: ["c1"]), [ok, timeout, ok, timeout]),
     ]
-
-    @Test(arguments: table)
-    func swiftAndLockstep_haveEqualOutcomes(fault: Fault, outcomes: [String]) async throws {
-        let failures = outcomes.count { $0 != Self.ok }
-        let results = Locked([String](repeating: "", count: 4))
-
-        let driver = try lockstep()
-        let targets = [driver.host("c1"), driver.host("c2"), "127.64.0.1:7380", "127.64.0.2:7380"].map {
-            VirtualAddress($0, defaultPort: 8500)
-        }
-
-        try await inSwift { sim in
-            try await sim.consul.inject(fault)
-            try await sim.clock.sleep(for: .seconds(30))
-            sim.process("p", on: sim.clients[0]) { process in
-                for (index, target) in targets.enumerated() {
-                    let outcome = await Self.outcome(on: process, "http://" + target.text + Self.path)
-                    results { $0[index] = outcome }
-                }
-            }
-            try await sim.clock.sleep(for: .seconds(1 + 131 * outcomes.count { $0 == Self.timeout }))
-            await expectEqual(sim.consul.journal.entries().count { $0.isError }, failures)
-        }
-        expectEqual(results { $0 }, outcomes)
-
-        try driver.inject(Injection(fault).json.orderedJSON)
-        try driver.skip(.seconds(30))
-        expectEqual(try targets.map { try outcome(on: driver, $0) }, outcomes)
-        expectEqual(try driver.explanations().count { !$0.isEmpty }, failures)
-    }
 
     // MARK: Swift
 
@@ -221,7 +191,7 @@ struct ClientNetworkTests {
     // MARK: Helpers
 
     @discardableResult
-    private func inSwift(
+    func inSwift(
         recordingFile: String? = nil,
         _ body: @escaping @Sendable (FakeConsul.Simulation) async throws -> Void
     ) async throws -> SimulationReport {
@@ -232,7 +202,7 @@ struct ClientNetworkTests {
         }
     }
 
-    private static func outcome(on process: FakeConsul.Simulation.Process, _ url: String) async -> String {
+    static func outcome(on process: FakeConsul.Simulation.Process, _ url: String) async -> String {
         let start = process.clock.now
         let result: String
         do {
@@ -243,14 +213,14 @@ struct ClientNetworkTests {
         return "\(result) after \((process.clock.now - start).components.seconds)s"
     }
 
-    private func lockstep() throws -> LockstepDriver {
+    func lockstep() throws -> LockstepDriver {
         let driver = try LockstepDriver(simulation: #"instance_counts = "web=2""#)
         try driver.call("process", ["name": "p", "agent": "c1"])
         expectEqual(try driver.read(), "process")
         return driver
     }
 
-    private func outcome(on driver: LockstepDriver, _ target: VirtualAddress) throws -> String {
+    func outcome(on driver: LockstepDriver, _ target: VirtualAddress) throws -> String {
         let start = driver.now
         let socket = try driver.open("connect", target.host, port: target.port, process: "p")
         let event = try driver.next(within: .seconds(200))
@@ -266,7 +236,7 @@ struct ClientNetworkTests {
 extension LockstepDriver {
     /// Lets time pass, and returns the kinds of its events.
     @discardableResult
-    fileprivate func skip(_ duration: Duration) throws -> [String] {
+    func skip(_ duration: Duration) throws -> [String] {
         let end = now + duration
         var kinds: [String] = []
         while now < end {
@@ -275,7 +245,7 @@ extension LockstepDriver {
         return kinds.filter { !$0.isEmpty }
     }
 
-    fileprivate func explanations() throws -> [String] {
+    func explanations() throws -> [String] {
         let response = try call("control", ["method": "GET", "target": "/sim/v1/journal"])
         return try JSONValue(parsing: Array(response.text("body").utf8)).elements.map { $0.text("explanation") }
     }

@@ -9,7 +9,7 @@ import Testing
 
 /// Tests how snapshots and topology files are read, and where a copy can be used.
 struct DatacenterSourceTests {
-    private let snapshot = DatacenterCopyTests.snapshot()
+    let snapshot = DatacenterCopyTests.snapshot()
 
     private func errorMessage(reading file: [UInt8]) -> String {
         do {
@@ -176,13 +176,6 @@ struct DatacenterSourceTests {
         scenario.copyOf = snapshot
         let run = try scenario.run(seed: 1)
         expect(run.verdict.isFailure, "\(run)")
-    }
-
-    @Test func restore_waitsForTheTokens_ofServersThatLostTheirData() throws {
-        var scenario = try Scenario(named: "snapshot-restore")
-        scenario.copyOf = snapshot
-        let run = try scenario.run(seed: 1)
-        expect(run.passed, "\(run)")
     }
 
     @Test func memoryEstimate_countsTheAgentsAndInstancesOfTheCopy() throws {

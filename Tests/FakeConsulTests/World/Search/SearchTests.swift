@@ -7,10 +7,10 @@ import Testing
 @testable import FakeConsul
 
 struct SearchTests {
-    private typealias Body = @Sendable (FakeConsul.Simulation) async throws -> Void
+    typealias Body = @Sendable (FakeConsul.Simulation) async throws -> Void
 
     /// Returns the summary of a pass, or the error.
-    private func search(
+    func search(
         runs: Int = 20,
         from first: Int = 1,
         regressions: [String] = [],
@@ -44,7 +44,7 @@ struct SearchTests {
         }
     }
 
-    private func schedule(in report: String) throws -> String {
+    func schedule(in report: String) throws -> String {
         String(try require(report.firstMatch(of: /FAKE_CONSUL_SCHEDULE='(.*)'/), report).1)
     }
 
@@ -78,7 +78,7 @@ struct SearchTests {
     }
 
     /// Reads a key every five seconds. If it is fragile, the test fails at a 500.
-    private static func poller(_ kinds: [RandomFault] = RandomFault.defaults, isFragile: Bool = false) -> Body {
+    static func poller(_ kinds: [RandomFault] = RandomFault.defaults, isFragile: Bool = false) -> Body {
         { sim in
             var hasFailed = false
             sim.process("app", on: sim.clients[0]) { process in
@@ -112,27 +112,6 @@ struct SearchTests {
         expect(report, hasPrefix: "Run 1 failed")
         expect(report, contains: "It fails without random faults.")
         expectEqual(count { $0 }, 2)
-    }
-
-    @Test func requestOfTheRecovery_getsAFaultOfItsOwn() async throws {
-        let report = try await search(runs: 12) { sim in
-            var hasGivenUp = false
-            sim.process("app", on: sim.clients[0]) { process in
-                var needsReload = false
-                while true {
-                    let isUp = (try? await process.send("GET", "/v1/kv/a")) != nil
-                    if isUp, needsReload {
-                        hasGivenUp = (try? await process.send("GET", "/v1/kv/reload"))?.status == 500
-                    }
-                    needsReload = !isUp
-                    try await process.clock.sleep(for: .seconds(5))
-                }
-            }
-
-            sim.always("it reloads") { !hasGivenUp }
-            try await sim.randomFaults(for: .seconds(100))
-        }
-        expect(report, contains: "s  GET /v1/kv/reload at the agent c1 fails with 500\n")
     }
 
     @Test(arguments: [(330, "test: 3 runs"), (86_400, "Run 2 failed")])
@@ -201,55 +180,15 @@ struct SearchTests {
         expect(result, hasPrefix: "The test is inconclusive")
     }
 
-    @Test func runs_areTheSame_onAnyNumberOfCores() async throws {
-        var results: [[String]] = []
-        for cores in [1, 8] {
-            let traces = Locked<[String]>([])
-            let summary = try await search(
-                runs: 40,
-                cores: cores,
-                onRun: { run in traces { $0.append(run.traceHash) } },
-                Self.poller()
-            )
-            results.append(traces { $0 } + [summary])
-        }
-        expectEqual(results[0].count, 41)
-        expectEqual(results[1], results[0])
-    }
-
     // MARK: Several failures
 
     /// Starts a process whose TTL check gets no heartbeats, which violates a rule in every run.
-    private static func startSilentService(in sim: FakeConsul.Simulation) {
+    static func startSilentService(in sim: FakeConsul.Simulation) {
         sim.process("service", on: sim.clients[1]) { process in
             let service = #"{"Name":"api","Check":{"TTL":"5s"}}"#
             _ = try await process.send("PUT", "/v1/agent/service/register", body: Array(service.utf8))
             try await process.clock.sleep(for: .seconds(9_999))
         }
-    }
-
-    @Test(arguments: ["always", "eventually", "throw"])
-    func ownFailure_comesFirst_whenARuleIsViolatedWithoutFaults(style: String) async throws {
-        let body: Body = { sim in
-            Self.startSilentService(in: sim)
-            try await sim.clock.sleep(for: .seconds(1))
-            try await Self.poller([.error])(sim)
-            guard sim.run.host.world.cluster.journal.exposure.total.errors > 0 else { return }
-
-            switch style {
-            case "always": sim.always("planted") { false }
-            case "eventually": try await sim.eventually("planted", within: .seconds(1)) { false }
-            default: throw FakeConsulError("planted")
-            }
-        }
-
-        let report = try await search(body)
-        let (main, others) = try require(report.cut(at: "The search has also found"), report)
-        expect(String(main.prefix { $0 != "\n" }), contains: "planted")
-        expect(String(others), contains: #"the rule "misses heartbeats" was violated"#)
-
-        let again = try await search(environment: ["FAKE_CONSUL_SCHEDULE": schedule(in: String(others))], body)
-        expect(again, contains: #"s: the rule "misses heartbeats" was violated"#)
     }
 
     @Test(arguments: [("FAKE_CONSUL_SEEDS", "1..4", 4), ("FAKE_CONSUL_TIME", "0s", 2)])
@@ -262,37 +201,6 @@ struct SearchTests {
         expect(report, hasPrefix: "Run 1 failed")
         expect(report, contains: "Timeline:")
         expectEqual(count { $0 }, runs)
-    }
-
-    @Test func rememberedViolation_hidesNoOtherFailure() async throws {
-        let folder = FileManager.default.temporaryDirectory.appendingPathComponent("\(UUID())").path
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-
-        for (isFragile, text) in [(false, "Run 1 failed"), (false, "The remembered run"), (true, #""no 500""#)] {
-            let report = try await search(runs: 4, environment: ["FAKE_CONSUL_CACHE": folder]) { sim in
-                Self.startSilentService(in: sim)
-                try await sim.clock.sleep(for: .seconds(1))
-                try await Self.poller([.error], isFragile: isFragile)(sim)
-            }
-            expect(report, contains: text)
-        }
-    }
-
-    @Test func reportOfAFlood_isTheSame_onAnyNumberOfCores() async throws {
-        let body: Body = { sim in
-            sim.process("app", on: sim.clients[0]) { process in
-                while !Task.isCancelled {
-                    if (try? await process.send("GET", "/v1/kv/a")) != nil {
-                        try await process.clock.sleep(for: .seconds(5))
-                    }
-                }
-            }
-            try await sim.randomFaults([.crash], for: .seconds(20))
-        }
-
-        let report = try await search(runs: 6, body)
-        expect(report, contains: "  <- no back-off\nReproduce it with")
-        expectEqual(try await search(runs: 6, cores: 8, body), report)
     }
 
     @Test func failureBeforeTheRandomFaults_hasTheNameOfItsRun() async throws {
@@ -405,22 +313,6 @@ struct SearchTests {
             }
             expect((130..<160).contains(attempts), "\(attempts) attempts")
         }
-    }
-
-    @Test(arguments: [(false, "test: 2 runs"), (true, "retried 240 times")])
-    func batchOfRequests_isNoRetryStorm(retries: Bool, result: String) async throws {
-        let report = try await search(runs: 2) { sim in
-            sim.spawn {
-                while true {
-                    for _ in 1...120 {
-                        while (try? await sim.clients[0].send("GET", "/v1/kv/a")) == nil, retries, !Task.isCancelled {}
-                    }
-                    try await sim.clock.sleep(for: .seconds(20))
-                }
-            }
-            try await sim.randomFaults([.crash], for: .seconds(30))
-        }
-        expect(report, contains: result)
     }
 
     @Test func initialInstances_wakeNoWatch() async throws {

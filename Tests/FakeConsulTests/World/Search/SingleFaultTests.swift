@@ -8,7 +8,7 @@ import Testing
 
 /// The search must find each of these bugs in its first runs, and let the correct version pass them.
 struct SingleFaultTests {
-    private func check(
+    func check(
         _ options: FakeConsul.Options = .init(servers: 1, clients: 1),
         runs: Int,
         finds cause: String,
@@ -29,7 +29,7 @@ struct SingleFaultTests {
     }
 
     /// Starts a process that sends a request every five seconds. A failed one has no result.
-    private static func poll(
+    static func poll(
         _ target: String,
         in sim: FakeConsul.Simulation,
         onResult: @escaping (JSONValue?) -> Void
@@ -44,28 +44,6 @@ struct SingleFaultTests {
     }
 
     // MARK: Instances and data
-
-    @Test(arguments: [
-        (2, "serfHealth", "the machine of the agent c2 is without power"),
-        (1, "externalNodeHealth", "web-2 is on a node that has failed (failed_node)"),
-        (1, "_service_maintenance", "is in maintenance mode (service_maintenance)"),
-    ])
-    func ignoredCheck_isFound(clients: Int, ignored: String, cause: String) async {
-        await check(.init(servers: 1, clients: clients, instances: ["web": 2]), runs: 7, finds: cause) { sim, isBuggy in
-            var wrongPolls = 0
-            Self.poll("/v1/health/service/web", in: sim) { result in
-                let used = (result?.elements ?? []).count { entry in
-                    let checks = entry.list("Checks").filter { !isBuggy || !$0.text("CheckID").hasPrefix(ignored) }
-                    return checks.allSatisfy { $0.text("Status") == "passing" }
-                }
-                let healthy = sim.committed.instances(of: "web").count { $0.status == .passing }
-                wrongPolls = used > healthy ? wrongPolls + 1 : 0
-            }
-
-            sim.always("only healthy instances are used") { wrongPolls < 3 }
-            try await sim.randomFaults(for: .seconds(60))
-        }
-    }
 
     @Test func missingAddress_isFoundAndNamed() async {
         await check(.init(servers: 1, clients: 1, instances: ["web": 2]), runs: 9, finds: "has no address") {
@@ -98,53 +76,6 @@ struct SingleFaultTests {
     }
 
     // MARK: Moments
-
-    @Test(arguments: [0, 10])
-    func ignoredErrorAtTheStart_isFound(headStart: Int) async {
-        await check(runs: 6, finds: "GET /v1/kv/a at the agent c1 fails with 500") { sim, isBuggy in
-            var usesDefaults = false
-            sim.process("app", on: sim.clients[0]) { process in
-                var isStarting = true
-                while true {
-                    let status = try? await process.get("/v1/kv/a").status
-                    usesDefaults = isBuggy && isStarting && status == 500
-                    isStarting = false
-                    try await process.clock.sleep(for: .seconds(5))
-                }
-            }
-
-            sim.always("it has its settings") { !usesDefaults }
-            try await sim.clock.sleep(for: .seconds(headStart))
-            try await sim.randomFaults(for: .seconds(30))
-        }
-    }
-
-    @Test func ignoredErrorAfterAChange_isFound() async {
-        await check(runs: 8, finds: "GET /v1/kv/data at the agent c1 fails with 500") { sim, isBuggy in
-            var loaded = ""
-            sim.process("app", on: sim.clients[0]) { process in
-                var seen = ""
-                while true {
-                    let version = try? await process.get("/v1/kv/version?raw")
-                    if let version, version.status == 200, version.text != (isBuggy ? seen : loaded) {
-                        seen = version.text
-                        let status = try? await process.get("/v1/kv/data").status
-                        loaded = status == 404 ? seen : loaded
-                    }
-                    try await process.clock.sleep(for: .seconds(2))
-                }
-            }
-            sim.spawn {
-                for version in 1...3 {
-                    try await sim.clock.sleep(for: .seconds(7))
-                    try await sim.kv.put("version", "\(version)")
-                }
-            }
-
-            try await sim.randomFaults([.error, .slowResponse], for: .seconds(30))
-            try await sim.eventually("it has the last version", within: .seconds(10)) { loaded == "3" }
-        }
-    }
 
     @Test func outageRightAfterARenewal_isTried() async {
         await check(runs: 4, finds: "the agent c1 is killed") { sim, isBuggy in
@@ -190,38 +121,11 @@ struct SingleFaultTests {
             try await sim.randomFaults([.error], for: .seconds(30))
         }
     }
-
-    @Test(arguments: [
-        ("/v1/agent/checks", FakeConsul.ACLMode.disabled, false), ("/v1/agent/checks", .denyByDefault, true),
-        ("/v1/kv/a", .disabled, true),
-    ])
-    func errorOfAServer_needsAnRPC(path: String, acl: FakeConsul.ACLMode, isPossible: Bool) async throws {
-        let hasServerError = Locked(false)
-        _ = try await FakeConsul.search(
-            .init(servers: 1, clients: 1, acl: acl),
-            seeds: 1...(isPossible ? 3 : 30),
-            parallel: false
-        ) {
-            try await $0.simulate { sim in
-                sim.process("app", on: sim.clients[0]) { process in
-                    while true {
-                        let text = try? await process.get(path).text
-                        if text?.contains(/rpc error|cluster leader|rate limit exceeded/) == true {
-                            hasServerError { $0 = true }
-                        }
-                        try await process.clock.sleep(for: .seconds(2))
-                    }
-                }
-                try await sim.randomFaults([.error, .overload, .gray], for: .seconds(60))
-            }
-        }
-        expectEqual(hasServerError { $0 }, isPossible)
-    }
 }
 
 extension FakeConsul.Simulation.Process {
     /// Sends a read with a timeout.
-    fileprivate func get(_ target: String) async throws -> ConsulResponse {
+    func get(_ target: String) async throws -> ConsulResponse {
         try await withThrowingTaskGroup(of: ConsulResponse.self) { [transport, clock] group in
             group.addTask { try await transport.send("GET", target) }
             group.addTask {

@@ -14,7 +14,7 @@ struct HILScopeTests {
         )
     }
 
-    private func outcome(_ text: String) -> String {
+    func outcome(_ text: String) -> String {
         do {
             return try scope().evaluate(try HILParser.parse(text))
         } catch {
@@ -88,34 +88,6 @@ struct HILScopeTests {
             "${" + String(repeating: "true?1:", count: 5_000) + "1}",
         ] {
             expect(outcome(text), hasPrefix: "! parse error at")
-        }
-    }
-
-    @Test func mutatedTemplates_neverTrap() {
-        var random = SeededRandom(seed: 7, name: "hil")
-        let seeds = [
-            "${match(1) == \"a${name.full}\" ? 1 : -2.5}-$${x}",
-            "${name.*.x[0]}",
-            "${\"a\\n\\\"\" && !true}",
-        ]
-
-        for round in 0..<Effort.rounds(4_000) {
-            var bytes = Array(seeds[round % seeds.count].utf8)
-            for _ in 0...random.below(4) {
-                let place = Int(random.below(UInt64(bytes.count)))
-                switch random.below(3) {
-                case 0:
-                    bytes[place] = UInt8(truncatingIfNeeded: random.next())
-                case 1:
-                    bytes.insert(Array("\"${}()*.\\".utf8)[Int(random.below(9))], at: place)
-                default:
-                    if bytes.count > 1 {
-                        bytes.remove(at: place)
-                    }
-                }
-            }
-
-            _ = outcome(String(decoding: bytes, as: UTF8.self))
         }
     }
 }

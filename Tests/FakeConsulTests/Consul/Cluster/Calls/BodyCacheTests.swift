@@ -7,11 +7,11 @@ import Testing
 @testable import FakeConsulHarness
 
 struct BodyCacheTests {
-    private final class Counter {
+    final class Counter {
         var writes = 0
     }
 
-    private let counter = Counter()
+    let counter = Counter()
     private let agent: Agent
 
     init() throws {
@@ -26,7 +26,7 @@ struct BodyCacheTests {
         )
     }
 
-    private func reply(_ version: UInt64?, size: Int = 1) -> Reply {
+    func reply(_ version: UInt64?, size: Int = 1) -> Reply {
         var reply = Reply.json { [counter] json in
             counter.writes += 1
             json.string(String(repeating: "x", count: size))
@@ -35,7 +35,7 @@ struct BodyCacheTests {
         return reply
     }
 
-    private func caller(_ path: String = "/v1/x", pretty: Bool = false) -> Caller {
+    func caller(_ path: String = "/v1/x", pretty: Bool = false) -> Caller {
         Caller(
             id: RequestID(slot: 0, serial: 1),
             agent: agent,
@@ -84,17 +84,6 @@ struct BodyCacheTests {
         let last = LastBody()
         expectNil(text(cache.rendered(reply(nil), for: caller(), after: last)))
         expectEqual(counter.writes, 0)
-    }
-
-    @Test func memory_isLimited() {
-        var cache = BodyCache()
-        let last = LastBody()
-        for number in 0..<20 {
-            _ = cache.rendered(reply(1, size: 1 << 20 - 100), for: caller("/\(number)"), after: last)
-        }
-
-        _ = cache.rendered(reply(1, size: 1 << 20 - 100), for: caller("/0"), after: last)
-        expectEqual(counter.writes, 21)
     }
 
     @Test func restoredSnapshot_isSeenImmediately() throws {

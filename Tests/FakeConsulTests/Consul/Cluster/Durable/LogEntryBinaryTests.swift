@@ -54,15 +54,4 @@ struct LogEntryBinaryTests {
         let bytes = DurableRecord.vote(term: .max, votedFor: nil).binaryEncoding
         #expect(throws: FormatError.self) { try DurableRecord(binaryEncoding: bytes) }
     }
-
-    @Test func mutatedRecords_throwAndNeverTrap() throws {
-        var mutator = Mutator(seed: 11, alphabet: Array(0...255))
-        let records = Self.kinds.map { DurableRecord.entry(Self.entry(2, $0)).binaryEncoding }
-        for round in 0..<Effort.rounds(4_000) {
-            var builder = try DurableStateBuilder()
-            try? builder.add(DurableRecord.entry(Self.entry(1)).binaryEncoding)
-            try? builder.add(mutator.mutate(records[round % records.count]))
-            _ = try? builder.finish()
-        }
-    }
 }

@@ -17,27 +17,8 @@ struct ReplacedServerTests {
         var testDescription: String { "\(selector) of \(servers), wipes: \(wipes), moves: \(moves)" }
     }
 
-    private static let recoverable = [
-        Case(selector: .follower),
-        Case(selector: .leader),
-        Case(selector: .followers),
-        Case(selector: [.leader, .follower]),
-        Case(servers: 5, selector: .minority),
-        Case(servers: 5, selector: .majority),
-        Case(servers: 5, selector: .followers),
-        Case(selector: .follower, moves: true),
-        Case(selector: .leader, moves: true),
-        Case(servers: 5, selector: .minority, moves: true),
-        Case(selector: .follower, wipes: false, moves: true),
-        Case(selector: .leader, wipes: false, moves: true),
-        Case(selector: .followers, wipes: false, moves: true),
-        Case(selector: .servers, wipes: false, moves: true),
-        Case(servers: 1, selector: .servers, wipes: false, moves: true),
-    ]
-    private static let downtimes: [Duration?] = [nil, .seconds(3), .seconds(30), .seconds(90)]
-
     /// Returns a cluster that has the key `old`.
-    private func makeWorld(servers: Int = 3, json: String = "{}", seed: UInt64 = 1) throws -> TestWorld {
+    func makeWorld(servers: Int = 3, json: String = "{}", seed: UInt64 = 1) throws -> TestWorld {
         let world = try TestWorld(servers: servers, clients: 1, json: json, seed: seed)
         expect(world.put("old", "1", at: "c1"))
         world.advance(by: .seconds(1))
@@ -52,7 +33,7 @@ struct ReplacedServerTests {
         return members.count == expected.count && expected.allSatisfy(members.contains)
     }
 
-    private func expectRecovery(of world: TestWorld, keepsData: Bool = true, seed: UInt64 = 1) {
+    func expectRecovery(of world: TestWorld, keepsData: Bool = true, seed: UInt64 = 1) {
         expect(world.wait(.seconds(300)) { isComplete(world) }, "seed \(seed): not all servers are voters")
         world.advance(by: .seconds(90))
         expect(world.put("new", "2", at: "c1"), "seed \(seed): the write failed")
@@ -61,17 +42,6 @@ struct ReplacedServerTests {
         for server in world.cluster.serverAgents {
             expectEqual(world.value(of: "old", at: server.name), keepsData ? "1" : nil, "seed \(seed)")
             expectEqual(world.value(of: "new", at: server.name), "2", "seed \(seed)")
-        }
-    }
-
-    @Test(arguments: recoverable)
-    func cluster_recovers_andKeepsItsData(_ test: Case) throws {
-        for seed in Effort.seeds(4) {
-            let world = try makeWorld(servers: test.servers, seed: seed)
-            let down = Self.downtimes[Int(seed % 4)]
-            try world.inject(.restart(test.selector, wipingData: test.wipes, atNewAddress: test.moves, down: down))
-            world.advance(by: down ?? .zero)
-            expectRecovery(of: world, seed: seed)
         }
     }
 
@@ -121,17 +91,6 @@ struct ReplacedServerTests {
         world.undo(crash)
         expectRecovery(of: world)
         expectEqual(world.cluster.serverAgents.compactMap { world.value(of: "lost", at: $0.name) }, [])
-    }
-
-    @Test(arguments: [false, true])
-    func allServers_formANewCluster_whenNoneHasData(moves: Bool) throws {
-        for seed in Effort.seeds(4) {
-            let world = try makeWorld(seed: seed)
-            let down = Self.downtimes[Int(seed % 4)]
-            try world.inject(.restart(.servers, wipingData: true, atNewAddress: moves, down: down))
-            world.advance(by: down ?? .zero)
-            expectRecovery(of: world, keepsData: false, seed: seed)
-        }
     }
 
     @Test func allServers_formANewCluster_whenTheLastLosesItsDataAfterAnElection() throws {

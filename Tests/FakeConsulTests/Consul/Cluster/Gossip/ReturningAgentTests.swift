@@ -10,7 +10,7 @@ import Testing
 /// those of a real Consul 1.22.
 struct ReturningAgentTests {
     /// A service at `c1` with an HTTP check, as another client agent sees it.
-    private struct Lab {
+    struct Lab {
         let world: TestWorld
 
         init(seed: UInt64) throws {
@@ -66,28 +66,6 @@ struct ReturningAgentTests {
         expectAtLeast(times.count { $0.map { $0 <= .milliseconds(500) } ?? false }, 5, "\(times)")
     }
 
-    @Test(arguments: Effort.seeds(2))
-    func deadInstance_staysHealthy_whenItsMachineIsReplacedImmediately(seed: UInt64) throws {
-        let lab = try Lab(seed: seed)
-        try lab.restart(after: .seconds(2), wipingData: true)
-        expectEqual(lab.wait(for: "new", within: .seconds(120)), nil)
-        expectEqual(lab.healthy, "old")
-
-        // The fix: the agent leaves the cluster before the next one starts.
-        let leave = try lab.world.inject(.leave("c1"))
-        lab.world.advance(by: .seconds(10))
-        lab.world.undo(leave)
-        lab.register("new")
-        try expectLessThan(require(lab.wait(for: "new")), .seconds(14))
-    }
-
-    @Test(arguments: Effort.seeds(2))
-    func newInstance_isHealthySoon_whenItsMachineIsReplacedAfterItsFailure(seed: UInt64) throws {
-        let lab = try Lab(seed: seed)
-        try lab.restart(after: .seconds(10), wipingData: true)
-        try expectLessThan(require(lab.wait(for: "new")), .seconds(4))
-    }
-
     @Test(arguments: [false, true])
     func instanceAtANewAddress_staysUnhealthy_whenItIsEarly(wipesData: Bool) throws {
         let lab = try Lab(seed: 1)
@@ -99,14 +77,5 @@ struct ReturningAgentTests {
             expectEqual(lab.healthy, "")
             lab.world.advance(by: .seconds(10))
         }
-    }
-
-    /// Measured: 45 to 56 s.
-    @Test(arguments: Effort.seeds(3))
-    func instanceAtANewAddress_isHealthyAfterAMinute(seed: UInt64) throws {
-        let lab = try Lab(seed: seed)
-        try lab.restart(after: .seconds(15), wipingData: seed % 2 == 0, atNewAddress: true)
-        let time = try require(lab.wait(for: seed % 2 == 0 ? "new" : "old"))
-        expect(time, isIn: Duration.seconds(30)...Duration.seconds(61), "\(time)")
     }
 }

@@ -35,7 +35,7 @@ struct SnapshotArchiveTests {
         return Gzip.store(writer.finish())
     }
 
-    private func errorMessage(_ file: [UInt8]) -> String {
+    func errorMessage(_ file: [UInt8]) -> String {
         do throws(FormatError) {
             _ = try SnapshotArchive.read(file)
             return "none"
@@ -100,28 +100,6 @@ struct SnapshotArchiveTests {
             errorMessage(try file { $0[0].1 = Array("{".utf8) }),
             prefix + "failed to decode snapshot metadata: unexpected end of JSON input"
         )
-    }
-
-    /// Like Consul, the reader stops at the empty blocks that end an archive.
-    @Test func archiveBomb_isRejected_withoutBeingExpanded() {
-        let zeros = GzipTests.compressedZeros
-        expect(
-            errorMessage(Array(repeatElement(zeros, count: 20_000).joined())),
-            hasSuffix: "file missing for \"meta.json\""
-        )
-
-        var tar = TarWriter()
-        tar.add(name: "state.bin", content: [], modified: 0)
-        var header = Array(tar.bytes.prefix(512))
-
-        // The header declares 64 GiB.
-        header.replaceSubrange(124..<136, with: Array("777777777777".utf8))
-        let sum = String(TarReader.checksum(header), radix: 8)
-        header.replaceSubrange(
-            148..<156,
-            with: Array((String(repeating: "0", count: 7 - sum.count) + sum).utf8) + [0]
-        )
-        expect(errorMessage(Gzip.store(header)), contains: "decompressed data exceeds")
     }
 
     @Test func trailingData_isRejected() throws {

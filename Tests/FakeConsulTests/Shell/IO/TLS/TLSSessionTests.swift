@@ -9,7 +9,7 @@ import Testing
 /// Two ends of a connection, without a socket between them.
 @Suite(.enabled(if: TestSystem.hasOpenSSL))
 struct TLSSessionTests {
-    private final class Pair {
+    final class Pair {
         let client: TLSSession
         let server: TLSSession
         var atServer: [UInt8] = []
@@ -159,19 +159,6 @@ struct TLSSessionTests {
         pair.settle()
         expect(!pair.server.isEstablished)
         expect(!pair.serverFailure.isEmpty)
-    }
-
-    /// A ClientHello that is corrupted at any position either fails the handshake or has no effect.
-    @Test func corruptClientHello_neverCrashes() throws {
-        let context = try TLSContext.server(TLSFixtures.settings(), TLSMaterial(TLSFixtures.settings()))
-        let hello = try Pair(TLSFixtures.settings()).client.output
-        for place in hello.indices {
-            let server = try require(TLSSession.accepting(context))
-            var spoilt = hello
-            spoilt[place] ^= 0xff
-            _ = spoilt.withUnsafeBytes { server.receive($0) { _ in } }
-            expect(!server.isEstablished)
-        }
     }
 }
 

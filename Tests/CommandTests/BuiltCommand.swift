@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: MIT
+
+import Foundation
+
+@testable import FakeConsulHarness
+
+/// The built command, run as its users run it.
+enum BuiltCommand {
+    typealias Outcome = TestProcess.Outcome
+
+    /// The executable is next to the test bundle.
+    static let path: String = {
+        #if canImport(ObjectiveC)
+        let bundle = Bundle.allBundles.first { $0.bundlePath.hasSuffix(".xctest") }?.bundleURL
+        #else
+        // On Linux, the tests are the running program, and `Bundle.allBundles` crashes with Swift 6.2.3.
+        let bundle: URL? = nil
+        #endif
+        let folder = bundle ?? URL(fileURLWithPath: CommandLine.arguments[0])
+        return folder.deletingLastPathComponent().appendingPathComponent("fake-consul").path
+    }()
+
+    /// Runs the command to completion. The parameters are those of `TestProcess`.
+    static func run(
+        _ arguments: [String],
+        environment: [String: String] = [:],
+        input: String = "",
+        in folder: URL? = nil
+    ) async throws -> Outcome {
+        try await TestProcess([path] + arguments, environment: environment, input: input, in: folder).wait()
+    }
+}

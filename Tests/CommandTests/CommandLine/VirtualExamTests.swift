@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulTestSupport
+import Foundation
+import Testing
+
+@testable import FakeConsul
+@testable import FakeConsulHarness
+
+/// Examines shell scripts in virtual time.
+@Suite(
+    .liveOverlapping,
+    .enabled(if: TestSystem.permitsTracing, "needs Linux on x86-64, with ptrace and seccomp"),
+    .enabled(if: FileManager.default.isExecutableFile(atPath: "/usr/bin/curl"), "needs curl")
+)
+struct VirtualExamTests {
+    let folder = TemporaryDirectory()
+
+    static let poller = "while :; do curl -sm5 localhost:8500/v1/kv/a; sleep 30; done"
+
+    func exam(
+        _ flags: String,
+        state: String? = nil,
+        _ script: String
+    ) async throws -> (status: Int32, report: JSONValue) {
+        let arguments =
+            ["exam", "-json"] + flags.split(separator: " ").map(String.init)
+            + (state.map { ["-state", $0] } ?? [])
+        let outcome = try await BuiltCommand.run(
+            arguments + ["--", "sh", "-c", script],
+            environment: ["TMPDIR": folder.path, "no_proxy": "*"],
+            in: URL(fileURLWithPath: folder.path)
+        )
+        return (outcome.status, try require(JSONValue.reading(Array(outcome.output.utf8)), outcome.errors))
+    }
+
+    func reasons(in report: JSONValue) -> String {
+        report.list("test_cases").map { $0.text("reason") }.joined(separator: "\n")
+    }
+
+    @Test func also_addsASchedule() async throws {
+        let schedule = #"{"seed":1,"faults":[{"at":"5s","kind":"crash","selector":"c1","for":"45s"}]}"#
+        folder.write(Array(schedule.utf8), to: "own.json")
+        let (status, report) = try await exam("-only no-faults -also own.json", Self.poller)
+        expectEqual(status, 0, reasons(in: report))
+        expectEqual(report.list("test_cases").map { $0.text("name") }, ["no-faults", "own.json"])
+    }
+
+    @Test func noProcessSurvives_whenTheExamIsKilled() async throws {
+        // The reader ends when the last process that has the pipe is gone.
+        let script = """
+            mkfifo pipe; cat pipe &
+            "$0" exam -- sh -c 'exec > pipe; setsid tail -f /dev/null & sleep 1; echo started; kill -9 $PPID; wait'
+            wait
+            """
+        let outcome = try await TestProcess(
+            ["/bin/sh", "-c", script, BuiltCommand.path],
+            environment: ["TMPDIR": folder.path],
+            in: URL(fileURLWithPath: folder.path)
+        ).wait()
+        expectEqual(outcome.output, "started\n")
+    }
+
+    @Test(arguments: [
+        ("-limit exits", "must be RULE=DURATION"), ("-claim leader", "that -state shows"),
+        ("-only froze", "did you mean frozen"), ("-real-time -only search", "requires virtual time"),
+        ("-state /no/state.json", "each copy's own"), ("-traffic localhost", "must begin with http://"),
+        ("-replicas 0", "must be from 1 to 10"),
+    ])
+    func invalidFlags_areRejected(flags: String, message: String) async throws {
+        let outcome = try await BuiltCommand.run("exam \(flags) -- true".split(separator: " ").map(String.init))
+        expectEqual(outcome.status, 1)
+        expect(outcome.errors, contains: message)
+    }
+}

@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulTestSupport
+import Foundation
+import Testing
+
+@testable import CommandTests
+@testable import FakeConsulHarness
+
+extension ReadmeTests {
+    @Test func scenario_passes() async throws {
+        let folder = TemporaryDirectory()
+        folder.write(Array(try block(containing: "expect {").joined(separator: "\n").utf8), to: "outage.hcl")
+
+        let command = try block(containing: "scenario run")[0].split(separator: " ").map(String.init)
+        let outcome = try await BuiltCommand.run(Array(command.dropFirst()), in: URL(fileURLWithPath: folder.path))
+        expectEqual(outcome.status, 0, "\(outcome)")
+        expect(outcome.output, hasPrefix: "All 20 seeds passed")
+        withExtendedLifetime(folder) {}
+    }
+}

@@ -1,0 +1,234 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulTestSupport
+import Foundation
+import Testing
+
+@testable import CommandTests
+@testable import FakeConsul
+@testable import FakeConsulHarness
+
+extension VirtualExamTests {
+    /// It registers only once, and has no timeout.
+    private static let serviceWithTwoBugs = """
+        put() { curl -sXPUT localhost:8500/v1/agent/"$@"; }
+        until put service/register -fd '{"Name":"web","Check":{"TTL":"120s"}}'; do sleep 5; done
+        while :; do put check/pass/service:web -f || echo heartbeat failed; sleep 40; done
+        """
+
+    @Test func exam_reportsEachBug_withItsOutputAndACommandThatRepeatsIt() async throws {
+        let (status, report) = try await exam("-only frozen,search -seeds 12", Self.serviceWithTwoBugs)
+        expectEqual(status, 2)
+        expectEqual(report.list("findings").map { $0.text("rule") }, ["no timeout", "registers once"])
+
+        let finding = try require(report.list("findings").last)
+        expect(finding.compact, contains: "prints: heartbeat failed")
+
+        let path = Files.directory(of: BuiltCommand.path) + ":/usr/bin:/bin"
+        let again = try await TestProcess(
+            ["/bin/sh", "-c", finding.text("command")],
+            environment: ["PATH": path, "no_proxy": "*"]
+        ).wait()
+        expect(again.output, contains: "FAIL: registers once (schedule)")
+        expect(again.output, contains: "1 test case")
+    }
+
+    @Test func violationWithoutFaults_hidesNoOtherBug() async throws {
+        let script = "while :; do curl -sm5 localhost:8500/v1/kv/a || sleep 9999; sleep 30; done"
+        let (_, report) = try await exam(
+            "-only no-faults,connection-refused -replicas 2 -claim leader=true",
+            state: "echo leader=true",
+            script
+        )
+        expectEqual(report.list("findings").map { $0.text("rule") }, ["recovers slowly", "two leaders"])
+    }
+
+    @Test func flood_endsItsRun() async throws {
+        let script = "curl -sm5 'localhost:8500/v1/kv/a#[1-100000]'"
+        let outcome = try await BuiltCommand.run(
+            ["exam", "--", "sh", "-c", script],
+            environment: ["FAKE_CONSUL_SCHEDULE": #"{"seed":1,"faults":[]}"#, "no_proxy": "*"]
+        )
+        expect(outcome.output, contains: "<- sends too many requests")
+    }
+
+    @Test(arguments: ["a", "b"])
+    func tokenRules_limitTheProgram(key: String) async throws {
+        let flags = #"-only no-faults,late-agent -token-rules key"a"{policy="read"}"#
+        let script = """
+            get() { curl -sm5 "localhost:8500/v1/kv/$1?token=$CONSUL_HTTP_TOKEN"; }
+            get \(key); while :; do get a; sleep 30; done
+            """
+        let (status, report) = try await exam(flags, script)
+        expectEqual(status, 0, reasons(in: report))
+        expectEqual(report.compact.contains("lacks 'key:read'"), key == "b")
+    }
+
+    @Test(arguments: [("echo leader=true", 2), ("[ $EXAM_REPLICA = 1 ] && echo leader=true || echo leader=false", 0)])
+    func exam_allowsOneLeader(state: String, status: Int) async throws {
+        let result = try await exam("-only no-faults -replicas 2 -claim leader=true", state: state, Self.poller)
+        expectEqual(Int(result.status), status, reasons(in: result.report))
+        expectEqual(result.report.list("findings").map { $0.text("rule") }, status == 0 ? [] : ["two leaders"])
+    }
+
+    @Test func restartedReplica_thatClaimsTheLeadership_isCounted() async throws {
+        let script = """
+            [ $EXAM_REPLICA = 1 ] || [ -e $TMPDIR/s ] && role=leader; echo ${role:-standby} > $TMPDIR/s; \(Self.poller)
+            """
+        let schedule = #"{"seed":1,"faults":[{"at":"5s","kind":"crash","selector":"replica-2","for":"5s"}]}"#
+        let outcome = try await BuiltCommand.run(
+            [
+                "exam", "-json", "-replicas", "2", "-claim", "leader", "-state", "cat $TMPDIR/s", "--",
+                "sh", "-c", script,
+            ],
+            environment: ["FAKE_CONSUL_SCHEDULE": schedule, "no_proxy": "*"]
+        )
+        expect(outcome.output, contains: "each say that it leads")
+    }
+
+    @Test(arguments: [("", 0), (#","Check":{"TTL":"10m"}"#, 2)])
+    func restartedReplica_needNotRegisterAgain_ifItsServiceIsHealthy(check: String, status: Int) async throws {
+        let script = """
+            while :; do
+                [ $(curl -sm5 -o /dev/null -w '%{http_code}' localhost:8500/v1/agent/service/web) = 404 ] &&
+                    curl -sm5 -XPUT localhost:8500/v1/agent/service/register -d '{"Name":"web"\(check)}'
+                sleep 10
+            done
+            """
+        let schedule = """
+            {"seed":1,"ongoing":["the process replica-1","service","web"],"faults":[\
+            {"at":"5s","kind":"crash","selector":"replica-1","for":"1s"},{"at":"9s","kind":"crash","selector":"c1","for":"15s"}]}
+            """
+        let outcome = try await BuiltCommand.run(
+            ["exam", "--", "sh", "-c", script],
+            environment: ["FAKE_CONSUL_SCHEDULE": schedule, "no_proxy": "*"]
+        )
+        expectEqual(Int(outcome.status), status, outcome.output)
+    }
+
+    @Test(arguments: [("{socket}", "$socket", ["leaks connections"]), ("3", "3", [])])
+    func connectionsThatPileUp_getAWarning(new: String, current: String, rules: [String]) async throws {
+        let script = """
+            bash -c 'while :; do
+                exec \(new)<>/dev/tcp/127.0.0.1/8500
+                printf "GET /v1/kv/a HTTP/1.1\\r\\nHost: consul\\r\\n\\r\\n" >&\(current)
+                sleep 2
+            done'
+            """
+        let (status, report) = try await exam("-only no-faults", script)
+        expectEqual(status, 0, reasons(in: report))
+        expectEqual(report.list("findings").map { $0.text("rule") }, rules)
+    }
+
+    @Test func repeatedOnly_selectsAllOfItsTestCases() async throws {
+        let (_, report) = try await exam("-only no-faults -only frozen,no-faults", Self.poller)
+        expectEqual(report.list("test_cases").map { $0.text("name") }, ["no-faults", "frozen"])
+    }
+
+    @Test func leftoverSchedule_isNamedInTheReport() async throws {
+        let outcome = try await BuiltCommand.run(
+            ["exam", "--", "sh", "-c", Self.poller],
+            environment: ["FAKE_CONSUL_SCHEDULE": #"{"seed":1,"faults":[]}"#, "no_proxy": "*"]
+        )
+        expect(outcome.output, contains: "Note: FAKE_CONSUL_SCHEDULE is set, so only that run was performed.")
+    }
+
+    @Test func leaderWhoseStateCommandFails_isNotChecked() async throws {
+        let state = "case $EXAM_REPLICA$(ls $TMPDIR) in 1|2late) echo leader;; 2) echo standby;; *) exit 1; esac"
+        let (_, report) = try await exam(
+            "-only search -seeds 2 -replicas 2 -claim leader",
+            state: state,
+            "(sleep 60; [ $EXAM_CASE = calibration ] || touch $TMPDIR/late) & " + Self.poller
+        )
+        expect(report.compact, contains: "reading the state of the leader replica-1 has failed")
+    }
+
+    @Test func emptyState_isNone() async throws {
+        let (status, report) = try await exam("-only no-faults -state=", Self.poller)
+        expectEqual(status, 0, reasons(in: report))
+    }
+
+    /// The search starts a second replica only for a program that writes.
+    @Test(arguments: [("no-faults", "GET"), ("search -seeds 2", "PUT")])
+    func replicaThatFinishesEarly_isNamed(testCase: String, method: String) async throws {
+        let script = "[ $EXAM_REPLICA = 2 ] && exit; curl -sX \(method) localhost:8500/v1/kv/own; " + Self.poller
+        let (_, report) = try await exam("-only \(testCase) -replicas 2", script)
+        expect(report.compact, contains: "replica-2 exits with status 0, but sends no request")
+    }
+
+    @Test(.enabled(if: TestSystem.hasOpenSSL))
+    func productionSettings_work() async throws {
+        let script = """
+            while curl -fsS --cacert $CONSUL_CACERT -H "X-Consul-Token: $CONSUL_HTTP_TOKEN" https://localhost:8501/v1/acl/tokens \
+            && curl -fsS consul.service.consul:8500/v1/status/leader; do sleep 30; done; exit 1
+            """
+        let acl =
+            #"{"acl":{"enabled":true,"default_policy":"deny","tokens":{"initial_management":"secret","dns":"secret"}}}"#
+        folder.write(Array(acl.utf8), to: "acl.json")
+        let (status, report) = try await exam("-only no-faults -config-file acl.json", script)
+        expectEqual(status, 0, reasons(in: report))
+    }
+
+    @Test(arguments: ["unknown-service", "search"])
+    func outsideServer_turnsAFailureIntoAnInconclusiveResult(testCase: String) async throws {
+        let (status, report) = try await exam("-only \(testCase)", "curl -s 192.0.2.1:5432; " + Self.serviceWithTwoBugs)
+        expectEqual(status, 3)
+        expect(reasons(in: report), contains: "192.0.2.1:5432, which is outside the simulation")
+    }
+
+    @Test func closedLocalPort_reachabilityProbe_andGRPCCheck_voidNoFinding() async throws {
+        let script =
+            "curl -s localhost:5432; curl -s 192.0.2.1:7; "
+            + Self.serviceWithTwoBugs.replacing(
+                #""Check""#,
+                with: #""Checks":[{"CheckID":"g","GRPC":"127.0.0.1:8500/web","Interval":"5s"}],"Check""#
+            )
+        let (status, report) = try await exam(
+            "-only unknown-service",
+            script.replacing(#"{"TTL""#, with: #"{"CheckID":"service:web","TTL""#)
+        )
+        expectEqual(status, 2, reasons(in: report))
+        expect(report.compact, contains: "127.0.0.1:5432 has refused a connection")
+        expect(!report.list("notes").contains { $0.compact.contains("192.0.2.1") })
+        expect(report.compact, contains: "gRPC and HTTP/2 checks pass if")
+    }
+
+    @Test(arguments: ["-state", "-traffic"])
+    func urlThatNeverResponds_endsTheExam(flag: String) async throws {
+        let (status, report) = try await exam(flag + " http://localhost:$EXAM_PORT/", Self.poller)
+        expectEqual(status, 1)
+        expect(report.text("reason"), contains: "connection refused")
+    }
+
+    @Test(arguments: [("-state", 3), ("-traffic", 1)])
+    func urlWithAWrongPath_isNamed(flag: String, expected: Int) async throws {
+        let script = "while :; do curl -sm5 localhost:8500/v1/kv/color; sleep 60; done"
+        let (status, report) = try await exam("-only rpc-limit \(flag) http://localhost:8500/typo", script)
+        expectEqual(Int(status), expected)
+        expect(report.text("reason"), contains: "/typo: 404 Not Found")
+    }
+
+    @Test func failure_isInconclusive_unlessItRepeats() async throws {
+        let script =
+            "while :; do curl -fsm5 localhost:8500/v1/catalog/nodes || { mkdir once && sleep 9999; }; sleep 20; done"
+        let (status, report) = try await exam("-only rpc-limit", script)
+        expectEqual(status, 3)
+        expect(reasons(in: report), contains: "did not repeat")
+    }
+
+    @Test(arguments: [("state", 3), ("$TMPDIR/state", 0)])
+    func stateFile_mustNotBeShared(file: String, status: Int) async throws {
+        let result = try await exam(
+            "-only no-faults -replicas 2 -claim number-1",
+            state: "cat \(file)",
+            "echo number-$EXAM_REPLICA > \(file); " + Self.poller
+        )
+        expectEqual(Int(result.status), status, reasons(in: result.report))
+    }
+
+    @Test func temporaryFolders_areRemoved_withoutTheTargetsOfTheirLinks() async throws {
+        folder.write([1], to: "own")
+        _ = try await exam("-only no-faults", "mkdir $TMPDIR/a && ln -s $PWD $TMPDIR/a/link && " + Self.poller)
+        expectEqual(try FileManager.default.contentsOfDirectory(atPath: folder.path), ["own"])
+    }
+}
