@@ -148,7 +148,7 @@ final class ExposureTracker {
             total.refusals += 1
         } else if record.isError {
             total.errors += 1
-        } else if record.hasFailed {
+        } else if record.isErrorOrHangUp {
             total.disconnects += 1
         }
 
@@ -158,7 +158,7 @@ final class ExposureTracker {
             attribute(record.symptoms + (last.map { changes(in: record, since: $0) } ?? .none), of: &record)
         }
 
-        total.failedByFaults += record.isAffected && record.hasFailed ? 1 : 0
+        total.failedByFaults += record.isAffected && record.isErrorOrHangUp ? 1 : 0
 
         let isRejected = !hasSucceeded && record.status > 0 && !record.isAffected && last?.isRejected != false
         guard hasSucceeded || isRejected else { return }
@@ -222,7 +222,7 @@ final class ExposureTracker {
     }
 
     private func changes(in record: JournalRecord, since last: LastResponse) -> Symptoms {
-        guard !record.hasFailed else { return .none }
+        guard !record.isErrorOrHangUp else { return .none }
 
         let hasLowerIndex = record.responseIndex > 0 && record.responseIndex < last.index
         if hasLowerIndex || record.status == 404 && last.isFound && !record.path.hasPrefix("/v1/kv/") {

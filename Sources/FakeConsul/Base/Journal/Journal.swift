@@ -501,7 +501,7 @@ final class Journal {
     }
 
     private func countOutcome(of record: inout JournalRecord) {
-        if record.hasFailed {
+        if record.isErrorOrHangUp {
             failures[record.agent, default: 0] += 1
         }
         if record.isUnderTest {

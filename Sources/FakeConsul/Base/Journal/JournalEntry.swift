@@ -103,7 +103,7 @@ public struct JournalEntry: Sendable, Hashable {
         outdatedFor = record.outdatedFor
         explanation = record.explanation
         isError = record.isError
-        hasFailed = record.hasFailed && (record.networkError != nil || !record.hasResultInStatus)
+        hasFailed = record.isErrorOrHangUp && (record.networkError != nil || !record.hasResultInStatus)
         status = record.status == 0 || record.networkError != nil ? nil : record.status
         dnsStatus = record.dnsCode.map(DNSResponseCode.name)
         responseIndex = record.responseIndex == 0 ? nil : record.responseIndex

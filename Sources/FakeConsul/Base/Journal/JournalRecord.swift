@@ -108,7 +108,7 @@ extension JournalRecord {
     }
 
     /// True if the client got an error or no response, including when it disconnected first.
-    var hasFailed: Bool { isError || status == 0 && dnsCode == nil && endedAt != nil }
+    var isErrorOrHangUp: Bool { isError || status == 0 && dnsCode == nil && endedAt != nil }
 
     var longestWait: Duration { QueryParameters.parse(query).longestWait }
 

@@ -187,7 +187,7 @@ struct RequestRows {
             remarks.append(("index", "index \(record.responseIndex)", .routine))
         }
 
-        let isUnacknowledged = record.hasFailed || record.details?.content == "false"
+        let isUnacknowledged = record.isErrorOrHangUp || record.details?.content == "false"
         for (number, commit) in (record.details?.commits ?? []).enumerated() where commit.at <= end {
             let when = "at \(RunTimeline.format(commit.at - start)) with index \(commit.index)"
             if number > 0 {
@@ -199,7 +199,7 @@ struct RequestRows {
             }
         }
 
-        if let (index, isCached) = record.details?.missedWrite, !record.hasFailed {
+        if let (index, isCached) = record.details?.missedWrite, !record.isErrorOrHangUp {
             // A server that replays its log can be back at the cluster's creation, long before the run.
             let isBeforeRun = record.outdatedFor > (record.endedAt ?? end) - start
             let lag = isBeforeRun ? "had data from before the run" : "was \(Self.format(record.outdatedFor)) behind"
@@ -207,7 +207,7 @@ struct RequestRows {
             let text = "stale: \(origin) lacked index \(index)"
             remarks.append(isCached || record.isOutdated ? ("stale", text, .anomaly) : ("lag", text, .change))
         }
-        if record.details?.awaitsDelivery == true, record.endedAt != nil, !record.hasFailed {
+        if record.details?.awaitsDelivery == true, record.endedAt != nil, !record.isErrorOrHangUp {
             remarks.append(("unread", "but the client has not received it", .routine))
         }
         if !record.rule.isEmpty {

@@ -55,7 +55,7 @@ struct ObservedRequest {
 
     /// True if the request has failed for a reason that a retry can overcome.
     var hasTransientFailure: Bool {
-        guard record.hasFailed, !isCancelled, record.status < 400 || !hasSucceeded else { return false }
+        guard record.isErrorOrHangUp, !isCancelled, record.status < 400 || !hasSucceeded else { return false }
         return record.isAffected || !record.rule.isEmpty || record.status < 400 || record.status >= 429
     }
 }

@@ -79,7 +79,7 @@ final class ObservedQuery {
         let isUnusual = isWatch && !isCancelled && record.isAffected && (record.status == 404 || !record.rule.isEmpty)
         interruptedAt = request.hasTransientFailure || isLower || isUnusual ? now : nil
         // A client rightly ignores the headers of a response that breaks off.
-        outdatedIndex = isLower && !record.hasFailed ? record.requestIndex : nil
+        outdatedIndex = isLower && !record.isErrorOrHangUp ? record.requestIndex : nil
 
         guard request.hasSucceeded else { return }
 

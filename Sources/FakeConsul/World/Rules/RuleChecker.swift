@@ -138,7 +138,7 @@ package final class RuleChecker {
     }
 
     private func ended(_ record: JournalRecord) {
-        hasHadFaults = hasHadFaults || record.isAffected && record.hasFailed
+        hasHadFaults = hasHadFaults || record.isAffected && record.isErrorOrHangUp
         guard var request = inFlight.removeValue(forKey: record.number) else { return }
 
         request.record = record

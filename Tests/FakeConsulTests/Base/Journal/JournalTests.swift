@@ -38,6 +38,19 @@ struct JournalTests {
         expectEqual(entries(world).suffix(3).map(\.hasFailed), [false, false, true])
     }
 
+    @Test(arguments: [("warning", 429), ("critical", 503)])
+    func localHealthRequest_hasNotFailed_whenTheServiceIsUnhealthy(health: String, status: Int) throws {
+        let world = try world()
+        world.world.recordAccesses()
+        let service = #"{"Name": "db", "Check": {"TTL": "1h", "Status": "\#(health)"}}"#
+        _ = world.text("PUT", "/v1/agent/service/register", service)
+        _ = world.text("GET", "/v1/agent/health/service/id/db")
+
+        let entry = try require(entries(world).last)
+        expectEqual(entry.status, status)
+        expect(!entry.hasFailed)
+    }
+
     @Test func request_isRecorded_withoutItsToken() throws {
         let world = try world()
         let response = world.send("GET", "/v1/kv/a?stale&token=secret-1&wait=5s")
