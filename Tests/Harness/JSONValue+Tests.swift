@@ -28,7 +28,7 @@ extension JSONValue {
     }
 
     /// The value as compact JSON, members sorted, for messages and for sorting.
-    var canonical: String {
+    var canonicalText: String {
         switch self {
         case .null:
             "null"
@@ -39,10 +39,11 @@ extension JSONValue {
         case .string(let text):
             GoQuote.quote(text)
         case .array(let elements):
-            "[" + elements.map(\.canonical).joined(separator: ",") + "]"
+            "[" + elements.map(\.canonicalText).joined(separator: ",") + "]"
         case .object(let members):
             "{"
-                + members.sorted { $0.name < $1.name }.map { GoQuote.quote($0.name) + ":" + $0.value.canonical }.joined(
+                + members.sorted { $0.name < $1.name }.map { GoQuote.quote($0.name) + ":" + $0.value.canonicalText }
+                .joined(
                     separator: ","
                 ) + "}"
         }

@@ -27,7 +27,7 @@ struct CommandContractTests {
         // The recorded agent had just started. Here, the first command may be slow to start.
         let consul = try await FakeConsul.start(
             .init(
-                configuration: configuration.canonical,
+                configuration: configuration.canonicalText,
                 consulVersion: ConsulRelease(contract.release),
                 clock: .manual
             )
@@ -51,7 +51,7 @@ struct CommandContractTests {
                 if step.kind == "cli" {
                     try await run.run(step)
                 } else {
-                    let body = step.request["body"].map { Array($0.canonical.utf8) } ?? []
+                    let body = step.request["body"].map { Array($0.canonicalText.utf8) } ?? []
                     let method = step.request["method"]?.text ?? "GET"
                     let path = step.request["path"]?.text ?? ""
                     let status = step.expected?["status"]?.integer

@@ -66,7 +66,7 @@ extension SampleRequest {
         headers = request["headers"]?.members.map { ($0.name, Self.filled($0.value.text ?? "")) } ?? []
         guard let content = request["body"], !content.isNull else { return }
 
-        body = Array(Self.filled(content.text ?? content.canonical).utf8)
+        body = Array(Self.filled(content.text ?? content.canonicalText).utf8)
         if let parsed = try? JSONParser.parse(body, .whole),
             !parsed.elements.isEmpty || !parsed.members.isEmpty
         {

@@ -166,13 +166,13 @@ extension JSONValue {
                 member.value.write(to: &text, replacing: &left, by: other, doubling: doubling)
 
                 if isNext && doubling {
-                    text += [UInt8(ascii: ",")] + name + Array(member.value.canonical.utf8)
+                    text += [UInt8(ascii: ",")] + name + Array(member.value.canonicalText.utf8)
                 }
             }
 
             text.append(UInt8(ascii: "}"))
         default:
-            text += Array(canonical.utf8)
+            text += Array(canonicalText.utf8)
         }
     }
 }

@@ -152,8 +152,8 @@ struct ContractComparer {
             ("ra", .recursionAvailable),
         ]
 
-        for (name, flag) in flags where (want[name]?.canonical == "true") != reply.flags.contains(flag) {
-            throw Mismatch("\(name): expected \(want[name]?.canonical ?? "none")")
+        for (name, flag) in flags where (want[name]?.canonicalText == "true") != reply.flags.contains(flag) {
+            throw Mismatch("\(name): expected \(want[name]?.canonicalText ?? "none")")
         }
 
         let sections = [
@@ -200,7 +200,7 @@ struct ContractComparer {
                 throw differ(got, want, path)
             }
         case .bool, .null:
-            guard got.canonical == want.canonical else { throw differ(got, want, path) }
+            guard got.canonicalText == want.canonicalText else { throw differ(got, want, path) }
         }
     }
 
@@ -271,7 +271,7 @@ struct ContractComparer {
         guard case .array(var elements) = got else { throw differ(got, .array(want), path) }
         guard elements.count == want.count else {
             throw Mismatch(
-                "\(path): expected \(want.count) entries, got \(elements.count): \(got.canonical.prefix(300))"
+                "\(path): expected \(want.count) entries, got \(elements.count): \(got.canonicalText.prefix(300))"
             )
         }
 
@@ -279,7 +279,7 @@ struct ContractComparer {
         if let keys = step.sortKeys(at: path) {
             let order: (JSONValue) -> String = { value in
                 keys
-                    .map { $0.isEmpty ? value.canonical : value.at($0)?.canonical ?? "" }
+                    .map { $0.isEmpty ? value.canonicalText : value.at($0)?.canonicalText ?? "" }
                     .joined(separator: "\u{0}")
             }
 
@@ -293,7 +293,7 @@ struct ContractComparer {
     }
 
     private func differ(_ got: JSONValue, _ want: JSONValue, _ path: String) -> Mismatch {
-        Mismatch("\(path): expected \(want.canonical.prefix(300)), got \(got.canonical.prefix(300))")
+        Mismatch("\(path): expected \(want.canonicalText.prefix(300)), got \(got.canonicalText.prefix(300))")
     }
 
     // MARK: Text

@@ -31,7 +31,7 @@ final class ContractRun {
         let config = try Self.configuration(of: contract)
         world = try TestWorld(
             flags: ["-dev", "-sim-consul-version=\(contract.release)"],
-            json: config.canonical
+            json: config.canonicalText
         )
 
         let acl = config["acl"]
@@ -127,7 +127,7 @@ final class ContractRun {
 
     private func query(_ step: ContractStep) -> DNSMessage {
         let query = step.json["query"] ?? .null
-        let isTrue = { (name: String) -> Bool? in query[name].map { $0.canonical == "true" } }
+        let isTrue = { (name: String) -> Bool? in query[name].map { $0.canonicalText == "true" } }
         return world.query(
             saved.fill(query["name"]?.text ?? ""),
             DNSType(name: query["type"]?.text ?? "A") ?? .a,
@@ -204,7 +204,7 @@ final class ContractRun {
                 saved[name] = response.headers[HTTPHeader(String(pointer.dropFirst(7)))] ?? ""
             } else {
                 let value = (try? JSONParser.parse(response.body))?.at(pointer)
-                saved[name] = value.map { $0.text ?? $0.canonical } ?? "UNSAVED"
+                saved[name] = value.map { $0.text ?? $0.canonicalText } ?? "UNSAVED"
             }
         }
     }
@@ -256,11 +256,11 @@ extension JSONValue {
             "[" + elements.map(\.asRecorded).joined(separator: ", ") + "]"
         case .object(let members):
             "{"
-                + members.map { JSONValue.string($0.name).canonical + ": " + $0.value.asRecorded }.joined(
+                + members.map { JSONValue.string($0.name).canonicalText + ": " + $0.value.asRecorded }.joined(
                     separator: ", "
                 ) + "}"
         default:
-            canonical
+            canonicalText
         }
     }
 }

@@ -23,7 +23,7 @@ struct DebugConfigurationTests {
         expectEqual(value("DevMode"), .bool(true))
         expectEqual(value("CheckReapInterval"), .string("30s"))
         expectEqual(value("ConnectSidecarMinPort"), .number("21000"))
-        expect(!JSONValue.object(members).canonical.contains("secret"))
+        expect(!JSONValue.object(members).canonicalText.contains("secret"))
         expectEqual(Set(members.map(\.name)).count, members.count)
     }
 
@@ -76,7 +76,7 @@ struct DebugConfigurationTests {
             "db"
         )
         expectEqual(config.list("RetryJoinLAN").map(\.text), ["provider=aws secret_access_key=hidden"])
-        expect(!config.canonical.contains("private"))
+        expect(!config.canonicalText.contains("private"))
     }
 
     @Test func config_hasConsulsOrder() throws {

@@ -27,7 +27,7 @@ struct OperatorUsageEndpointTests {
         ] {
             let usage = (try? world.json(target))?["Usage"]?["dc1"]
             expectEqual(
-                usage?.canonical,
+                usage?.canonicalText,
                 #"{"BillableServiceInstances":3,"ConnectServiceInstances":{"api-gateway":0,"#
                     + #""connect-native":1,"connect-proxy":1,"ingress-gateway":0,"mesh-gateway":1,"#
                     + #""terminating-gateway":0},"Nodes":3,"ServiceInstances":6,"Services":5}"#

@@ -24,12 +24,12 @@ struct UIEndpointTests {
         register(#"{"Node":"n2","Address":"10.0.0.2"}"#)
         let nodes = try world.json("/v1/internal/ui/nodes").elements
         expectEqual(nodes.map { $0["Node"]?.text }, ["n1", "n2", "node1"])
-        expectEqual(nodes[0]["Meta"]?.canonical, #"{"a":"b","consul-version":"1.22.0"}"# as String?)
+        expectEqual(nodes[0]["Meta"]?.canonicalText, #"{"a":"b","consul-version":"1.22.0"}"#)
         expectEqual(nodes[1]["Meta"]?.isNull, true)
         expectEqual(nodes[1]["Services"]?.elements.isEmpty, true)
 
         // The added version is not stored.
-        try expectEqual(world.json("/v1/catalog/node/n1")["Node"]?["Meta"]?.canonical, #"{"a":"b"}"#)
+        try expectEqual(world.json("/v1/catalog/node/n1")["Node"]?["Meta"]?.canonicalText, #"{"a":"b"}"#)
     }
 
     @Test func nodes_areFiltered() throws {
@@ -60,13 +60,13 @@ struct UIEndpointTests {
         register(#"{"Node":"n2","Address":"b","Service":{"Service":"nat","Port":1,"Connect":{"Native":true}}}"#)
         let services = try world.json("/v1/internal/ui/services").elements
         expectEqual(services.map { $0["Name"]?.text }, ["consul", "nat", "side", "web"])
-        expectEqual(services.dropFirst().first?["ConnectNative"]?.canonical, "true")
+        expectEqual(services.dropFirst().first?["ConnectNative"]?.canonicalText, "true")
 
         let web = try require(services.last)
         expectEqual(web["InstanceCount"]?.integer, 0)
         expectEqual(web["ChecksCritical"]?.integer, 1)
-        expectEqual(web["ConnectedWithProxy"]?.canonical, "true")
-        expectEqual(web["TransparentProxy"]?.canonical, "true")
+        expectEqual(web["ConnectedWithProxy"]?.canonicalText, "true")
+        expectEqual(web["TransparentProxy"]?.canonicalText, "true")
         expectEqual(web["Datacenter"]?.text, "")
         expectEqual(web["Nodes"]?.isNull, true)
     }
@@ -85,7 +85,7 @@ struct UIEndpointTests {
         world.advance(by: .seconds(9))
         let overview = try world.json("/v1/internal/ui/catalog-overview")
         expectEqual(
-            overview.canonical,
+            overview.canonicalText,
             #"{"Checks":[{"Critical":0,"Name":"Serf Health Status","Passing":1,"Total":1,"Warning":0},"#
                 + #"{"Critical":0,"Name":"n","Passing":0,"Total":1,"Warning":1}],"#
                 + #""Nodes":[{"Critical":0,"Passing":1,"Total":2,"Warning":1}],"#

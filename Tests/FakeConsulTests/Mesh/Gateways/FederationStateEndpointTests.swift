@@ -32,7 +32,7 @@ struct FederationStateEndpointTests {
         let world = try TestWorld()
         let known = (try? world.json("/v1/internal/federation-state/dc1"))
         expectEqual(known?["State"]?["Datacenter"]?.text, "dc1")
-        expectEqual(known?["KnownLeader"]?.canonical, "true")
+        expectEqual(known?["KnownLeader"]?.canonicalText, "true")
 
         let unknown = world.send("GET", "/v1/internal/federation-state/dc9")
         expectEqual(unknown.status.code, 404)

@@ -32,7 +32,7 @@ struct UIMeshEndpointTests {
     private func neighbours(_ service: String, _ side: String, kind: String = "") throws -> [String] {
         let found = try world.json("/v1/internal/ui/service-topology/\(service)?kind=\(kind)")
         return (found[side]?.elements ?? []).map { neighbour in
-            let allowed = neighbour["Intention"]?["Allowed"]?.canonical ?? ""
+            let allowed = neighbour["Intention"]?["Allowed"]?.canonicalText ?? ""
             return "\(neighbour["Name"]?.text ?? "") \(neighbour["Source"]?.text ?? "") \(allowed)"
         }
     }
@@ -61,7 +61,7 @@ struct UIMeshEndpointTests {
         try expectEqual(neighbours("web", "Upstreams"), ["db specific-intention true"])
 
         let found = try world.json("/v1/internal/ui/service-topology/web?kind=")
-        expectEqual(found["TransparentProxy"]?.canonical, "true")
+        expectEqual(found["TransparentProxy"]?.canonicalText, "true")
         expectEqual(found["Protocol"]?.text, "tcp")
     }
 
@@ -86,17 +86,17 @@ struct UIMeshEndpointTests {
 
         let services = try world.json("/v1/internal/ui/services").elements
         expectEqual(
-            services.first { $0["Name"]?.text == "web" }?["ConnectedWithGateway"]?.canonical,
+            services.first { $0["Name"]?.text == "web" }?["ConnectedWithGateway"]?.canonicalText,
             "true"
         )
 
         let gateway = services.first { $0["Name"]?.text == "igw" }
-        expectEqual(gateway?["GatewayConfig"]?.canonical, #"{"AssociatedServiceCount":1}"# as String?)
+        expectEqual(gateway?["GatewayConfig"]?.canonicalText, #"{"AssociatedServiceCount":1}"#)
 
         let behind = try world.json("/v1/internal/ui/gateway-services-nodes/igw").elements
         expectEqual(behind.map { $0["Name"]?.text }, ["web"])
         expectEqual(
-            behind.first?["GatewayConfig"]?.canonical,
+            behind.first?["GatewayConfig"]?.canonicalText,
             #"{"Addresses":["web.ingress.dc1.consul:80"]}"# as String?
         )
 

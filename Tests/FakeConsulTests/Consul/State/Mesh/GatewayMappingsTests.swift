@@ -105,7 +105,7 @@ struct GatewayMappingsTests {
         }
 
         let gateway = try world.json("/v1/health/connect/db").elements.first
-        let addresses: String? = gateway?["Service"]?["TaggedAddresses"]?.canonical
+        let addresses = gateway?["Service"]?["TaggedAddresses"]?.canonicalText
         expectEqual(addresses, #"{"consul-virtual:db":{"Address":"240.0.0.1","Port":0}}"# as String?)
 
         world.write("/v1/config", #"{"Kind":"terminating-gateway","Name":"tgw","Services":[]}"#)
