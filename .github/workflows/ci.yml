@@ -118,6 +118,8 @@ jobs:
     runs-on: ubuntu-24.04
     container: swiftlang/swift:nightly-main-jammy
     timeout-minutes: 60
+    env:
+      FAKE_CONSUL_LONG_TESTS: "1"
     steps:
       - uses: actions/checkout@v6
         with:

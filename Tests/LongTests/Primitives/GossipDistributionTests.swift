@@ -5,6 +5,7 @@ import Testing
 
 @testable import FakeConsul
 @testable import FakeConsulPrimitives
+@testable import FakeConsulTests
 
 /// Each value was measured on a cluster of real agents; the pool's medians and ranges must be those, give or take a
 /// quarter.
