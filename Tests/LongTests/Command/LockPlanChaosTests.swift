@@ -75,7 +75,7 @@ private final class LockScenario {
 
     /// The number of commands whose child runs, without those that have lost the session of their semaphore.
     ///
-    /// As in Consul, a command stops renewing after 15 s of errors, which a fault of 8 s can cause. Its slot is free as
+    /// A fault of 8 s can cause 15 s of errors, after which a command stops renewing, as in Consul. Its slot is free as
     /// soon as the session expires, while the child still has five seconds to end. A lock has a lock-delay.
     private var runningCount: Int {
         let sessions = testbed.driver.world.cluster.newestStore(of: "dc1")?.sessions.all.map(\.name) ?? []

@@ -5,7 +5,7 @@
 /// Small observers follow each client's requests. They report some violations at once. The others are obligations,
 /// which a client has until the end of the recovery to meet. The checker only observes, so it never changes a run.
 package final class RuleChecker {
-    /// What the checker may assume and must accept during one schedule.
+    /// The checker's settings for one schedule.
     package struct Options {
         package fileprivate(set) var disabledRules: Set<ClientRule>
         /// True if the clients work for as long as the run lasts. A test, in contrast, may start and stop its load.
@@ -28,7 +28,7 @@ package final class RuleChecker {
         }
     }
 
-    /// What the faults of one schedule have targeted so far.
+    /// The kinds of targets that one schedule's faults have hit so far.
     package struct ScheduleFaults {
         package fileprivate(set) var hitInstances = false
         package fileprivate(set) var hitProcesses = false

@@ -32,7 +32,7 @@ struct FailureTests {
         }
     }
 
-    /// A long test tries all other placements of the client.
+    /// A long test tries all placements of the client.
     @Test(arguments: namesForASingleAgent)
     func failure_matchesItsSummary_atASingleAgent(_ name: String) throws {
         let client = try FailureClient(.find(name), at: .singleAgent)
