@@ -85,6 +85,10 @@ final class HoldingHistory {
         key.holdings.last { $0.client === client && $0.isClaimed && $0.isAlive }
     }
 
+    private func holdings(of client: ObservedClient, withSession id: String) -> [Holding] {
+        keys.flatMap(\.holdings).filter { $0.client === client && $0.session == id }
+    }
+
     /// Returns true if the client believes that a lock keeps others from changing a key that it has read.
     ///
     /// Without faults, only a lock that others want too can excuse a conflict. With them, any lock may have failed.
@@ -107,7 +111,7 @@ final class HoldingHistory {
             case .setKey(let name, _) where request.access.has({ $0.isConditional }):
                 key(name).checkAndSetCount += 1
             case .destroySession(let id):
-                for holding in keys.flatMap(\.holdings) where holding.client === client && holding.session == id {
+                for holding in holdings(of: client, withSession: id) {
                     holding.isClaimed = false
                 }
             case .release, .deleteKey, .deleteKeys:
@@ -115,6 +119,11 @@ final class HoldingHistory {
                     let claim = claim(of: client, on: key)
                     key.turnCount += claim?.kind == .lease ? 1 : 0
                     claim?.isClaimed = false
+                    // In Consul's semaphore recipe, a holder without its contender key has given up its slot.
+                    guard let claim, claim.kind == .lock, key.name.text.hasSuffix(claim.session) else { continue }
+                    for slot in holdings(of: client, withSession: claim.session) where slot.kind == .slot {
+                        slot.isClaimed = false
+                    }
                 }
             default:
                 break
