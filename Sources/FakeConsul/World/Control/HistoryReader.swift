@@ -258,7 +258,7 @@ struct LoadReader {
 
     private func write(_ record: JournalRecord, to json: inout JSONWriter) {
         json.list(
-            (record.at - origin).inSeconds,
+            (record.failureTime - origin).inSeconds,
             "\(record.method.name) \(Redaction.path(record.path))",
             record.status,
             record.explanation,
@@ -336,12 +336,7 @@ struct LoadReader {
 extension LoadReader.Client {
     /// Adds a request. Requests come in the order of their times.
     fileprivate mutating func count(_ record: JournalRecord, isNew: Bool, from origin: Instant) {
-        let number = (record.at - origin).nanoseconds / 1_000_000_000
-        if seconds.last?.number != number {
-            seconds.append(LoadReader.Second(number: number))
-        }
-
-        let last = seconds.count - 1
+        let last = position(of: record.at - origin)
         if isNew {
             seconds[last].requests += 1
         }
@@ -354,11 +349,28 @@ extension LoadReader.Client {
             seconds[last].outdated += 1
         }
 
-        guard record.isError else { return }
+        // A client that gives up on a request because of a fault has timed out.
+        guard record.isError || record.isErrorOrHangUp && record.isAffected else { return }
 
-        seconds[last].errors += 1
-        if seconds[last].errors <= LoadReader.maxFailures {
+        let failed = position(of: record.failureTime - origin)
+        seconds[failed].errors += 1
+        if seconds[failed].errors <= LoadReader.maxFailures {
             failures.append(record)
         }
     }
+
+    /// Returns the position of a time's second, which it adds if necessary.
+    private mutating func position(of time: Duration) -> Int {
+        let number = time.nanoseconds / 1_000_000_000
+        let previous = seconds.lastIndex { $0.number <= number } ?? -1
+        guard previous < 0 || seconds[previous].number != number else { return previous }
+
+        seconds.insert(LoadReader.Second(number: number), at: previous + 1)
+        return previous + 1
+    }
+}
+
+extension JournalRecord {
+    /// The time at which a diagram shows a failure. A blocking query can begin long before the fault that ends it.
+    fileprivate var failureTime: Instant { parkedAt == nil ? at : endedAt ?? at }
 }
