@@ -43,7 +43,11 @@ final class FaultTable {
 
     /// Returns a fault that keeps a process down or frozen for a set time. No restart may cut that time short.
     func timedOutage(of number: Int) -> ActiveFault? {
-        active.first { $0.id == restarts[number]?.fault || $0.until != nil && $0.stops(number) }
+        active.first { fault in
+            // The parts of a named failure end with it.
+            let end = fault.until ?? (fault.isPart ? fault.id.owner.flatMap { self[$0]?.until } : nil)
+            return fault.id == restarts[number]?.fault || end != nil && fault.stops(number)
+        }
     }
 
     func insert(_ fault: ActiveFault) {
