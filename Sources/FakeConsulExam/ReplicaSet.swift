@@ -272,10 +272,8 @@ final class ReplicaSet {
             all.first { $0.name == request.process } ?? all.first { testbed.agents[$0.agent].name == request.agent }
         guard let replica = sender else { return }
 
-        replica.firstRequest = replica.firstRequest ?? now
-        if !request.hasFailed {
-            replica.firstSuccess = replica.firstSuccess ?? now
-        } else if request.isAffected {
+        replica.record(request)
+        if request.hasFailed, request.isAffected {
             if replica.lastFailure.map({ now - $0 > .seconds(60) }) ?? true {
                 recordEvent()
             }

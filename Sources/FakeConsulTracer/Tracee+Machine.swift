@@ -124,9 +124,9 @@ extension Tracee {
         let launch = program.launch
         guard let files = tracer.settings.sharedFiles, launch.role != .setup, !path.hasSuffix(".pyc") else { return }
 
-        // The copies with the same port have run one after the other.
+        // The copies with the same folder have run one after the other.
         guard !Self.systemFolders.contains(where: path.hasPrefix),
-            let reader = launch["EXAM_PORT"],
+            let reader = launch["TMPDIR"],
             files.record(path, readBy: reader)
         else { return }
 

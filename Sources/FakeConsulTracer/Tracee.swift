@@ -433,7 +433,7 @@ final class Tracee {
     }
 
     func reportInaccessible() {
-        tracer.abort("the tracer may not inspect \(name): if that changes its user, run the exam as that user")
+        tracer.abort("the tracer may not inspect \(name): if that changes its user, run fake-consul as that user")
     }
 }
 

@@ -52,7 +52,7 @@ final class Tracer: ProgramHost {
     private var isStopped = false
     /// The CPU time since the programs have last slept, and the real time and the CPU clocks at its last update.
     private var busy: (time: Duration, checkedAt: Duration, clocks: Duration?)?
-    private lazy var environment = simulation.environmentForPrograms
+    private lazy var inherited = simulation.environmentForPrograms
 
     private static let maxThreads = 4_000
     private static let maxRemarks = 5
@@ -99,6 +99,10 @@ final class Tracer: ProgramHost {
     }
 
     // MARK: Programs
+
+    func environment(at agent: Int) -> [String] {
+        inherited
+    }
 
     @discardableResult
     func start(_ launch: ProgramLaunch) -> any ProgramHandle {
@@ -220,7 +224,7 @@ final class Tracer: ProgramHost {
 
         if !mayBeBusy, let program = programs.first(where: { !$0.hasStarted && !$0.isFrozen }) {
             mayBeBusy = true
-            if let (id, status) = program.spawn(in: environment) {
+            if let (id, status) = program.spawn(in: inherited) {
                 add(id, to: TracedProcess(id, of: program))
                 events.append((id, Event(status)))
             }
@@ -245,7 +249,7 @@ final class Tracer: ProgramHost {
                 now,
                 min(thread?.deadline ?? .latest, timer?.dueTime ?? .latest, simulation.nextEvent ?? .latest)
             )
-            guard next < .latest, !settings.isCancelled() else { return abort("the exam was interrupted") }
+            guard next < .latest, !settings.isCancelled() else { return abort(ScenarioRunner.interruption) }
 
             if next > now, busy != nil, !threads.contains(where: { $0.pending?.isSpinning == true }) {
                 busy = nil
@@ -275,14 +279,14 @@ final class Tracer: ProgramHost {
             recordNote("the JVM starts slowly: -XX:TieredStopAtLevel=1 -XX:+UseSerialGC about halves that time")
         }
         if settings.isCancelled() {
-            abort("the exam was interrupted")
+            abort(ScenarioRunner.interruption)
         } else if time > settings.maxBusyTime {
             let culprit = idleDetector.suspect?.summary ?? "the program"
             let problem = "\(culprit) has used \(settings.maxBusyTime.roughText) of CPU time without sleeping"
             result.busyThread = problem
             abort(
                 problem + ", so the clock can't move: "
-                    + "let its loops sleep, or increase -warm-up if it starts so slowly"
+                    + "let its loops sleep, or use -real-time. An exam allows a slower start with a longer -warm-up"
             )
         }
     }
@@ -380,7 +384,7 @@ final class Tracer: ProgramHost {
 
         if let error = thread.status.error {
             abort(
-                "the tracer cannot read \(thread.status.folder) (\(error.message)): raise `ulimit -n`, or run the exam as the program's user"
+                "the tracer cannot read \(thread.status.folder) (\(error.message)): raise `ulimit -n`, or run fake-consul as the program's user"
             )
         } else if threads.count > Self.maxThreads {
             abort("the programs have more than \(Self.maxThreads) threads: use fewer replicas, or pass -real-time")

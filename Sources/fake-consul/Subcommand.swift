@@ -280,14 +280,14 @@ extension CommandHelp {
 struct CommandCall {
     /// The command after `--`.
     let command: [String]?
-    fileprivate let usage: () -> String
+    fileprivate let usage: @Sendable () -> String
     var arguments: [String] = []
     /// The flags' values by name; the last one if a flag is repeated.
     var values: [String: String] = [:]
     /// All flags, in order.
     private(set) var all: [(flag: String, value: String)] = []
 
-    init(command: [String]? = nil, usage: @escaping () -> String = { "" }) {
+    init(command: [String]? = nil, usage: @escaping @Sendable () -> String = { "" }) {
         self.command = command
         self.usage = usage
     }

@@ -92,6 +92,10 @@ private final class ScriptedHost: ProgramHost {
         network = testbed.socketNetwork
     }
 
+    func environment(at agent: Int) -> [String] {
+        []
+    }
+
     func start(_ launch: ProgramLaunch) -> any ProgramHandle {
         let command = ScriptedProgram(launch, on: testbed, network)
         command.after(0) { [self] in

@@ -6,6 +6,7 @@ package final class StepValidator {
     private var cluster: Cluster { world.cluster }
     /// The instances that a scenario will add by scaling, so that its other steps can name them.
     private var plannedInstances: [AgentDirectory.ServiceInstance] = []
+    private var plannedProcesses = ApplicationProcesses()
 
     init(_ world: World) {
         self.world = world
@@ -36,6 +37,11 @@ package final class StepValidator {
         default:
             _ = try fault.target(&resolver)
         }
+    }
+
+    /// Lets later validations accept a process that has not started yet.
+    package func plan(process name: String, at agent: Int) {
+        _ = plannedProcesses.add(name, at: agent, restart: .never)
     }
 
     private func planInstances(_ count: Int, of name: String, in directory: AgentDirectory) throws(FakeConsulError) {
@@ -70,6 +76,10 @@ package final class StepValidator {
         for instance in plannedInstances {
             directory.add(instance)
         }
-        return SelectorResolver(at: directory, random: SeededRandom(seed: 0))
+        directory.applications += plannedProcesses.all
+
+        var resolver = SelectorResolver(at: directory, random: SeededRandom(seed: 0))
+        resolver.holder = { _, datacenter in directory.members.lastIndex { $0.datacenter == datacenter } }
+        return resolver
     }
 }

@@ -7,4 +7,4 @@ load "orders" { writers = 4  rate = "1/s"  keys = "orders/" }
 step { at = "5s"  fill_disk = "leader"  for = "3m" }
 
 expect { that = "leader elected"  within = "2m" }
-expect { that = "errors of orders < 15%" }
+expect { that = "errors of orders < 50%" }

@@ -7,5 +7,6 @@ load "audit"  { readers = 6  rate = "2/s"  keys = "orders/"  consistency = "cons
 step { at = "5s"  lose = "leader"  to = "followers"  ratio = 1  for = "30s" }
 
 expect { that = "leader elected"  within = "20s" }
-expect { that = "errors of orders < 10%" }
-expect { that = "errors of audit < 10%" }
+# A third of the clients use the old leader, and all of them wait for the election.
+expect { that = "errors of orders < 60%" }
+expect { that = "errors of audit < 60%" }

@@ -33,7 +33,7 @@ public enum Action: Sendable {
     case restore(String)
     /// Advances the clock.
     case advance(Duration)
-    /// Runs a command with `sh -c`. Only available in real time.
+    /// Runs a command with `sh -c`, which must exit with status 0. Only `fake-consul scenario run` can do that.
     case run(String)
 
     /// The status of a check.
@@ -105,7 +105,7 @@ extension Action: CodecRepresentable {
         },
         Codec(
             "run",
-            "Runs a command; only in real time",
+            "Runs a command, which must succeed",
             .text("run", "The shell command."),
             make: { .run($0) }
         ) {
@@ -239,6 +239,14 @@ extension Action: CodecRepresentable {
     static func parts(of line: String) -> (method: String, target: String)? {
         let parts = line.split(separator: " ").map(String.init)
         return parts.count == 2 && parts[1].hasPrefix("/") ? (parts[0], parts[1]) : nil
+    }
+
+    /// The kind and the subject, for a timeline. Other values may hold tokens, or a whole script.
+    var summary: String {
+        switch self {
+        case .request, .run: kindName
+        default: "\(kindName) \(json.text(kindName))"
+        }
     }
 
     /// True if a step can revert the action after a duration.

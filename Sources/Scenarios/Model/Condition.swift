@@ -6,22 +6,24 @@ import FakeConsul
 package struct Condition: Sendable {
     enum Measure: String, CaseIterable, Sendable {
         case leaders, errors, requests, slowest, outage, instances, missing, backends, outdated, holders, elections
-        case index, value
+        case index, value, passing, lines
+        /// Any percentile of the latency.
+        case percentile = "p95"
 
         /// The kind of name after `of`.
         var subject: Subject {
             switch self {
             case .leaders, .elections, .index: .none
-            case .errors, .slowest, .outage: .optionalLoad
+            case .errors, .slowest, .percentile, .outage: .optionalLoad
             case .requests: .optionalLoadOrPath
             case .missing, .backends, .outdated, .holders: .load
             case .instances: .service
             case .value: .key
+            case .passing, .lines: .probe
             }
         }
 
-        /// True if the measure accumulates over time, rather than describing the state at one moment.
-        var isCumulative: Bool { [.errors, .requests, .slowest, .outage, .elections].contains(self) }
+        static let ofRequests: [Self] = [.errors, .requests, .slowest, .percentile, .outage]
 
         /// The kinds of clients that the measure applies to; nil for all.
         var clients: [String]? {
@@ -42,7 +44,7 @@ package struct Condition: Sendable {
             switch self {
             case .errors: [.count, .percent]
             case .requests: [.count, .perSecond]
-            case .slowest, .outage: [.duration]
+            case .slowest, .percentile, .outage: [.duration]
             case .value: [.text]
             default: [.count]
             }
@@ -54,6 +56,16 @@ package struct Condition: Sendable {
         case load = "a load"
         case service = "a service"
         case key = "a key"
+        case probe = "a probe"
+    }
+
+    /// The part of the scenario that the subject names, by its index.
+    enum Source: Sendable {
+        /// None: the condition is about Consul, or about all loads.
+        case cluster
+        case load(Int)
+        case probe(Int)
+        case replicas(Range<Int>)
     }
 
     package enum Comparison: String, CaseIterable, Sendable {
@@ -92,11 +104,15 @@ package struct Condition: Sendable {
 
     let text: String
     let measure: Measure
-    /// A load, path, service or key; empty for all.
+    /// A load, probe, program, path, service or key; empty for all.
     let subject: String
     let datacenter: String?
     let comparison: Comparison
     let bound: Value
+    private(set) var percentile = 100.0
+    private(set) var source = Source.cluster
+    /// True if the measure accumulates over time, rather than describing the state at one moment.
+    private(set) var isCumulative = false
 
     init(_ text: String) throws(FakeConsulError) {
         self.text = text
@@ -131,11 +147,16 @@ package struct Condition: Sendable {
             return
         }
 
-        guard let first = words.first, let measure = Measure(rawValue: first), measure != .leaders else {
+        let rank = words.first.flatMap(Self.percentile(in:))
+        guard let first = words.first, let measure = rank == nil ? Measure(rawValue: first) : .percentile,
+            measure != .leaders
+        else {
             throw Self.unknown(words.joined(separator: " "))
         }
 
         self.measure = measure
+        percentile = rank ?? 100
+        isCumulative = Measure.ofRequests.contains(measure) || measure == .elections
         subject = words.count > 2 && words[1] == "of" ? words[2...].joined(separator: " ") : ""
 
         if words.last == "of" {
@@ -146,7 +167,7 @@ package struct Condition: Sendable {
             throw FakeConsulError("expected a comparison such as < 5 after \(first), not \(words[1])")
         }
 
-        if subject.isEmpty, [.load, .service, .key].contains(measure.subject) {
+        if subject.isEmpty, [.load, .service, .key, .probe].contains(measure.subject) {
             throw FakeConsulError("\(first) needs \(measure.subject.rawValue): \(first) of NAME")
         }
 
@@ -164,6 +185,12 @@ package struct Condition: Sendable {
         if subject.hasPrefix("/"), case .number(_, .perSecond) = bound {
             throw FakeConsulError("a rate needs a load, not a path; for paths, use journal { at_most_per_second }")
         }
+    }
+
+    /// Parses a word such as `p99.9`.
+    private static func percentile(in word: String) -> Double? {
+        guard word.first == "p", let rank = Double(word.dropFirst()), rank > 0, rank <= 100 else { return nil }
+        return rank
     }
 
     private static func unknown(_ text: String) -> FakeConsulError {
@@ -225,21 +252,60 @@ package struct Condition: Sendable {
         return number
     }
 
-    /// Returns the index of the load that the condition refers to; nil if it refers to none or to all.
-    func load(in scenario: Scenario) -> Int? {
-        switch measure.subject {
-        case .load, .optionalLoad, .optionalLoadOrPath: scenario.loads.firstIndex { $0.name == subject }
-        case .none, .service, .key: nil
+    /// Finds the load, probe or program that the subject names. For `value`, a probe takes precedence over a key.
+    mutating func resolve(in scenario: Scenario) {
+        let isOfRequests = Measure.ofRequests.contains(measure)
+        if isOfRequests || measure.subject == .load, let load = scenario.loads.firstIndex(where: { $0.name == subject })
+        {
+            source = .load(load)
+        } else if isOfRequests || [.probe, .key].contains(measure.subject),
+            let probe = scenario.probes.firstIndex(where: { $0.name == subject })
+        {
+            source = .probe(probe)
+            isCumulative = isCumulative || measure == .lines && scenario.probes[probe].readsOutput
+        } else if isOfRequests, let replicas = scenario.replicas(named: subject) {
+            source = .replicas(replicas)
         }
+    }
+
+    /// The index of its load; nil if it refers to none or to all.
+    var load: Int? { if case .load(let index) = source { index } else { nil } }
+    var unit: Value.Unit { if case .number(_, let unit) = bound { unit } else { .text } }
+    var isAboutPath: Bool { measure == .requests && subject.hasPrefix("/") }
+    var isAboutLatency: Bool { measure == .slowest || measure == .percentile }
+    /// True if it is computed from `RequestStats`.
+    var countsRequests: Bool { Measure.ofRequests.contains(measure) && !isAboutPath }
+
+    var isAboutPrograms: Bool {
+        switch source {
+        case .probe, .replicas: true
+        case .cluster, .load: false
+        }
+    }
+
+    func holds(for number: Double) -> Bool {
+        if case .number(let bound, _) = bound { comparison.holds(number, bound) } else { false }
+    }
+
+    /// `=` and `!=` compare texts, because the versions 1.1 and 1.10 differ. An order with a number needs a number.
+    func holds(forText value: String) -> Bool {
+        guard case .text(let bound) = bound else { return false }
+        guard comparison != .equal, comparison != .unequal, let limit = Double(bound) else {
+            return comparison.holds(value, bound)
+        }
+        return Double(value.filter { $0 != " " }).map { comparison.holds($0, limit) } ?? false
     }
 
     /// Returns true if the condition always has the expected result, whatever happens: `errors >= 0`.
     func isTrivial(toHold isExpected: Bool, in scenario: Scenario) -> Bool {
         guard case .number(let bound, let unit) = bound, measure != .leaders else { return false }
 
-        let clients = load(in: scenario).map { Double(scenario.loads[$0].clients.count) }
-        let countsClients = [.holders, .outdated, .missing].contains(measure)
-        let maxCount = countsClients ? clients ?? .infinity : .infinity
+        var maxCount = Double.infinity
+        if let load, [.holders, .outdated, .missing].contains(measure) {
+            maxCount = Double(scenario.loads[load].clients.count)
+        } else if measure == .passing, case .probe(let probe) = source {
+            maxCount = Double(scenario.replicas(named: scenario.probes[probe].target)?.count ?? 0)
+        }
         let maximum = unit == .percent ? 100 : maxCount
         let atLeast = bound <= 0
         let above = bound < 0

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import FakeConsulLibC
 
 /// Scenarios as files, in HCL or JSON.
 extension Scenario {
@@ -42,7 +43,7 @@ extension Scenario {
         do throws(LocatedDocument.Failure) {
             document = try LocatedDocument(
                 parsing: Array(text.utf8),
-                lists: ["instances", "given", "load", "step", "expect"]
+                lists: ["instances", "given", "program", "probe", "load", "step", "expect"]
             )
         } catch {
             throw source.locate(error)
@@ -66,6 +67,20 @@ extension Scenario {
 
         self.source = source
         _ = try withErrorLocations { () throws(FakeConsulError) in try ResolvedScenario(self) }
+        if startsProcesses {
+            directory = try withErrorLocations(absoluteDirectory)
+        }
+    }
+
+    /// With an absolute path, a shrunk scenario works wherever it is saved.
+    private func absoluteDirectory() throws(FakeConsulError) -> String {
+        let base = source.name.isEmpty ? "." : Files.directory(of: source.name)
+        let path = directory.hasPrefix("/") ? directory : base + "/" + directory
+        guard Files.isDirectory(path), let resolved = realpath(path, nil) else {
+            throw FakeConsulError("\(path) is not a folder", field: "directory")
+        }
+        defer { free(resolved) }
+        return String(cString: resolved)
     }
 
     /// Validates each part of a file separately and returns the errors, including unknown top-level keys.
@@ -92,7 +107,9 @@ extension Scenario {
         let names = codecs[0].members.map(\.name)
         let unknownMembers = file.members.filter { !names.contains($0.name) }.prefix(maxErrors)
         let unknown = unknownMembers.compactMap { validationError(Self.self, .object([$0]), at: "") }
-        return unknown + validationErrors(Given.self, in: "given") + validationErrors(Load.self, in: "load")
+        let ofPrograms = validationErrors(Program.self, in: "program") + validationErrors(Probe.self, in: "probe")
+        return unknown + ofPrograms + validationErrors(Given.self, in: "given")
+            + validationErrors(Load.self, in: "load")
             + validationErrors(Step.self, in: "step") + validationErrors(Expect.self, in: "expect")
     }
 
@@ -231,6 +248,8 @@ extension Scenario {
     package var title: String {
         String((source.name.split(separator: "/").last ?? "unnamed").split(separator: ".").first ?? "unnamed")
     }
+
+    var isBuiltIn: Bool { Self.names.contains(source.name) }
 
     /// The names of the built-in scenarios.
     public static var names: [String] { BuiltInFile.names(in: "Library") }

@@ -6,9 +6,12 @@ import FakeConsul
 public struct Given: Sendable {
     /// The action to run.
     public var action: Action
+    /// The time after which a fault is reverted; nil to leave it in place.
+    public var duration: Duration?
 
     /// Creates a setup action, which runs once the cluster has elected its leaders.
-    public init(_ action: Action) {
+    public init(_ action: Action, for duration: Duration? = nil) {
+        self.duration = duration
         self.action = action
     }
 }
@@ -35,6 +38,11 @@ public struct Step: Sendable {
     public var duration: Duration?
     /// True to skip a fault that is impossible at its time. Otherwise it is retried for a minute, and aborts the run.
     public var isOptional: Bool
+    /// Nil to hit all targets of the fault at once. Otherwise, they are hit one at a time, each for `duration`, with
+    /// this pause after each has recovered.
+    public var rolling: Duration?
+    /// The number of equal stages in which the fault's latency or loss rises within `duration`.
+    public var ramp: Int
     /// The action to run.
     public var action: Action
 
@@ -48,7 +56,9 @@ public struct Step: Sendable {
         every: Duration = .zero,
         _ action: Action,
         for duration: Duration? = nil,
-        isOptional: Bool = false
+        isOptional: Bool = false,
+        rolling: Duration? = nil,
+        ramp: Int = 1
     ) {
         self.name = name
         self.at = at
@@ -58,6 +68,8 @@ public struct Step: Sendable {
         self.every = every
         self.duration = duration
         self.isOptional = isOptional
+        self.rolling = rolling
+        self.ramp = ramp
         self.action = action
     }
 }
@@ -67,19 +79,35 @@ extension Given: CodecRepresentable {
         Codec(
             "given",
             "A setup action",
+            Step.durationField,
             Field<Action>.inlined,
-            make: { Given($0) },
-            parts: { $0.action }
+            make: { duration, action in
+                try action.checkReversal(after: duration)
+                return Given(action, for: duration)
+            },
+            parts: { ($0.duration, $0.action) }
         )
     ]
 }
 
+extension Action {
+    fileprivate func checkReversal(after duration: Duration?) throws(FakeConsulError) {
+        if duration != nil, !isReversible {
+            throw FakeConsulError("\(kindName) is instantaneous and cannot be reverted", field: "for")
+        }
+    }
+}
+
 extension Step: CodecRepresentable {
+    fileprivate static let durationField = Field<Duration?>.optional(
+        .duration("for", in: Field<Duration>.positive, "The time after which the action is reverted.")
+    )
+
     package static let codecs: [Codec<Self>] = [
         Codec(
             "step",
             "An action during the scenario",
-            .text("name", else: "", "A name that after and heal can refer to."),
+            .text("name", else: "", "A name that after, during and heal can refer to."),
             Field.optional(
                 .duration(
                     "at",
@@ -91,16 +119,12 @@ extension Step: CodecRepresentable {
             .duration("wait", else: .zero, "An additional delay before the step starts."),
             .integer("times", in: 1...10_000, else: 1, "The number of times that the step runs."),
             .duration("every", else: .zero, "The interval between repetitions."),
-            Field.optional(
-                .duration(
-                    "for",
-                    in: Field<Duration>.positive,
-                    "The time after which the action is reverted."
-                )
-            ),
+            durationField,
             .flag("optional", "Skip the fault if it is impossible at its time, instead of retrying it."),
+            rollingField,
+            Field<Int>.integer("ramp", in: 1...1_000, else: 1, "Raise the latency or loss in this many equal stages."),
             Field<Action>.inlined,
-            make: { name, at, after, wait, times, every, duration, isOptional, action in
+            make: { name, at, after, wait, times, every, duration, isOptional, rolling, ramp, action in
                 if isOptional, !action.isFault {
                     throw FakeConsulError("only applies to faults", field: "optional")
                 }
@@ -116,13 +140,7 @@ extension Step: CodecRepresentable {
                     )
                 }
 
-                if duration != nil, !action.isReversible {
-                    throw FakeConsulError(
-                        "\(action.kindName) is instantaneous and cannot be reverted",
-                        field: "for"
-                    )
-                }
-
+                try action.checkReversal(after: duration)
                 return Step(
                     named: name,
                     at: at,
@@ -132,10 +150,17 @@ extension Step: CodecRepresentable {
                     every: every,
                     action,
                     for: duration,
-                    isOptional: isOptional
+                    isOptional: isOptional,
+                    rolling: rolling,
+                    ramp: ramp
                 )
             },
-            parts: { ($0.name, $0.at, $0.after, $0.wait, $0.times, $0.every, $0.duration, $0.isOptional, $0.action) }
+            parts: {
+                (
+                    $0.name, $0.at, $0.after, $0.wait, $0.times, $0.every, $0.duration, $0.isOptional, $0.rolling,
+                    $0.ramp, $0.action
+                )
+            }
         )
     ]
 }
@@ -154,6 +179,8 @@ public struct Expect: Sendable {
     public var at: Duration?
     /// The trigger from which the expectation applies: the name of a step that has to finish, or a condition.
     public var after: String
+    /// The name of the step to whose time the expectation and its counts are limited; empty for none.
+    public var during: String
     /// The assertion that must be true.
     public var assertion: Assertion
 
@@ -167,9 +194,14 @@ public struct Expect: Sendable {
         case never(String)
         /// An assertion on the request journal.
         case journal(JournalMatch, JournalExpectation)
+        /// The programs of a scenario file violate no rule, apart from those with these names.
+        case rules(without: [String])
+        /// A shell command that reads the history of a file's programs exits with status 0.
+        case command(String)
     }
 
-    private init(_ assertion: Assertion, at: Duration?, after: String) {
+    private init(_ assertion: Assertion, at: Duration?, after: String, during: String) {
+        self.during = during
         self.assertion = assertion
         self.at = at
         self.after = after
@@ -180,24 +212,25 @@ public struct Expect: Sendable {
         _ condition: String,
         within limit: Duration? = nil,
         at: Duration? = nil,
-        after: String = ""
+        after: String = "",
+        during step: String = ""
     ) {
-        self.init(.that(condition, within: limit), at: at, after: after)
+        self.init(.that(condition, within: limit), at: at, after: after, during: step)
     }
 
     /// Expects the condition to always be true.
-    public init(always condition: String, at: Duration? = nil, after: String = "") {
-        self.init(.always(condition), at: at, after: after)
+    public init(always condition: String, at: Duration? = nil, after: String = "", during step: String = "") {
+        self.init(.always(condition), at: at, after: after, during: step)
     }
 
     /// Expects the condition to never be true.
-    public init(never condition: String, at: Duration? = nil, after: String = "") {
-        self.init(.never(condition), at: at, after: after)
+    public init(never condition: String, at: Duration? = nil, after: String = "", during step: String = "") {
+        self.init(.never(condition), at: at, after: after, during: step)
     }
 
     /// Expects the matching requests in the journal to meet an expectation.
     public init(journal match: JournalMatch, _ expectation: JournalExpectation) {
-        self.init(.journal(match, expectation), at: nil, after: "")
+        self.init(.journal(match, expectation), at: nil, after: "", during: "")
     }
 }
 
@@ -214,14 +247,15 @@ extension Expect: CodecRepresentable {
                 )
             ),
             .text("after", else: "", "Apply once this step finishes or this condition is true."),
+            Field<String>.text("during", else: "", "Apply only during this step, and count only its time."),
             Field<Assertion>.inlined,
-            make: { at, after, assertion in
+            make: { at, after, during, assertion in
                 if at != nil, !after.isEmpty {
                     throw FakeConsulError("cannot be combined with at", field: "after")
                 }
-                return Expect(assertion, at: at, after: after)
+                return Expect(assertion, at: at, after: after, during: during)
             },
-            parts: { ($0.at, $0.after, $0.assertion) }
+            parts: { ($0.at, $0.after, $0.during, $0.assertion) }
         )
     ]
 }
@@ -272,6 +306,26 @@ extension Expect.Assertion: CodecRepresentable {
             } else {
                 nil
             }
+        },
+        Codec(
+            "rules",
+            "The programs violate no rule",
+            Field<Bool>.flag("rules", "Make violations of the rules failures, and not warnings."),
+            Field<[String]>.texts("without", upTo: 100, "The rules that the programs may violate."),
+            make: { isExpected, exceptions in
+                guard isExpected else { throw FakeConsulError("must be true", field: "rules") }
+                return .rules(without: try ClientRule.named(exceptions, field: "without").map(\.name).sorted())
+            }
+        ) {
+            if case .rules(let exceptions) = $0 { (true, exceptions) } else { nil }
+        },
+        Codec(
+            "command",
+            "Your own check succeeds",
+            .text("command", "A shell command that reads the programs' output and the probes' samples at the end."),
+            make: { .command($0) }
+        ) {
+            if case .command(let command) = $0 { command } else { nil }
         },
     ]
 }

@@ -9,8 +9,8 @@ import FakeConsul
 /// let scenario = Scenario("The leader dies under load. Writes resume, and none is lost.", servers: 3, clients: 2) {
 ///     Load("orders", .writers(5, keys: "orders/", rate: .perSecond(2)))
 ///     Step(at: .seconds(5), .fault(.crash(.leader)), for: .seconds(30))
-///     Expect("leader elected", within: .seconds(10))
-///     Expect("errors of orders < 5%")
+///     Expect("leader elected", within: .seconds(20))
+///     Expect("outage of orders < 40s")
 /// }
 /// let run = try scenario.run(seed: 1)
 /// #expect(run.passed, "\(run)")
@@ -52,6 +52,11 @@ public struct Scenario: Sendable {
     public var steps: [Step] = []
     /// The expectations.
     public var expectations: [Expect] = []
+    /// The user's programs. Only a file can have them, because only the command can run them.
+    package var programs: [Program] = []
+    var probes: [Probe] = []
+    /// The folder in which commands run. It is absolute once a file with commands has been parsed.
+    var directory = ""
     package var source = Source()
 
     /// Creates a scenario.
@@ -120,7 +125,10 @@ extension Scenario: CodecRepresentable {
                 else: .seconds(120),
                 "The time within which the cluster must converge after all faults are healed."
             ),
+            Field<String>.text("directory", else: "", "The folder in which commands run. Default: that of the file."),
             Field.list("given", upTo: 1_000, "Setup actions, in order."),
+            Field<[Program]>.list("program", upTo: Program.maxReplicas, "Your own programs."),
+            Field<[Probe]>.list("probe", upTo: 100, "The probes that read their state."),
             Field.list("load", upTo: 100, "Simulated clients."),
             Field.list("step", upTo: 10_000, "The steps."),
             Field.list("expect", upTo: 100, "The expectations."),
@@ -137,7 +145,10 @@ extension Scenario: CodecRepresentable {
                 token,
                 duration,
                 convergenceTimeout,
+                directory,
                 given,
+                programs,
+                probes,
                 loads,
                 steps,
                 assertions in
@@ -161,7 +172,15 @@ extension Scenario: CodecRepresentable {
                 }
 
                 scenario.instances = instances
+                var names: Set<String> = []
+                if let index = scenario.instanceGroups.firstIndex(where: { !names.insert($0.name).inserted }) {
+                    throw FakeConsulError("duplicate name in this datacenter", field: "instances[\(index)]")
+                }
+
+                scenario.directory = directory
                 scenario.given = given
+                scenario.programs = programs
+                scenario.probes = probes
                 scenario.loads = loads
                 scenario.steps = steps
                 scenario.expectations = assertions
@@ -181,7 +200,10 @@ extension Scenario: CodecRepresentable {
                 $0.token,
                 $0.duration,
                 $0.convergenceTimeout,
+                $0.directory,
                 $0.given,
+                $0.programs,
+                $0.probes,
                 $0.loads,
                 $0.steps,
                 $0.expectations
@@ -189,15 +211,26 @@ extension Scenario: CodecRepresentable {
         }
     ]
 
+    /// The `instances` blocks. Those of one service in several datacenters get names such as `web@dc2`.
+    private var instanceGroups: [(name: String, value: JSONValue)] {
+        let blocks = instances.elements.isEmpty ? [instances] : instances.elements
+        let blocksByName = Dictionary(grouping: blocks) { $0.text("name") }
+        return blocks.map { block in
+            let isQualified = blocksByName[block.text("name")]?.count != 1 && block["datacenter"] != nil
+            let keys = isQualified ? ["name", "datacenter"] : ["name"]
+            return (
+                keys.map(block.text).joined(separator: "@"), .object(block.members.filter { !keys.contains($0.name) })
+            )
+        }
+    }
+
     /// The settings of the agents, with the instances.
     package var settings: String {
         if instances == .null {
             return configuration
         }
 
-        let groups = (instances.elements.isEmpty ? [instances] : instances.elements).map { group in
-            (name: group.text("name"), value: JSONValue.object(group.members.filter { $0.name != "name" }))
-        }
+        let groups = instanceGroups
         let config = JSONValue.reading(Array(configuration.utf8)) ?? .object([])
         return config.changing(["simulation", "instances"]) { configured in
             .object(groups.filter { configured[$0.name] == nil } + configured.members)

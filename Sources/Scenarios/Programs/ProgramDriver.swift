@@ -104,7 +104,7 @@ package final class RealTimeDriver: Sendable {
     private let limit: Locked<JobLimit>
     private let changed = ConditionVariable()
 
-    private static let overload = "the machine was overloaded: repeat the exam when it is less busy"
+    private static let overload = "the machine was overloaded: repeat the run when it is less busy"
 
     /// - Parameter certificate: for HTTPS. With it, the first client agent gets Consul's usual ports.
     package init(

@@ -8,6 +8,8 @@ package protocol ProgramHost: AnyObject {
     /// True if the driver will report a gap.
     var hasGaps: Bool { get }
 
+    /// Returns the variables that a command on an agent's machine inherits, as `NAME=value`.
+    func environment(at agent: Int) -> [String]
     @discardableResult
     func start(_ launch: ProgramLaunch) -> any ProgramHandle
     /// Sends a request from an agent's machine.
@@ -74,8 +76,8 @@ package struct ProgramOutput {
     private var tail: [UInt8] = []
     private var line: [UInt8] = []
 
-    private static let maxSize = 64 << 10
-    private static let maxLineLength = 1_000
+    /// The limit for the tail, and for each line.
+    static let maxSize = 64 << 10
 
     package init(onLine: ((String) -> Void)?) {
         self.onLine = onLine
@@ -91,7 +93,7 @@ package struct ProgramOutput {
         for byte in bytes {
             if byte == UInt8(ascii: "\n") {
                 endLine()
-            } else if line.count < Self.maxLineLength {
+            } else if line.count < Self.maxSize {
                 line.append(byte)
             }
         }
@@ -120,24 +122,28 @@ final class RealTimeHost: ProgramHost {
 
     private let tasks: ExternalTasks
     private var fetchCount: UInt64 = 0
-    private let environment: () -> [String]
+    private let inherited: () -> [String]
 
     init(on testbed: Testbed, _ loop: EventLoop, environment: @escaping () -> [String]) {
         launcher = ProgramLauncher(on: loop, environment: environment)
         tasks = ExternalTasks(loop: loop)
         self.testbed = testbed
-        self.environment = environment
+        inherited = environment
+    }
+
+    func environment(at agent: Int) -> [String] {
+        let all = inherited()
+        let addresses = ["CONSUL_HTTP_ADDR", "CONSUL_DNS_ADDR"].compactMap { name in
+            let prefix = name + Host.variableSuffix(ofAgent: testbed.agents[agent].name) + "="
+            return all.first { $0.hasPrefix(prefix) }.map { name + "=" + $0.dropFirst(prefix.count) }
+        }
+        return ProgramLaunch.merge(addresses, over: all)
     }
 
     func start(_ launch: ProgramLaunch) -> any ProgramHandle {
-        let all = environment()
-        let addresses = ["CONSUL_HTTP_ADDR", "CONSUL_DNS_ADDR"].compactMap { name in
-            let prefix = name + Host.variableSuffix(ofAgent: testbed.agents[launch.agent].name) + "="
-            return all.first { $0.hasPrefix(prefix) }.map { name + "=" + $0.dropFirst(prefix.count) }
-        }
-        return launcher.start(
+        launcher.start(
             launch.command,
-            with: launch.variables + addresses,
+            with: launch.environment(inheriting: environment(at: launch.agent)),
             limit: launch.limit,
             onLine: launch.onLine,
             onExit: launch.onExit

@@ -12,7 +12,7 @@ package final class ProgramLauncher {
     private var programs: [RunningProgram] = []
 
     /// How long programs get to exit after SIGTERM.
-    private static let gracePeriod = Duration.seconds(10)
+    static let gracePeriod = Duration.seconds(10)
 
     /// The signals that end a run early. Its exit status is then 128 plus the signal's number.
     package static let interrupts = [SIGINT, SIGTERM, SIGHUP, SIGQUIT]
@@ -22,13 +22,6 @@ package final class ProgramLauncher {
         self.inheritsStreams = inheritsStreams
         self.loop = loop
         self.environment = environment
-    }
-
-    /// Runs a shell command, and calls `done` with an error message if it fails.
-    package func runShell(_ command: String, _ done: @escaping (String?) -> Void) {
-        start(["/bin/sh", "-c", command]) { status, _ in
-            done(status == 0 ? nil : "the command exited with status \(status)")
-        }
     }
 
     /// - Parameters:

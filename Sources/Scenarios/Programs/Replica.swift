@@ -12,6 +12,16 @@ package final class Replica {
         case command(String)
     }
 
+    /// The result of reading a `StateSource`.
+    struct Reading {
+        /// Nil if there was no response, or no file.
+        var text: String?
+        /// The HTTP status, or the exit status.
+        var status = 0
+        /// A description of the result, for the case that it is a failure.
+        var error = ""
+    }
+
     /// The name in faults and timelines.
     package let name: String
     package let agent: Int
@@ -29,11 +39,17 @@ package final class Replica {
     package private(set) var errorPage: String?
     /// The best result of `sendTraffic`: a success, or else an error status.
     package private(set) var traffic: ProbeResult?
-    package var firstRequest: Instant?
+    package private(set) var firstRequest: Instant?
     /// The first successful request since its latest start.
-    package var firstSuccess: Instant?
+    package private(set) var firstSuccess: Instant?
     package var lastFailure: Instant?
     package var locks: [ClusterInspector.HeldLock] = []
+    /// False to restart it without a back-off.
+    var delaysRestarts = true
+    /// If set, it gets the lines of the output in place of the timeline.
+    var onLine: ((String) -> Void)?
+    /// Called when the program has exited, unless a fault has killed it.
+    var onExit: ((_ wasTerminated: Bool) -> Void)?
 
     private let command: [String]
     private let tokenRules: String?
@@ -48,6 +64,8 @@ package final class Replica {
 
     /// A process that lasts this long has started successfully.
     package static let minUptime = Duration.seconds(30)
+    /// The limit for a file or a response.
+    static let maxTextSize = 1 << 20
     private static let maxLines = 16
     private static let stateTimeout = Duration.seconds(5)
 
@@ -87,9 +105,8 @@ package final class Replica {
             runningSince = nil
         } else if handle == nil {
             // Supervisors back off too, and a start can be expensive.
-            testbed.after(.seconds(quickExits < 3 ? 0 : min(120, 5 * quickExits * quickExits))) { [weak self] in
-                self?.launch(new)
-            }
+            let delay = quickExits < 3 || !delaysRestarts ? 0 : min(120, 5 * quickExits * quickExits)
+            testbed.after(.seconds(delay)) { [weak self] in self?.launch(new) }
         } else if new.state != old?.state {
             handle?.setFrozen(new.state == .frozen)
             runningSince = new.state == .frozen ? nil : testbed.now
@@ -101,6 +118,12 @@ package final class Replica {
     /// Ignores all further events of its process.
     package func detach() {
         process = nil
+    }
+
+    /// Sends SIGTERM, without telling the cluster.
+    func terminate() {
+        handle?.setFrozen(false)
+        handle?.terminate()
     }
 
     private func launch(_ new: ApplicationProcess) {
@@ -122,14 +145,17 @@ package final class Replica {
     }
 
     private func record(line: String) {
-        guard !line.allSatisfy(\.isWhitespace), line != lines.last else { return }
+        guard !line.allSatisfy(\.isWhitespace) else { return }
+
+        onLine?(line)
+        guard line != lines.last else { return }
 
         lines.append(line)
         if lines.count > Self.maxLines {
             lines[(Self.maxLines / 2 - 1)...(Self.maxLines / 2)] = ["..."]
         }
         // Indented lines are usually those of a stack trace.
-        if line.first != " " {
+        if line.first != " ", onLine == nil {
             testbed.note("prints: " + line, from: name)
         }
     }
@@ -143,7 +169,19 @@ package final class Replica {
         lastExit = (testbed.now, status, "exits with status \(status)" + (reason.isEmpty ? "" : " (\(reason))"))
         quickExits = testbed.now - (runningSince ?? testbed.now) < Self.minUptime ? quickExits + 1 : 0
         hasLeftChildren = handle?.hasChildren == true
-        _ = try? testbed.perform(.exitApplication(name, status: Int(status), reason: reason))
+        let wasTerminated = process?.isTerminating == true
+        _ = try? testbed.perform(
+            .exitApplication(name, status: Int(status), reason: wasTerminated && status == 0 ? "" : reason)
+        )
+        onExit?(wasTerminated)
+    }
+
+    /// Records one of its requests to Consul, which has ended.
+    package func record(_ request: JournalEntry) {
+        firstRequest = firstRequest ?? testbed.now
+        if !request.hasFailed {
+            firstSuccess = firstSuccess ?? testbed.now
+        }
     }
 
     /// Forgets the events of an earlier schedule.
@@ -156,24 +194,33 @@ package final class Replica {
     // MARK: The state and the traffic
 
     package func queryState(from source: StateSource, completion: @escaping () -> Void) {
-        let finish = { [self, asked = process] (text: String?, error: String) in
+        read(source, within: Self.stateTimeout) { [self, asked = process] reading in
+            var text = reading.text
+            if case .url = source {
+                errorPage = text != nil && !(200...299).contains(reading.status) ? reading.error : nil
+            } else if reading.status != 0 {
+                text = nil
+            }
+
             state = process == asked ? text : nil
-            stateError = text == nil ? error : stateError
+            stateError = text == nil ? reading.error : stateError
             completion()
         }
+    }
 
+    /// Reads a source from the replica's own machine.
+    func read(_ source: StateSource, within limit: Duration, completion: @escaping (Reading) -> Void) {
         switch source {
         case .url(let url):
-            host.fetch(ProbeRequest(page: expanding(url), timeout: Self.stateTimeout), at: agent) { [self] in
-                errorPage = $0.page != nil && $0.status != .passing ? $0.summary : nil
-                finish($0.page, $0.output)
+            host.fetch(ProbeRequest(page: expanding(url), timeout: limit), at: agent) {
+                completion(Reading(text: $0.page, status: $0.statusCode ?? 0, error: $0.summary))
             }
         case .file(let path):
-            finish(Self.read(expanding(path)), "a missing or special file, " + path)
+            completion(Reading(text: Self.read(expanding(path)), error: "a missing or special file, " + path))
         case .command(let script):
-            run(script, as: .state, within: Self.stateTimeout) { status, output in
-                guard status != 0 else { return finish(output, "") }
-                finish(nil, "status \(status) and the output \(GoQuote.quote(String(output.suffix(200))))")
+            run(script, as: .state, within: limit) { status, output in
+                let error = "status \(status) and the output \(GoQuote.quote(String(output.suffix(200))))"
+                completion(Reading(text: output, status: Int(status), error: error))
             }
         }
     }
@@ -182,7 +229,7 @@ package final class Replica {
     private static func read(_ path: String) -> String? {
         var status = stat()
         guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG else { return nil }
-        return (try? Files.read(path, limit: 1 << 20)).map { String(decoding: $0, as: UTF8.self) }
+        return (try? Files.read(path, limit: maxTextSize)).map { String(decoding: $0, as: UTF8.self) }
     }
 
     /// A client that gives up can hide a proxy's missing timeout, so one request at a time has none to speak of.
@@ -201,14 +248,12 @@ package final class Replica {
         }
     }
 
-    private func expanding(_ text: String) -> String {
+    func expanding(_ text: String) -> String {
         if let known = expansions[text] {
             return known
         }
 
-        let expanded = variables.compactMap { $0.cut(at: "=") }.reduce(text) { text, variable in
-            text.replacing("${\(variable.0)}", with: variable.1).replacing("$" + variable.0, with: variable.1)
-        }
+        let expanded = ShellCommand.expand(text, with: variables + host.environment(at: agent))
         expansions[text] = expanded
         return expanded
     }

@@ -21,7 +21,9 @@ final class RunningProgram: ReadinessHandler, ProgramHandle {
     private var isOutputOpen = false
     private var output: ProgramOutput
     private(set) var hasExited = false
-    /// The environment variable that identifies the program's children in our process group; nil if it has its own.
+    /// The environment variable that identifies the program's children, even those that have left its process group.
+    private let variable = "FAKE_CONSUL_PROGRAM_\(UInt64.random(in: 0...UInt64.max))=1"
+    /// The same, if the program is in our process group; nil if it has its own.
     private var marker: String?
 
     var hasProcesses: Bool { !hasExited || !members.isEmpty }
@@ -38,13 +40,11 @@ final class RunningProgram: ReadinessHandler, ProgramHandle {
     func start(_ command: [String], _ environment: [String], inheritsStreams: Bool) {
         do throws(IOError) {
             if inheritsStreams {
-                marker = terminalForegroundGroup().map { _ in
-                    "FAKE_CONSUL_PROGRAM_\(UInt64.random(in: 0...UInt64.max))=1"
-                }
+                marker = terminalForegroundGroup().map { _ in variable }
                 let variables = environment + [marker].compactMap { $0 }
                 child = try ChildProcess(inForeground: command, environment: variables, hasOwnGroup: marker == nil)
             } else {
-                let child = try ChildProcess(command, environment: environment)
+                let child = try ChildProcess(command, environment: environment + [variable])
                 self.child = child
                 isOutputOpen = loop.watch(child.output, self)
             }
@@ -108,9 +108,15 @@ final class RunningProgram: ReadinessHandler, ProgramHandle {
         let group = marker == nil ? child.id : getpgrp()
         guard killpg(group, 0) == 0 else { return [] }
 
-        return ((try? Files.names(in: "/proc")) ?? []).compactMap { pid_t($0) }.filter { id in
+        return Self.processes(in: group, with: marker)
+    }
+
+    private static func processes(in group: pid_t?, with marker: String?) -> [pid_t] {
+        ((try? Files.names(in: "/proc")) ?? []).compactMap { pid_t($0) }.filter { id in
             // A zombie has no environment.
-            guard getpgid(id) == group, let bytes = try? Files.read("/proc/\(id)/environ") else { return false }
+            guard group == nil || getpgid(id) == group, let bytes = try? Files.read("/proc/\(id)/environ") else {
+                return false
+            }
             return marker.map { bytes.split(separator: 0).contains(ArraySlice($0.utf8)) } ?? !bytes.isEmpty
         }
     }
@@ -138,6 +144,10 @@ final class RunningProgram: ReadinessHandler, ProgramHandle {
 
     func kill() {
         send(SIGKILL)
+        // A command in our terminal may leave a daemon behind on purpose, as Gradle does.
+        for id in marker == nil ? Self.processes(in: nil, with: variable) : [] {
+            ChildProcess.send(SIGKILL, to: id)
+        }
         closeOutput()
     }
 }

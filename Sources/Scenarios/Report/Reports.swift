@@ -34,7 +34,7 @@ package enum JUnit {
     ) -> String {
         let title = escape(title)
         let results = checks.map { element(for: $0, allowsInconclusive: allowsInconclusive) }
-        var xml = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
+        var xml = declaration
         if isOfCopy {
             xml += "<!-- \(DatacenterCopy.reportWarning) -->\n"
         }
@@ -59,6 +59,13 @@ package enum JUnit {
         return xml + "</testsuite>\n"
     }
 
+    /// Returns one document with the suites of several.
+    static func xml(joining documents: [String]) -> String {
+        declaration + "<testsuites>\n" + documents.map { $0.dropFirst(declaration.count) }.joined() + "</testsuites>\n"
+    }
+
+    private static let declaration = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
+
     private static func element(for check: Check, allowsInconclusive: Bool) -> String {
         let details = escape(check.details)
         let reason = escape(check.verdict?.reason ?? "")
@@ -77,6 +84,7 @@ package enum JUnit {
             switch scalar {
             case "&": escaped += "&amp;"
             case "<": escaped += "&lt;"
+            case ">" where escaped.hasSuffix("]]"): escaped += "&gt;"
             case "\"": escaped += "&quot;"
             case "\n", "\t": escaped += "&#\(scalar.value);"
             // XML allows no other control characters, not even escaped.
@@ -99,14 +107,31 @@ extension ScenarioRun {
     /// The report in the JUnit XML format, for CI systems.
     public var junit: String {
         let details = description
-        let others =
-            findings.map { Check(name: $0, verdict: .failed($0)) } + [Check(name: "the scenario", verdict: verdict)]
+        let failed = findings.map {
+            Check(
+                name: $0.what.hasPrefix(CommandUnderTest.failurePrefix) ? "the command" : $0.what,
+                verdict: .failed($0.text)
+            )
+        }
+        var checks = allChecks.filter { check in !failed.contains { $0.name == check.name } } + failed
+        if problem != nil {
+            checks.removeAll { !$0.verdict.isPass && !$0.verdict.isFailure }
+        }
+        // Each failure must count once.
+        if problem?.kind == .notConverged || checks.allSatisfy(\.verdict.isPass) {
+            checks.append(
+                Check(
+                    name: "the scenario",
+                    verdict: problem?.kind == .notConverged ? .failed(failures.last ?? "") : verdict
+                )
+            )
+        }
         return JUnit.xml(
             title,
             raftMultipliers: [raftMultiplier],
             isOfCopy: !scenario.copyOf.isEmpty,
             allowsInconclusive: allowsInconclusive && !isAborted,
-            (allChecks + others).map { JUnit.Check($0.name, $0.verdict, details: details) }
+            checks.map { JUnit.Check($0.name, $0.verdict, details: details) }
         )
     }
 
@@ -126,11 +151,14 @@ extension ScenarioRun {
             ("trace", .string(traceHash)),
             ("agents", .array(agents.indices.map(agent))),
             ("instances", .array(instances.map(instance))),
-            ("loads", .array(scenario.loads.indices.map(load))),
+            ("loads", .array(scenario.loads.indices.map(load) + requestsOfCode)),
+            ("replicas", .array((code?.replicas ?? []).map(replica))),
+            ("probes", .array((code?.probes ?? []).map(probe))),
+            ("warnings", .array(warnings.map(JSONValue.string))),
             ("faults", .array(timeline.faults.map { band($0) })),
             ("links", .array(links.map(change))),
             ("steps", .array(steps)),
-            ("locks", .array(timeline.locks.map { lock($0) })),
+            ("locks", .array((timeline.locks + (code?.locks ?? [])).map(lock))),
             ("expectations", .array(scenario.expectations.indices.map(expectation) + otherFindings)),
         ]
 
@@ -164,6 +192,33 @@ extension ScenarioRun {
             "states": .array(states),
             "calls": load(instance.name, "", clients: 1, events(calls[instance.name] ?? [])),
         ]
+    }
+
+    private func replica(_ replica: CodeReport.ReplicaReport) -> JSONValue {
+        [
+            "name": .string(replica.name),
+            "at": .string(replica.agent.name),
+            "datacenter": .string(replica.agent.datacenter),
+            "states": .array(replica.states.map(\.json)),
+            "output": .array(replica.output.map { .array([.seconds($0), .string($1)]) }),
+        ]
+    }
+
+    private func probe(_ report: CodeReport.ProbeReport) -> JSONValue {
+        let probe = report.probe
+        let clients = scenario.replicas(named: probe.target)?.count ?? 0
+        let passes: [JSONValue] = report.passes.map {
+            ["replica": .string($0), "from": .seconds($1), "to": .seconds($2)]
+        }
+        let samples = load(probe.name, probe.source.json.memberText, clients: clients, report.samples)
+        return .object(samples.members + [("passes", .array(passes)), ("is_counted", .bool(report.isCounted))])
+    }
+
+    /// The requests of each replica, or of the command, to Consul.
+    private var requestsOfCode: [JSONValue] {
+        let names = commandUnderTest == nil ? scenario.replicaNames : ["the command"]
+        let requests = Dictionary(grouping: code?.requests ?? [], by: \.load)
+        return requests.sorted { $0.key < $1.key }.map { load(names[$0], "to Consul", clients: 1, $1) }
     }
 
     private func band(_ fault: Timeline.Span) -> JSONValue {
@@ -216,12 +271,13 @@ extension ScenarioRun {
     }
 
     private var otherFindings: [JSONValue] {
-        (findings.map { Check(name: $0, verdict: .failed("")) } + otherChecks).map {
+        let failed = findings.map { (Check(name: $0.text, verdict: .failed("")), $0.at) }
+        return (failed + otherChecks.map { ($0, duration) }).map { check, time in
             [
-                "what": .string($0.name),
-                "verdict": .string($0.verdict.name),
-                "reason": .string($0.verdict.reason),
-                "at": .seconds(duration),
+                "what": .string(check.name),
+                "verdict": .string(check.verdict.name),
+                "reason": .string(check.verdict.reason),
+                "at": .seconds(time),
                 "line": .number(0),
             ]
         }
@@ -271,17 +327,20 @@ extension ScenarioRun {
         var slots: [Int: (requests: Int, errors: Int, slowest: Duration)] = [:]
         var failures: [JSONValue] = []
         for event in events {
-            let slotIndex = Int(event.at / slot)
+            // An unsent request belongs to the time at which it was due.
+            let delay = event.response?.isUnsent == true ? event.response?.took : nil
+            let slotIndex = Int(max(.zero, event.at - (delay ?? .zero)) / slot)
             guard let response = event.response else {
                 slots[slotIndex, default: (0, 0, .zero)].requests += 1
                 continue
             }
 
             slots[slotIndex, default: (0, 0, .zero)].slowest = max(slots[slotIndex]?.slowest ?? .zero, response.took)
+            slots[slotIndex]?.requests += response.isUnsent ? 1 : 0
             guard response.isError else { continue }
 
             slots[slotIndex, default: (0, 0, .zero)].errors += 1
-            guard failures.count < Self.maxFailures else { continue }
+            guard failures.count < Self.maxFailures, !response.isUnsent else { continue }
 
             let parts = response.message.split(separator: ": ", maxSplits: 1).map { JSONValue.string(String($0)) }
             failures.append(

@@ -6,42 +6,44 @@ extension ScenarioRun: CustomStringConvertible {
     /// A human-readable report: what failed, the events leading up to it, and how to reproduce it.
     public var description: String {
         var lines = [summary]
-        if case (.aborted, let reason)? = problem {
-            return (lines + ["  " + reason]).joined(separator: "\n")
-        }
-
         for (_, text, at) in violations {
             lines.append("  failed at \(Self.time(at)): \(text)")
         }
 
-        if case (.notConverged, let reason)? = problem {
-            lines.append("  did not converge: \(reason)")
+        let warningLines = warnings.map { "  Warning: " + $0 }
+        if isAborted, let reason = problem?.reason {
+            let output = code?.outputLines(around: duration, count: 20)
+            return (lines + ([reason] + (output ?? [])).map { "  " + $0 } + warningLines).joined(separator: "\n")
+        }
+
+        if let (kind, reason) = problem {
+            lines.append("  \(kind == .aborted ? "ended early" : "did not converge"): \(reason)")
         }
 
         if !verdict.isFailure {
             lines += allChecks.isEmpty ? ["  " + verdict.reason] : checkLines
-            lines += ([statistics] + notes).map { "  " + $0 }
+            lines += ([statistics] + notes).map { "  " + $0 } + warningLines
         } else {
-            lines += ["  " + statistics] + historyLines
+            lines += ["  " + statistics] + warningLines + historyLines
             lines.append("  Reproduce it with: " + (scenario.source.reproduction ?? command))
         }
 
         return lines.joined(separator: "\n")
     }
 
-    /// The history of a failure: the simulated clients' events, the command's timeline, or both.
+    /// The history of a failure: the simulated clients' events, the timeline of the user's code, or both.
     private var historyLines: [String] {
         let end = violations.first?.at ?? duration
-        var commandLines: [String] = []
-        if let (failure, timeline, startupTime) = commandExit {
-            commandLines = (failure != nil ? timeline : timeline.ending(at: startupTime + end)).lines.map { "  " + $0 }
-            if let failure, violations.first?.what == failure {
-                return (hasChosenFaults ? randomFaultLines : []) + commandLines
-            }
+        let codeLines = ((code?.timeline?.lines ?? []) + (code?.outputLines(around: end, count: 6) ?? [])).map {
+            "  " + $0
+        }
+        let isOfCommand = violations.first?.what.hasPrefix(CommandUnderTest.failurePrefix) == true
+        if isOfCommand || !scenario.programs.isEmpty && scenario.loads.isEmpty {
+            return (hasChosenFaults ? randomFaultLines : []) + codeLines
         }
 
         let eventLines = events(before: end).map { "    \(Self.time($0.at))  \($0.text)" }
-        return randomFaultLines + ["  Events before the failure:"] + eventLines + commandLines
+        return randomFaultLines + ["  Events before the failure:"] + eventLines + codeLines
     }
 
     private static let maxBufferedEvents = 12
@@ -51,7 +53,8 @@ extension ScenarioRun: CustomStringConvertible {
     /// The first line of the report: `PASS leader-loss (seed 1, 45.0s simulated)`.
     package var summary: String {
         let status = isAborted ? "ERROR" : verdict.label
-        return "\(status) \(title) (seed \(seed), \(Self.time(duration)) simulated)"
+        let clock = code?.hasProgramsInRealTime == true ? "in real time" : "simulated"
+        return "\(status) \(title) (seed \(seed), \(Self.time(duration)) \(clock))"
     }
 
     /// A line for each check, with its evidence in a column.
@@ -81,10 +84,19 @@ extension ScenarioRun: CustomStringConvertible {
 
         let requestCount = requests.count { $0.response == nil }
         if requestCount > 0 {
-            let errorCount = requests.count { $0.response?.isError ?? false }
+            let errorCount = requests.count { $0.response?.isError == true && $0.response?.isUnsent == false }
+            let unsentCount = requests.count { $0.response?.isUnsent == true }
             parts += [
-                counted(requestCount, commandUnderTest == nil ? "request" : "simulated request"),
+                counted(requestCount, code == nil ? "request" : "simulated request"),
                 counted(errorCount, "error"),
+            ]
+            parts += unsentCount > 0 ? ["\(unsentCount) due but not sent"] : []
+        }
+
+        if let code, !code.replicas.isEmpty {
+            parts += [
+                counted(code.replicas.count, "replica"),
+                counted(exposure.requests, "request") + " to Consul",
             ]
         }
 
@@ -127,7 +139,8 @@ extension ScenarioRun: CustomStringConvertible {
         let name = scenario.source.name.isEmpty ? "FILE" : scenario.source.name
         let rest = commandUnderTest.map { " -- " + $0.map(Self.quoted).joined(separator: " ") } ?? ""
         let source = scenario.copyOf.isEmpty ? "" : " -from " + Self.quoted(scenario.copyOf)
-        let flags = scenario.source.flags.map { " " + Self.quoted($0) }.joined()
+        let mode = code?.hasProgramsInRealTime == true ? ["-real-time"] : []
+        let flags = (scenario.source.flags + mode).map { " " + Self.quoted($0) }.joined()
         let schedule = hasChosenFaults ? faults.schedule.assignment + " " : ""
         return schedule + "fake-consul scenario run \(Self.quoted(name))\(source)\(flags) -seed \(seed)\(rest)"
     }
@@ -143,8 +156,8 @@ extension ScenarioRun: CustomStringConvertible {
     }
 
     static func time(_ time: Duration) -> String {
-        let tenths = (time.milliseconds + 50) / 100
-        return "\(tenths / 10).\(tenths % 10)s"
+        let tenths = (abs(time.milliseconds) + 50) / 100
+        return (time < .zero && tenths > 0 ? "-" : "") + "\(tenths / 10).\(tenths % 10)s"
     }
 
     private func events(before end: Duration) -> [(at: Duration, text: String)] {
@@ -186,7 +199,7 @@ extension ScenarioRun: CustomStringConvertible {
     private func errors(from start: Duration, to end: Duration) -> [(at: Duration, text: String)] {
         var errors: [Int: (at: Duration, first: String, count: Int)] = [:]
         for event in requests where event.at >= start && event.at < end {
-            guard let response = event.response, response.isError else { continue }
+            guard let response = event.response, response.isError, !response.isUnsent else { continue }
             errors[event.load, default: (event.at, response.message, 0)].count += 1
         }
 

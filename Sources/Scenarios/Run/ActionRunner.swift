@@ -41,6 +41,8 @@ final class ActionRunner {
     /// The faults that a reset has removed, by their position in the timeline.
     private var suspendedFaults: [Int] = []
     private var resetCount = 0
+    /// The commands that the run waits for. Beside a command under test, they have no time limit, and don't count.
+    private(set) var runningCommands = 0
     /// The number of faults that actions have injected since the last reset.
     private var injectionCount = 0
     /// True if an action may have injected faults through the control API.
@@ -88,7 +90,7 @@ final class ActionRunner {
                 client.isStopped = true
             }
 
-            let end = show("stop", "\(stopped.count) of \(load)")
+            let end = show("stop", "\(stopped.count) of \(load)", in: step)
             undo(step, after: time) {
                 end()
                 for client in stopped {
@@ -97,11 +99,14 @@ final class ActionRunner {
             }
 
             done(nil)
+        case .advance(let time) where run.programs != nil:
+            // Programs must live through that time.
+            run.after(time) { done(nil) }
         case .advance(let time):
             testbed.controlClock(.advance(by: time, .lapse), completion: run.ifAlive(done))
         case .run(let command):
             hasUntrackedFaults = true
-            testbed.run(command) { done($0) }
+            runCommand(command, of: step, done)
         case .save(let name):
             send(ActionRequest("GET", "/v1/snapshot")) { [self] response in
                 snapshots[name] = response.body
@@ -116,6 +121,32 @@ final class ActionRunner {
                 writes.append(requests.filter { !$0.isForSimulation })
             }
             sendAll(requests, done)
+        }
+    }
+
+    /// A command that fails in a step fails the run. In the setup, or if it can't start, it aborts it.
+    private func runCommand(_ command: String, of step: Int?, _ done: @escaping Completion) {
+        let finish = run.ifAlive { [self] (status: Int32, output: String) in
+            runningCommands = max(0, runningCommands - 1)
+            guard status != 0 else { return done(nil) }
+
+            let summary = ShellCommand.summary(status: status, output: output)
+            guard step != nil, !ShellCommand.launchFailures.contains(status) else {
+                return done("the command " + summary)
+            }
+
+            run.recordViolation("run = " + GoQuote.quote(command.shortened(to: 80)), "it " + summary)
+            done(nil)
+        }
+
+        let script = run.scenario.script(for: command)
+        if let programs = run.programs {
+            runningCommands += 1
+            programs.runScript(script) { finish(($0, $1)) }
+        } else if let runScript = run.command?.runScript {
+            runScript(script) { finish(($0, "")) }
+        } else {
+            done("only `fake-consul scenario run` can run commands")
         }
     }
 
@@ -141,7 +172,13 @@ final class ActionRunner {
             )
         )
 
-        let end = { [self] in run.timeline.recordEnd(band, at: run.now) }
+        let end = { [self] in
+            run.timeline.recordEnd(band, at: run.now)
+            // An expectation may end with it.
+            if let step, !run.scenario.steps[step].name.isEmpty, run.scenario.steps[step].duration == nil {
+                run.changed()
+            }
+        }
         if let time {
             run.after(time, end)
         }
@@ -190,7 +227,7 @@ final class ActionRunner {
     /// Calls the closure at the time of each fault of a schedule, with its index, until the step is healed.
     func play(_ schedule: FaultSchedule, of step: Int, _ inject: @escaping (Int) -> Void) {
         var isHealed = false
-        undo(step, after: nil) { isHealed = true }
+        onHeal(of: step) { isHealed = true }
 
         for (index, entry) in schedule.entries.enumerated() {
             run.after(entry.at) {
@@ -257,7 +294,7 @@ final class ActionRunner {
     }
 
     private func clients(of load: String, upTo count: Int?) -> [Client] {
-        let all = run.clients.filter { run.scenario.loads[$0.load].name == load && !$0.isStopped }
+        let all = run.clients.all.filter { run.scenario.loads[$0.load].name == load && !$0.isStopped }
         let holdersFirst = all.filter(\.holdsLock) + all.filter { !$0.holdsLock }
         return Array(holdersFirst.prefix(count ?? .max))
     }
@@ -332,7 +369,7 @@ final class ActionRunner {
 
     /// Returns the ID of an instance of `register`. It must not replace one of an `instances` block.
     private func instanceID(_ service: String, _ number: Int) -> String {
-        testbed.state.hasInstances(of: service) ? "\(service)-extra-\(number)" : "\(service)-\(number)"
+        testbed.state.hasInstances(of: service) ? "\(service)-extra-\(number + 1)" : "\(service)-\(number + 1)"
     }
 
     private func agent(of instance: Int) -> Int {
@@ -387,8 +424,13 @@ final class ActionRunner {
         }
     }
 
-    func undoAll() {
-        for step in undoActions.keys.sorted() {
+    func onHeal(of step: Int, _ work: @escaping () -> Void) {
+        undo(step, after: nil, work)
+    }
+
+    /// - Parameter kept: steps, or nil for the setup.
+    func undoAll(except kept: [Int?] = []) {
+        for step in undoActions.keys.sorted() where !kept.contains(step < 0 ? nil : step) {
             undo(step)
         }
     }
@@ -431,6 +473,9 @@ final class ActionRunner {
 
     // MARK: Requests
 
+    /// A step that changes data while a program is cut off must not use the agent of that program.
+    private var defaultAgent: Int { run.programs == nil ? testbed.runningAgent : run.unaffectedAgent() }
+
     /// Sends all requests concurrently, so that a request that hangs does not delay the others.
     private func sendAll(_ requests: [ActionRequest], _ done: @escaping Completion) {
         if requests.isEmpty {
@@ -471,7 +516,7 @@ final class ActionRunner {
         attemptsLeft: Int = maxRetries,
         then: @escaping (ConsulResponse) -> Void = { _ in }
     ) {
-        let agent = request.isForSimulation ? nil : request.agent ?? testbed.runningAgent
+        let agent = request.isForSimulation ? nil : request.agent ?? defaultAgent
         let token = request.isForSimulation ? "" : request.token ?? run.scenario.token
         let limit = Duration.seconds(15)
         let completion = run.ifAlive { [self] (response: ConsulResponse) in

@@ -20,7 +20,13 @@ extension Client {
         }
 
         let resolvesFirst = if case .dns = discovery { true } else { false }
-        repeatCalls(to: service, every: rate.interval, within: limit, resolvesFirst: resolvesFirst)
+        repeatCalls(
+            to: service,
+            every: rate.interval,
+            within: limit,
+            resolvesFirst: resolvesFirst,
+            lookupDeadline: run.clientTime + max(limit, .seconds(1))
+        )
     }
 
     private func resolveOnce(_ service: String) {
@@ -43,12 +49,23 @@ extension Client {
         to service: String,
         every interval: Duration,
         within limit: Duration,
-        resolvesFirst: Bool
+        resolvesFirst: Bool,
+        lookupDeadline: Duration
     ) {
         wait(interval) { [self] in
-            repeatCalls(to: service, every: interval, within: limit, resolvesFirst: resolvesFirst)
+            repeatCalls(
+                to: service,
+                every: interval,
+                within: limit,
+                resolvesFirst: resolvesFirst,
+                lookupDeadline: lookupDeadline
+            )
         }
-        let sent = run.record(self, nil)
+        // Like a real client, it looks the service up before it serves.
+        guard resolvesFirst || !targets.isEmpty || run.clientTime >= lookupDeadline else { return }
+
+        let sent = run.clientTime
+        run.clients.record(self, nil)
 
         if resolvesFirst {
             return resolve(service: service, within: limit) { [self] found in
@@ -91,7 +108,7 @@ extension Client {
             message: errorMessage.truncated
         )
 
-        run.record(self, response)
+        run.clients.record(self, response)
     }
 }
 

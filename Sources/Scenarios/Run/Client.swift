@@ -31,13 +31,15 @@ package final class Client {
     let name: String
     /// True if the client calls instances. Only its calls count then, not its requests to Consul.
     private let isCaller: Bool
+    private let usesBlockingQueries: Bool
+    private var lastResponse: RequestEvent.Response?
     unowned let run: RunningScenario
     var random: SeededRandom
 
     private(set) var view: View {
         didSet {
             if view != oldValue {
-                run.viewChanged(self, after: oldValue)
+                run.clients.viewChanged(self, after: oldValue)
             }
         }
     }
@@ -56,7 +58,7 @@ package final class Client {
     var holdsLock = false {
         didSet {
             if holdsLock != oldValue {
-                run.lockChanged(self)
+                run.clients.lockChanged(self)
             }
         }
     }
@@ -89,6 +91,7 @@ package final class Client {
         misbehavior = description.misbehavior
         name = description.name
         isCaller = if case .callers = description.clients { true } else { false }
+        usesBlockingQueries = description.clients.usesBlockingQueries
         token = description.token ?? run.scenario.token
         random = SeededRandom(seed: run.testbed.seed, name: "client \(description.name) \(number)")
     }
@@ -146,20 +149,58 @@ package final class Client {
 
     /// Waits before the next request, with exponential back-off after errors.
     func waitWithBackoff(_ time: Duration, then work: @escaping () -> Void) {
-        guard failures > 0 else { return wait(time, then: work) }
-        if misbehavior == .noBackOff {
-            return wait(.milliseconds(10), then: work)
-        }
+        wait(backoff(atLeast: time), then: work)
+    }
+
+    private func backoff(atLeast time: Duration) -> Duration {
+        guard failures > 0 else { return time }
+        guard misbehavior != .noBackOff else { return .milliseconds(10) }
+
         let longest = Duration.seconds(1 << min(failures - 1, 5))
-        wait(max(time, random.duration(in: longest / 2..<longest)), then: work)
+        return max(time, random.duration(in: longest / 2..<longest))
+    }
+
+    /// Waits for the next request of a client with a rate.
+    ///
+    /// The requests that are due while it waits for a response, or backs off, share the result of the request that has
+    /// held them up. Otherwise, the longer an outage lasted, the less of it would count (coordinated omission).
+    private func continueAt(_ rate: Rate, with work: @escaping () -> Void) {
+        let pause = backoff(atLeast: rate.interval)
+        wait(pause, then: work)
+        guard var unsent = lastResponse else { return }
+
+        unsent.isUnsent = true
+        unsent.message = ""
+        while unsent.took >= rate.interval, !run.isOver {
+            unsent.took -= rate.interval
+            run.clients.record(self, unsent)
+        }
+        if unsent.isError {
+            skip(unsent, after: rate.interval - unsent.took, every: rate.interval, within: pause - rate.interval / 2)
+        }
+    }
+
+    private func skip(
+        _ unsent: RequestEvent.Response,
+        after delay: Duration,
+        every interval: Duration,
+        within time: Duration
+    ) {
+        guard delay < time else { return }
+
+        wait(delay) { [self] in
+            var unsent = unsent
+            unsent.took = .zero
+            run.clients.record(self, unsent)
+            skip(unsent, after: interval, every: interval, within: time - delay)
+        }
     }
 
     private func record(_ response: RequestEvent.Response?) -> Duration {
         if !isCaller {
-            return run.record(self, response)
-        }
-        if response == nil {
-            run.lookups += 1
+            run.clients.record(self, response)
+        } else if response == nil {
+            run.clients.lookups += 1
         }
 
         return run.clientTime
@@ -203,14 +244,14 @@ package final class Client {
 
     private func end(_ sent: Duration, status: Int, isSuccess: Bool, _ message: String) {
         failures = isSuccess ? 0 : failures + 1
-        _ = record(
-            RequestEvent.Response(
-                isError: !isSuccess,
-                status: status,
-                took: run.clientTime - sent,
-                message: message
-            )
+        lastResponse = RequestEvent.Response(
+            isError: !isSuccess,
+            status: status,
+            took: run.clientTime - sent,
+            message: message,
+            isBlocking: usesBlockingQueries
         )
+        _ = record(lastResponse)
     }
 
     // MARK: Keys
@@ -221,7 +262,7 @@ package final class Client {
         let operation = run.kvHistory.begin(value, key, in: datacenter, by: number, at: run.now)
         send("PUT", Self.path(of: key), value) { [self] response, _ in
             run.kvHistory.end(operation, response, at: run.now)
-            waitWithBackoff(rate.interval) { [self] in write(to: folder, of: keys, count + 1, rate) }
+            continueAt(rate) { [self] in write(to: folder, of: keys, count + 1, rate) }
         }
     }
 
@@ -239,7 +280,7 @@ package final class Client {
             if let operation {
                 run.kvHistory.end(operation, response, at: run.now)
             }
-            waitWithBackoff(rate.interval) { [self] in read(from: folder, of: keys, rate, consistency) }
+            continueAt(rate) { [self] in read(from: folder, of: keys, rate, consistency) }
         }
     }
 
@@ -252,7 +293,7 @@ package final class Client {
     func watch(service: String, from index: UInt64, _ rate: Rate = .perSecond(10)) {
         let path = "/v1/health/service/" + PercentEncoding.encodePath(service) + "?passing&"
         runBlockingQuery(path, from: index, expectedStatuses: [200], rate) { [self] response in
-            let (found, addresses) = run.instances(in: response)
+            let (found, addresses) = run.clients.instances(in: response)
             // If all instances disappear at the same time, Consul is more likely wrong than right.
             if found.isEmpty,
                 misbehavior != .trustsEmptyList,
@@ -308,7 +349,7 @@ package final class Client {
             if let count = found?.count, count > 0 || misbehavior == .trustsEmptyList || lastResult == .nothing {
                 lastResult = .addresses(count)
             }
-            waitWithBackoff(rate.interval) { [self] in lookUp(service, rate) }
+            continueAt(rate) { [self] in lookUp(service, rate) }
         }
     }
 
@@ -440,7 +481,7 @@ package final class Client {
     // MARK: Registrations
 
     private func instanceID(of service: String) -> String {
-        (run.instancePrefix(of: load, sharing: service) ?? service + "-") + String(number)
+        (run.clients.instancePrefix(of: load, sharing: service) ?? service + "-") + String(number + 1)
     }
 
     private func register(_ service: String, _ ttl: Duration, _ end: Duration?) {

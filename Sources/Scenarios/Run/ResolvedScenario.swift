@@ -9,6 +9,8 @@ struct ResolvedScenario {
         case at(Duration)
         case afterStep(Int)
         case when(Condition)
+        /// Only for expectations, which also end with that step.
+        case during(Int)
     }
 
     struct Expectation {
@@ -41,27 +43,32 @@ struct ResolvedScenario {
     let triggers: [Trigger]
     /// The start trigger of each load; nil if its clients start before the run.
     let starts: [Trigger?]
-    /// The expectations; nil for journal assertions.
+    /// The expectations; nil for assertions without a condition.
     let expectations: [Expectation?]
     /// The trigger that activates each expectation.
     let expectationStarts: [Trigger]
+    /// The `ready` condition of each program.
+    let readiness: [Condition?]
 
     /// The measures that are evaluated continuously during the run.
     private var watched: Set<Condition.Measure> {
         let startConditions =
             (triggers + expectationStarts).map(\.condition) + starts.map { $0?.condition }
         let conditions = expectations.map { expectation -> Condition? in
-            let isCounted = expectation?.condition.measure.isCumulative ?? true
+            let isCounted = expectation?.condition.isCumulative ?? true
             return if case .end? = expectation?.mode, isCounted { nil } else { expectation?.condition }
         }
         return Set((startConditions + conditions).compactMap { $0?.measure })
     }
 
     /// True if any request can change the result of a condition.
-    var watchesRequests: Bool { !watched.isDisjoint(with: [.errors, .requests, .slowest, .outage]) }
+    var watchesRequests: Bool { !watched.isDisjoint(with: Condition.Measure.ofRequests) || !scenario.programs.isEmpty }
 
     /// The data whose changes can affect a condition.
     var watchedData: ChangeObserver.WatchedData {
+        // Reports show the locks of programs.
+        guard scenario.programs.isEmpty else { return .all }
+
         let watchesKeys = scenario.loads.contains {
             if case .keyWatchers = $0.clients {
                 true
@@ -81,11 +88,17 @@ struct ResolvedScenario {
     init(_ scenario: Scenario) throws(FakeConsulError) {
         self.scenario = scenario
         try scenario.checkRandomFaults()
-        let names = Names(scenario)
+        let names = NameResolver(scenario)
+        try names.checkPrograms()
+        readiness = try scenario.programs.enumerated().map { index, program throws(FakeConsulError) in
+            program.readiness.isEmpty ? nil : try names.condition(program.readiness, at: "program[\(index)].ready")
+        }
+
         var triggers: [Trigger] = []
         for (index, step) in scenario.steps.enumerated() {
             let path = "step[\(index)]"
             try names.check(step.action, before: index, at: path)
+            try step.checkStages(at: path)
 
             if let at = step.at {
                 triggers.append(.at(at))
@@ -115,9 +128,7 @@ struct ResolvedScenario {
         var expectations: [Expectation?] = []
         var expectationStarts: [Trigger] = []
         for (index, expectation) in scenario.expectations.enumerated() {
-            let path = "expect[\(index)].after"
-            let after = expectation.after.isEmpty ? nil : try names.trigger(expectation.after, at: path)
-            expectationStarts.append(after ?? .at(expectation.at ?? .zero))
+            expectationStarts.append(try names.start(of: expectation, at: "expect[\(index)]"))
             expectations.append(try names.expectation(expectation, at: "expect[\(index)]"))
         }
 
@@ -163,10 +174,16 @@ struct ResolvedScenario {
         }
 
         let validator = StepValidator(testbed)
+        try checkPrograms(on: testbed, with: validator)
         for (index, load) in scenario.loads.enumerated() {
             if case .callers(_, let service, _, _, _) = load.clients, !testbed.state.hasInstances(of: service) {
                 let message =
                     "the service has no instances to call; add instances \(GoQuote.quote(service)) { count = 3 }"
+                throw FakeConsulError(message, field: "load[\(index)].service")
+            }
+            if case .callers(_, let service, _, _, _) = load.clients, testbed.state.forwardingServices.contains(service)
+            {
+                let message = "simulated callers can't reach the program behind forward; use a program with a probe"
                 throw FakeConsulError(message, field: "load[\(index)].service")
             }
             guard let via = load.via else { continue }
@@ -206,6 +223,34 @@ struct ResolvedScenario {
                 continue
             }
             throw FakeConsulError("unknown datacenter \(GoQuote.quote(name))", field: path)
+        }
+    }
+
+    private func checkPrograms(on testbed: Testbed, with validator: StepValidator) throws(FakeConsulError) {
+        guard !scenario.programs.isEmpty else { return }
+        guard testbed.state.forwardingServices.isEmpty else {
+            throw FakeConsulError("forward cannot be combined with programs; let them register", field: "instances")
+        }
+
+        for (index, program) in scenario.programs.enumerated() {
+            if testbed.state.hasInstances(of: program.name) || !testbed.agents(for: .named(program.name)).isEmpty {
+                throw FakeConsulError("is also the name of instances or an agent", field: "program[\(index)].name")
+            }
+            guard let agents = program.agents else { continue }
+            try Self.at("program[\(index)].agent") { () throws(FakeConsulError) in try validator.check(agents) }
+        }
+        for (name, agent) in zip(scenario.replicaNames, scenario.placeReplicas(on: testbed)) {
+            validator.plan(process: name, at: agent)
+        }
+
+        for (index, probe) in scenario.probes.enumerated() where !(testbed is EmbeddedTestbed) {
+            if case .url(let url) = probe.source, !url.hasPrefix("/"), !url.contains("$"),
+                scenario.replicas(named: probe.target)?.count != 1
+            {
+                let message =
+                    "in real time, replicas can't share a port; let them listen at $PORT, and give only the path"
+                throw FakeConsulError(message, field: "probe[\(index)].get")
+            }
         }
     }
 
@@ -265,7 +310,7 @@ struct ResolvedScenario {
 
 extension Scenario {
     /// The service of each `register` action.
-    fileprivate var servicesOfActions: [String] {
+    var servicesOfActions: [String] {
         (given.map(\.action) + steps.map(\.action)).compactMap { action in
             guard case .register(let name, _, _) = action else { return nil }
             return name
@@ -293,151 +338,13 @@ extension Action {
 }
 
 extension ResolvedScenario.Trigger {
+    var enclosingStep: Int? { if case .during(let step) = self { step } else { nil } }
+
     var condition: Condition? {
         if case .when(let condition) = self {
             condition
         } else {
             nil
         }
-    }
-}
-
-/// The names that a scenario's conditions and actions can refer to.
-private struct Names {
-    let scenario: Scenario
-    let loads: [String]
-    let steps: [String]
-    /// The services of which the scenario registers instances.
-    private let services: Set<String>
-
-    init(_ scenario: Scenario) {
-        self.scenario = scenario
-        loads = scenario.loads.map(\.name)
-        steps = scenario.steps.map(\.name)
-        services = Set(scenario.servicesOfActions)
-    }
-
-    func trigger(_ text: String, at path: String) throws(FakeConsulError) -> ResolvedScenario.Trigger {
-        if let step = steps.firstIndex(of: text) {
-            return .afterStep(step)
-        }
-
-        if !text.contains(" ") {
-            let names = steps.filter { !$0.isEmpty }
-            let others = names.isEmpty ? "" : "; the named steps are " + names.joined(separator: ", ")
-            let suggestion = SpellingSuggestion.hint(for: text, among: names)
-            throw FakeConsulError("unknown step \(GoQuote.quote(text))\(suggestion ?? others)", field: path)
-        }
-
-        return .when(try condition(text, at: path))
-    }
-
-    func condition(_ text: String, at path: String) throws(FakeConsulError) -> Condition {
-        let condition: Condition
-        do throws(FakeConsulError) {
-            condition = try Condition(text)
-        } catch {
-            throw FakeConsulError(error.reason, field: path)
-        }
-
-        let isPath = condition.subject.hasPrefix("/")
-        switch condition.measure.subject {
-        case .optionalLoadOrPath where isPath:
-            break
-        case .load, .optionalLoad, .optionalLoadOrPath:
-            if !condition.subject.isEmpty {
-                try find(condition.subject, "load", among: loads, at: path)
-            }
-            let clients = scenario.loads.first { $0.name == condition.subject }?.clients.kindName ?? ""
-            if let needed = condition.measure.clients, !needed.contains(clients) {
-                let message = "\(condition.measure) needs \(needed.joined(separator: " or "))"
-                throw FakeConsulError("\(message), but \(condition.subject) has \(clients)", field: path)
-            }
-        case .none, .service, .key:
-            break
-        }
-
-        return condition
-    }
-
-    func expectation(
-        _ expectation: Expect,
-        at path: String
-    ) throws(FakeConsulError) -> ResolvedScenario.Expectation? {
-        let (mode, name, text): (ResolvedScenario.Expectation.Mode, String, String)
-        switch expectation.assertion {
-        case .that(let that, within: nil):
-            mode = .end
-            name = "that"
-            text = that
-        case .that(let that, .some(let limit)):
-            mode = .within(limit)
-            name = "that"
-            text = that
-        case .always(let always):
-            mode = .always
-            name = "always"
-            text = always
-        case .never(let never):
-            mode = .never
-            name = "never"
-            text = never
-        case .journal:
-            return nil
-        }
-
-        let condition = try condition(text, at: path + "." + name)
-        if case .end = mode, expectation.at != nil, !condition.measure.isCumulative {
-            let message = "has no effect on a final check; add within, or use always or never"
-            throw FakeConsulError(message, field: path + ".at")
-        }
-
-        return ResolvedScenario.Expectation(mode: mode, condition: condition)
-    }
-
-    func check(_ action: Action, before step: Int, at path: String) throws(FakeConsulError) {
-        switch action {
-        case .heal(let name) where name != Action.everything:
-            try find(name, "step", among: steps.prefix(step) + [Action.everything], at: path + ".heal")
-        case .mark(let service, _, _), .deregister(let service, _):
-            if services.contains(service) {
-                return
-            }
-            let hint = SpellingSuggestion.hint(for: service, among: services.sorted()) ?? ""
-            let message = "no given or step registers \(GoQuote.quote(service))"
-            throw FakeConsulError(message + hint, field: "\(path).\(action.kindName)")
-        case .stop(let name, _):
-            try find(name, "load", among: loads, at: path + ".stop")
-        case .request(let line, _, _, _) where Action.parts(of: line) == nil:
-            throw FakeConsulError(
-                "must be a method and a path, such as PUT /v1/session/create",
-                field: path + ".request"
-            )
-        case .restore(let name) where !name.contains(".") && !name.contains("/"):
-            let earlier = scenario.given.map(\.action) + scenario.steps.prefix(step).map(\.action)
-            let saved = earlier.compactMap {
-                if case .save(let name) = $0 {
-                    name
-                } else {
-                    nil
-                }
-            }
-            try find(name, "snapshot", among: saved, at: path + ".restore")
-        default:
-            break
-        }
-    }
-
-    private func find(
-        _ name: String,
-        _ kind: String,
-        among names: [String],
-        at path: String
-    ) throws(FakeConsulError) {
-        if names.contains(name) {
-            return
-        }
-        let suggestion = SpellingSuggestion.hint(for: name, among: names) ?? ""
-        throw FakeConsulError("unknown \(kind) \(GoQuote.quote(name))\(suggestion)", field: path)
     }
 }

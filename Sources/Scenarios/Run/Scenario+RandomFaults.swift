@@ -94,7 +94,7 @@ extension ScenarioRun {
         var result = scenario
         result.duration = endOfExpectations.map { max($0, Scenario.durationRange.lowerBound) }
         result.steps = steps.indices.flatMap { index -> [Step] in
-            guard !replaced.contains(index) else { return plainSteps(of: index) }
+            guard !replaced.contains(index) else { return period(of: index) + plainSteps(of: index) }
 
             var step = steps[index]
             if replaced.contains(index - 1) || time(of: resolved.triggers[index]) != nil,
@@ -117,7 +117,7 @@ extension ScenarioRun {
 
             result.expectations[index].after = ""
             // A check of the final state takes no start time.
-            if let expectation, case .end = expectation.mode, !expectation.condition.measure.isCumulative {
+            if let expectation, case .end = expectation.mode, !expectation.condition.isCumulative {
                 continue
             }
             result.expectations[index].at = start
@@ -132,6 +132,16 @@ extension ScenarioRun {
             !timeline.faults.contains(where: { $0.to == healedAt })
         else { return healedAt }
         return failure + .seconds(1)
+    }
+
+    /// Returns a step that only lasts as long as one with random faults did, if an expectation is limited to that.
+    private func period(of index: Int) -> [Step] {
+        let step = scenario.steps[index]
+        let starts = timeline.steps.filter { $0.step == index }.map(\.at)
+        guard !step.name.isEmpty, scenario.expectations.contains(where: { $0.during == step.name }),
+            let first = starts.first, let last = starts.last, let duration = step.duration
+        else { return [] }
+        return [Step(named: step.name, at: first, .advance(last - first + duration))]
     }
 
     /// Returns the faults that a step has injected, ending no later than a step has healed them.

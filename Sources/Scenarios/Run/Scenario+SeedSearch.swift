@@ -12,9 +12,9 @@ extension Scenario {
     /// - Parameters:
     ///   - seeds: at least one seed. Only the first million count.
     ///   - progress: called after each run with the number of completed runs, by one thread at a time.
-    /// - Returns: the first failing run, with its random faults shrunk, or else the last passing run. Not every
-    ///   run has to exercise every expectation, but if most are inconclusive, or one lacks data, the result is
-    ///   such a run.
+    /// - Returns: the first failing run, with its random faults shrunk, or else the last passing run, with the
+    ///   worst value of each expectation. Not every run has to exercise every expectation, but if most are
+    ///   inconclusive, or one lacks data, the result is such a run.
     public func run(
         seeds: some Sequence<UInt64>,
         progress: @escaping @Sendable (Int) -> Void = { _ in }
@@ -30,6 +30,8 @@ package final class ScenarioSearch: Sendable {
         var lastPass: (id: Int, run: ScenarioRun)?
         var undecided: (id: Int, run: ScenarioRun)?
         var failed: [Int: ScenarioRun] = [:]
+        /// For each expectation, the passing run in which it came closest to failing.
+        var worst: [Int: (id: Int, check: ExpectationCheck)] = [:]
         var error: FakeConsulError?
     }
 
@@ -50,11 +52,14 @@ package final class ScenarioSearch: Sendable {
         engine = try SharedSearch(options, rememberedAs: isRemembered ? key : nil, variables)
     }
 
-    package func runOnAllCores(progress: @escaping @Sendable (Int) -> Void) throws(FakeConsulError) -> ScenarioRun {
+    package func runOnAllCores(
+        with runner: ScenarioRunner = ScenarioRunner(),
+        progress: @escaping @Sendable (Int) -> Void
+    ) throws(FakeConsulError) -> ScenarioRun {
         _ = Threads.map(Array(0..<Threads.processors), bytesEach: scenario.minimumMemory) { [self] _ in
             do throws(FakeConsulError) {
                 try perform { settings throws(FakeConsulError) in
-                    let run = try scenario.run(settings)
+                    let run = try runner.run(scenario, settings)
                     runs { runs in
                         runs.count += settings.isRerun ? 0 : 1
                         progress(runs.count)
@@ -88,6 +93,10 @@ package final class ScenarioSearch: Sendable {
                 runs.failed[id] = run
             } else if run.passed {
                 runs.lastPass = id > runs.lastPass?.id ?? -1 ? (id, run) : runs.lastPass
+                for (index, check) in run.checks.enumerated()
+                where runs.worst[index].map({ (check.severity, id) > ($0.check.severity, $0.id) }) ?? true {
+                    runs.worst[index] = (id, check)
+                }
             } else if runs.undecided.map({ (run.lacksData ? 1 : 0, id) > ($0.run.lacksData ? 1 : 0, $0.id) }) ?? true {
                 runs.undecided = (id, run)
             }
@@ -108,6 +117,9 @@ package final class ScenarioSearch: Sendable {
         run.notes = engine.notes
         guard let verdict, state.passedCount > 1 else { return run }
 
+        if run.passed {
+            run.checks = run.checks.indices.map { runs.worst[$0]?.check ?? run.checks[$0] }
+        }
         if let coverage = state.coverage, verdict.isPass {
             let evidence = Verdict.Evidence(state.passedCount, "run", detail: coverage)
             run.searchVerdict = evidence.map { .passed($0) }
@@ -127,8 +139,8 @@ extension ScenarioRun {
             after: violations.first?.at ?? duration,
             faults: faults,
             exposure: exposure,
-            // No two runs of a command have the same trace, and ten reruns to confirm that would take too long.
-            traceHash: commandUnderTest == nil ? traceHash : nil
+            // No two runs of a process have the same trace, and ten reruns to confirm that would take too long.
+            traceHash: code == nil ? traceHash : nil
         )
     }
 }

@@ -16,38 +16,54 @@ extension Scenario {
 
     /// Returns the smallest scenario found that fails in the same way as a run of this one, such as that of a search.
     public func minimized(from first: ScenarioRun, progress: (Int) -> Void = { _ in }) -> Scenario {
+        minimized(from: first, with: ScenarioRunner(), progress: progress)
+    }
+
+    package func minimized(from first: ScenarioRun, with runner: ScenarioRunner, progress: (Int) -> Void) -> Scenario {
         guard var goal = first.firstFailure else { return self }
 
         let seed = first.seed
+        func fails(_ scenario: Scenario, with goal: String) -> Bool {
+            !runner.isCancelled() && (try? runner.run(scenario, RunSettings(seed: seed)).firstFailure) == goal
+        }
+
         var best = self
         if steps.contains(where: \.action.isRandomFaults) {
             let plain = first.scenarioWithPlainSteps
             // An expectation's text changes if it has named a step that is gone.
             let plainGoal = zip(expectations, plain.expectations).first { $0.0.text == goal }?.1.text ?? goal
-            if (try? plain.run(seed: seed).firstFailure) == plainGoal {
+            if fails(plain, with: plainGoal) {
                 best = plain
                 goal = plainGoal
             }
         }
 
         best.seed = seed
+        let simplifications =
+            programs.isEmpty
+            ? Simplification.all : Simplification.withPrograms(needsSteps: best.needsSteps(toMeet: goal))
+        var accepted = [best]
+        let maxAttempts = runner.shrinkBudget(for: self) ?? Self.maxAttempts
         var attempts = 0
         var previous: JSONValue?
         while previous != best.json {
             previous = best.json
-            for simplification in Simplification.all {
+            for simplification in simplifications {
                 let file = best.json
                 let paths = simplification.paths(in: file)
 
                 // The shrinker's parts are the values that stay as they are.
                 var shrinker = Shrinker(Array(paths.indices))
-                while attempts < Self.maxAttempts, let kept = shrinker.nextCandidate() {
+                while attempts < maxAttempts, let kept = shrinker.nextCandidate() {
                     let edited = Set(paths).subtracting(kept.map { paths[$0] })
                     let json = file.applying(simplification.edit, at: edited)
-                    guard let simpler = try? Scenario(json, at: "") else { continue }
+                    guard let simpler = try? Scenario(json, at: ""), (try? ResolvedScenario(simpler)) != nil else {
+                        continue
+                    }
 
-                    if (try? simpler.run().firstFailure) == goal {
+                    if fails(simpler, with: goal) {
                         best = simpler
+                        accepted.append(simpler)
                         shrinker.accept(kept)
                     }
                     attempts += 1
@@ -56,7 +72,15 @@ extension Scenario {
             }
         }
 
-        return best
+        // The kernel orders the threads of programs, so a candidate may have failed by chance.
+        return startsProcesses ? accepted.dropFirst().last { fails($0, with: goal) } ?? accepted[0] : best
+    }
+
+    /// Returns true if the expectation with this text asks for something to happen, such as a page.
+    private func needsSteps(toMeet goal: String) -> Bool {
+        guard let index = expectations.firstIndex(where: { $0.text == goal }) else { return false }
+        guard let expected = (try? ResolvedScenario(self))?.expectations[index] else { return true }
+        return !expected.acceptsZero || !expected.condition.isCumulative && !expected.isUpperLimit
     }
 
     private static let maxAttempts = 1_000
@@ -88,6 +112,25 @@ private struct Simplification: Sendable {
         Simplification(applies: { path, _ in isInStepOrLoad(path) && !["for", "only", "to"].contains(path.last) }),
         Simplification(applies: { isInStepOrLoad($0) && $0.last != "seed" && $1.half != nil }, edit: { $0.half }),
     ]
+
+    /// A correct program should still pass, so these keep the steps that change data, and the length of named steps.
+    ///
+    /// - Parameter needsSteps: true to keep all faults but optional ones, such as those that were random.
+    static func withPrograms(needsSteps: Bool) -> [Simplification] {
+        let isDispensable: @Sendable (Path, JSONValue) -> Bool = { path, json in
+            guard path.count == 2, path[0] == "step", let step = try? Step(json, at: "") else { return false }
+            return step.action.isFault && (step.isOptional || !needsSteps)
+        }
+        return [
+            removingElements(of: "expect"),
+            removingElements(of: "probe"),
+            Simplification(applies: isDispensable),
+            Simplification(
+                applies: { isDispensable($0, $1) && $1["name"] == nil && $1["for"]?.half != nil },
+                edit: { step in step.changing(["for"]) { $0.half ?? $0 } }
+            ),
+        ]
+    }
 
     private static func removingElements(of list: String) -> Simplification {
         Simplification(applies: { path, _ in path.count == 2 && path[0] == list })

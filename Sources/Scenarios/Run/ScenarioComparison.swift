@@ -4,6 +4,10 @@ import FakeConsul
 
 /// The results of a scenario with different values of some fields.
 package struct ScenarioComparison: Sendable {
+    /// True to report inconclusive rows to JUnit as skipped, and not as errors.
+    package var allowsInconclusive = false
+
+    private let title: String
     /// The fields that differ.
     private let names: [String]
     /// The measured quantities.
@@ -12,6 +16,8 @@ package struct ScenarioComparison: Sendable {
 
     private enum Unit {
         case percent, milliseconds, count
+        /// Milliseconds that are shown exactly.
+        case latency
     }
 
     private let rows: [(values: [String], runs: [RunMetrics])]
@@ -30,15 +36,24 @@ package struct ScenarioComparison: Sendable {
     private struct RunMetrics: Sendable {
         /// A number for each column.
         let numbers: [Measurement]
-        let raftMultiplier: Int
+        let raftMultiplier: Int?
         let verdict: Verdict
         let lacksData: Bool
+        /// The seed and the reason, because many failures of programs have no column.
+        var failureOfPrograms: String?
 
-        /// - Parameter timed: the indexes of the expectations that have a column.
-        init(_ run: ScenarioRun, timed: [Int]) {
+        init(interruptedWith columnCount: Int) {
+            numbers = Array(repeating: Measurement(value: 0, isLowerBound: true), count: columnCount)
+            raftMultiplier = nil
+            verdict = .inconclusive(ScenarioRunner.interruption)
+            lacksData = true
+        }
+
+        /// `timed` and `measured` are the indexes of the expectations whose times and values have a column.
+        init(_ run: ScenarioRun, timed: [Int], measured: [(number: Int, unit: Unit)]) {
             let loadStats = run.scenario.loads.indices.map { load in
-                var stats = RequestStats(from: 0)
-                stats.read(run.requests, of: load)
+                var stats = RequestStats()
+                stats.read(run.requests, of: load..<load + 1)
                 return stats
             }
 
@@ -55,14 +70,18 @@ package struct ScenarioComparison: Sendable {
                 return Measurement(value: Double(check.longest.milliseconds), isLowerBound: check.isLowerBound)
             }
 
-            let errorRates = loadStats.map {
-                Measurement(value: 100 * Double($0.errors) / Double(max(1, $0.responses)))
+            let errorRates = loadStats.map { Measurement(value: $0.errorPercentage) }
+            let outage = run.scenario.hasOutageColumn ? [outages.max() ?? Measurement(value: 0)] : []
+            let values = measured.map { number, unit in
+                Measurement(value: (run.checks[number].latest.number ?? 0) / (unit == .latency ? 1e6 : 1))
             }
-            let outage = outages.max() ?? Measurement(value: 0)
-            numbers = errorRates + [outage] + waits + [Measurement(value: Double(run.consulRequestCount))]
+            numbers = errorRates + outage + waits + values + [Measurement(value: Double(run.consulRequestCount))]
             raftMultiplier = run.raftMultiplier
             lacksData = run.lacksData
-            verdict = run.isAborted ? .failed(run.verdict.reason) : run.verdict
+            failureOfPrograms = run.code == nil ? nil : run.failures.first.map { "seed \(run.seed): " + $0 }
+            verdict =
+                run.isAborted && run.verdict.reason != ScenarioRunner.interruption
+                ? .failed(run.verdict.reason) : run.verdict
         }
     }
 
@@ -86,6 +105,7 @@ package struct ScenarioComparison: Sendable {
         _ scenario: Scenario,
         _ variations: [Variation],
         seeds: ClosedRange<UInt64>,
+        with runner: ScenarioRunner = ScenarioRunner(),
         progress: @escaping @Sendable (Int) -> Void
     ) throws(FakeConsulError) {
         _ = try Self.runCount(variations, seeds: seeds)
@@ -98,11 +118,13 @@ package struct ScenarioComparison: Sendable {
             }
         }
 
-        let times = ["outage"] + timed.map { "until " + $0.text }
-        columns =
-            scenario.loads.map { ($0.name + " failed", Unit.percent) } + times.map { ($0, Unit.milliseconds) } + [
-                ("requests to Consul", Unit.count)
-            ]
+        let times = (scenario.hasOutageColumn ? ["outage"] : []) + timed.map { "until " + $0.text }
+        let measured = try Self.measuresOfPrograms(in: scenario)
+        var columns = scenario.loads.map { (title: $0.name + " failed", unit: Unit.percent) }
+        columns += times.map { ($0, .milliseconds) }
+        columns += measured.map { ($0.title, $0.unit) }
+        self.columns = columns + [("requests to Consul", .count)]
+        title = scenario.source.name
 
         let combinations = variations.reduce([[String]]([[]])) { all, next in
             all.flatMap { values in next.values.map { values + [$0] } }
@@ -116,19 +138,37 @@ package struct ScenarioComparison: Sendable {
         }
 
         let jobs = scenarios.flatMap { scenario in seeds.map { (scenario: scenario, seed: $0) } }
+        let columnCount = self.columns.count
         let memory = scenarios.map(\.minimumMemory).max() ?? 0
         let runs = try Parallel.map(jobs, bytesEach: memory, progress: progress) { job throws(FakeConsulError) in
-            RunMetrics(try job.scenario.run(seed: job.seed), timed: timed.map(\.number))
+            guard !runner.isCancelled() else { return RunMetrics(interruptedWith: columnCount) }
+
+            let run = try runner.run(job.scenario, RunSettings(seed: job.seed))
+            return RunMetrics(run, timed: timed.map(\.number), measured: measured.map { ($0.number, $0.unit) })
         }
 
         let runsPerRow = seeds.count
         rows = combinations.enumerated().map { ($1, Array(runs[$0 * runsPerRow..<($0 + 1) * runsPerRow])) }
     }
 
+    /// Returns the expectations on the total of a probe or a program.
+    private static func measuresOfPrograms(
+        in scenario: Scenario
+    ) throws(FakeConsulError) -> [(number: Int, title: String, unit: Unit)] {
+        try ResolvedScenario(scenario).expectations.enumerated().compactMap { number, expectation in
+            guard let condition = expectation?.condition, case .end? = expectation?.mode, condition.isAboutPrograms,
+                condition.isCumulative
+            else { return nil }
+
+            let units: [Condition.Value.Unit: Unit] = [.percent: .percent, .duration: .latency]
+            return (number, scenario.expectations[number].text, units[condition.unit] ?? .count)
+        }
+    }
+
     private static let maxRuns = 100_000.0
 
     /// The `raft_multiplier` of the runs, such as `raft_multiplier 5`.
-    package var timing: String { ScenarioRun.timing(rows.flatMap { $0.runs.map(\.raftMultiplier) }) }
+    package var timing: String { ScenarioRun.timing(rows.flatMap { $0.runs.compactMap(\.raftMultiplier) }) }
 
     /// The results as a table, with a line for each combination of values.
     package var table: [[String]] {
@@ -140,7 +180,9 @@ package struct ScenarioComparison: Sendable {
                 }
 
                 let verdict = Self.verdict(of: runs)
-                let share = "\(verdict.label): \(runs.count(where: \.verdict.isPass)) of \(runs.count) passed"
+                let share =
+                    "\(verdict.label): \(runs.count(where: \.verdict.isPass)) of \(runs.count) passed"
+                    + (runs.lazy.compactMap(\.failureOfPrograms).first.map { "; " + $0 } ?? "")
                 let single = verdict.isPass ? verdict.label : verdict.description
                 let result = runs.count > 1 ? share : single
                 return values + cells + [result]
@@ -178,9 +220,19 @@ package struct ScenarioComparison: Sendable {
             "\(Int(measured.value))"
         case .milliseconds:
             (measured.isLowerBound ? "> " : "") + ScenarioRun.time(.milliseconds(Int(measured.value)))
+        case .latency:
+            GoDuration.format(.milliseconds(Int(measured.value)))
         case .percent:
             measured.value.short + "%"
         }
+    }
+
+    /// The results in the JUnit XML format, with a test case for each combination.
+    package var junit: String {
+        let checks = rows.map { values, runs in
+            JUnit.Check(zip(names, values).map { "\($0)=\($1)" }.joined(separator: " "), Self.verdict(of: runs))
+        }
+        return JUnit.xml(title, raftMultipliers: [], allowsInconclusive: allowsInconclusive, checks)
     }
 
     /// The results as JSON. Ratios are in percent, and times in milliseconds. `cut_off` lists the columns whose numbers
@@ -201,10 +253,15 @@ package struct ScenarioComparison: Sendable {
                 "median": numbers(summaries.map(\.median)),
                 "worst": numbers(summaries.map(\.worst)),
                 "cut_off": .array(cutOff.map(JSONValue.string)),
-                "raft_multiplier": .number(runs[0].raftMultiplier),
+                "raft_multiplier": runs[0].raftMultiplier.map { .number($0) } ?? .null,
             ]
         }
 
         return JSONValue.array(rows).compact
     }
+}
+
+extension Scenario {
+    /// The column is about the simulated clients.
+    fileprivate var hasOutageColumn: Bool { programs.isEmpty || !loads.isEmpty }
 }

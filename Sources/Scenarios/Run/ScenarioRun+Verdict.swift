@@ -14,7 +14,7 @@ extension ScenarioRun {
 
     /// The overall result. A run that was aborted is inconclusive.
     public var verdict: Verdict {
-        if case (.aborted, let reason)? = problem {
+        if isAborted, let reason = problem?.reason {
             return .inconclusive(reason)
         }
 
@@ -46,13 +46,14 @@ extension RunningScenario {
         let faultSteps = scenario.steps.indices.filter { scenario.steps[$0].action.isFault }
         var checks: [ScenarioRun.Check] = []
 
-        for step in faultSteps.filter(ran.contains) {
+        for step in faultSteps.filter(ran.contains) where !mayMissPrograms(scenario.steps[step].action) {
             if let reason = missingEffect(of: step) {
                 checks.append(ScenarioRun.Check(name: "step \(step + 1)", verdict: .inconclusive(reason)))
             }
         }
 
-        for fault in timeline.faults where fault.step == nil {
+        for fault in timeline.faults
+        where fault.step == nil && fault.state.map({ mayMissPrograms(.fault($0.fault)) }) != true {
             if let verdict = verdict(of: fault), !verdict.isPass {
                 checks.append(ScenarioRun.Check(name: ScenarioRun.Check.setup, verdict: verdict))
             }
@@ -71,18 +72,43 @@ extension RunningScenario {
             )
         }
 
-        if scenario.steps.isEmpty, scenario.given.isEmpty, scenario.loads.isEmpty, command == nil {
+        if scenario.steps.isEmpty, scenario.given.isEmpty, scenario.loads.isEmpty, command == nil, programs == nil {
             checks.append(
                 ScenarioRun.Check(name: "the cluster", verdict: .inconclusive("nothing happened; add a step"))
             )
         }
 
-        guard command != nil else { return checks }
+        guard let command else { return checks + [programs?.presenceCheck].compactMap { $0 } }
 
         // Steps wait for the first request, so its absence explains all other gaps.
-        return (exposure.requests == 0 ? [] : checks) + [
-            ScenarioRun.Check(name: "the command", verdict: commandVerdict)
+        return [exitCheck].compactMap { $0 } + (exposure.requests == 0 ? [] : checks) + [
+            ScenarioRun.Check(name: "the command", verdict: verdict(of: command))
         ]
+    }
+
+    /// The faults that have affected none of the programs' requests, which may be what the user expects.
+    var coverageWarnings: [String] {
+        Set(timeline.steps.map(\.step)).sorted().filter { mayMissPrograms(scenario.steps[$0].action) }.compactMap {
+            step in
+            missingEffect(of: step).map { _ in "the fault of step \(step + 1) affected no request" }
+        }
+    }
+
+    /// Nil unless the command has exited with an error that may not be its own.
+    var exitCheck: ScenarioRun.Check? {
+        guard let exit = command?.exit, exit.status != 0, let doubt = exit.doubt else { return nil }
+        return .init(
+            name: "the exit status",
+            verdict: .inconclusive("\(CommandUnderTest.failurePrefix) \(exit.status), but \(doubt)")
+        )
+    }
+
+    /// Returns true if the fault has taken place even if it has met no request of a program. A rule that fits no
+    /// request of the whole run is probably a mistake.
+    private func mayMissPrograms(_ action: Action) -> Bool {
+        guard !scenario.programs.isEmpty, case .fault(let fault) = action, !fault.hitsFewRequests else { return false }
+        guard case .wire(let rule) = fault else { return !action.isRandomFaults }
+        return testbed.journal.verify(JournalCheck(JournalMatch(rule.match), .atLeast(1))).count > 0
     }
 
     private func missingEffect(of step: Int) -> String? {
@@ -109,13 +135,13 @@ extension RunningScenario {
 
     /// Returns whether a fault that acts on requests has affected one; nil for other faults, or if that is unknown.
     private func verdict(of fault: Timeline.Span) -> Verdict? {
-        guard let state = fault.state, state.applied != nil, exposureBeforeReset == nil else { return nil }
+        guard let state = fault.state, state.applied != nil, command?.exposureBeforeReset == nil else { return nil }
         return testbed.faultState(state.id)?.verdict
     }
 
     /// The counts of the command's requests, also before a reset.
     var exposure: Exposure {
-        var sum = exposureBeforeReset ?? Exposure()
+        var sum = command?.exposureBeforeReset ?? Exposure()
         sum.add(testbed.journal.exposure)
         return sum
     }
@@ -124,7 +150,7 @@ extension RunningScenario {
         faults.compactMap { $0.finalExposure ?? $0.state.map { testbed.journal.exposure(to: $0.id) } }
     }
 
-    private var commandVerdict: Verdict {
+    private func verdict(of command: CommandUnderTest) -> Verdict {
         var exposure = exposure
         let faults = timeline.faults.filter { $0.state != nil }
         var gap = exposure.lackOfSuccess
@@ -133,7 +159,11 @@ extension RunningScenario {
         if !faults.isEmpty {
             // The command may inject faults of its own.
             exposure.affected = min(exposure.affected, exposures(to: faults).reduce(0) { $0 + $1.affected })
-            if exposure.affected + readsWithoutLeader > 0 {
+            // The user may expect that a chosen fault doesn't affect it. Random faults and wire rules have to.
+            let isChosen =
+                !scenario.steps.contains(where: \.maySkipFaults)
+                && exposures(to: faults.filter { $0.what != "wire" }).contains { $0.concurrent > 0 }
+            if exposure.affected + command.readsWithoutLeader > 0 || isChosen {
                 gap = gap ?? missedStep.map { "it sent no request during step \($0 + 1)" }
             } else {
                 gap =
@@ -141,8 +171,8 @@ extension RunningScenario {
                     ?? (testbed.journal.mayLackRefusals ? "no effect of a fault was observed" : exposure.verdict.reason)
             }
             detail += ", \(exposure.affected) affected by a fault"
-            detail += readsWithoutLeader > 0 ? ", \(readsWithoutLeader) served without a leader" : ""
-        } else if requestsBeforeSteps == exposure.requests {
+            detail += command.readsWithoutLeader > 0 ? ", \(command.readsWithoutLeader) served without a leader" : ""
+        } else if command.requestsBeforeSteps == exposure.requests {
             gap = gap ?? "it sent no request after the first step"
         }
 
@@ -186,7 +216,10 @@ extension RunningScenario {
         {
             notes.append("it exited during a fault, so its recovery is not tested")
         }
-        if let interference {
+        if command?.isStopping == true {
+            notes.append("it was stopped at the end")
+        }
+        if let interference = command?.interference {
             let skipped = zip(scenario.expectations, checks).filter { $1.isSkipped }.map { $0.0.text }
             notes.append(
                 "it \(interference)"

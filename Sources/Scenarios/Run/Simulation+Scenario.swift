@@ -32,6 +32,7 @@ extension FakeConsul.Simulation {
     ///   doesn't have its servers, client agents, release or configuration; with the code `simulationFailed` if a step
     ///   fails or never runs, the cluster doesn't converge, or an expectation isn't met; or `CancellationError`.
     public func run(_ scenario: Scenario, fileID: StaticString = #fileID, line: UInt = #line) async throws {
+        try scenario.rejectPrograms()
         try scenario.checkFits(consul)
 
         let result: (run: ScenarioRun, isPartial: Bool) =
@@ -50,11 +51,10 @@ extension FakeConsul.Simulation {
                 let running = RunningScenario(
                     resolved,
                     on: testbed,
-                    for: nil,
+                    for: .none,
                     timing: scenario.loads.isEmpty ? .init(warmUpTime: .zero) : .init(),
                     faultLog: run.log.faults,
                     faultFilter: filter,
-                    begin: {},
                     finish: { result in
                         // The search may choose too few faults to exercise every expectation.
                         if case .inconclusive(let reason) = result.verdict, result.lacksData || !result.hasChosenFaults
@@ -68,7 +68,7 @@ extension FakeConsul.Simulation {
                 return {
                     // After a failure, the cluster keeps the state that the test may want to inspect.
                     if run.isRunning {
-                        running.undoFaults()
+                        running.actions.undoAll()
                     }
                 }
             }
@@ -99,7 +99,7 @@ extension Scenario {
             }
         } else if copyOf.isEmpty {
             options.servers = servers
-            options.clients = clients
+            options.clients = clientCount
         }
         return options
     }

@@ -136,7 +136,9 @@ extension JSONValue {
 
     /// Returns the paths that a new field with this name could have.
     fileprivate func candidatePaths(for components: [String]) -> [[String]] {
-        let objects = objects(in: []) + (self["config"] == nil ? [["config"]] : [])
+        // A program's environment accepts any name.
+        let known = objects(in: []).filter { $0.last != "env" || components.contains("env") }
+        let objects = known + (self["config"] == nil ? [["config"]] : [])
         let candidatePaths = components.indices.flatMap { start in
             objects.filter { $0.contains(inOrder: components[..<start]) }.map { $0 + components[start...] }
         }

@@ -213,7 +213,7 @@ final class AgentProcess {
     /// Starts the random faults of `agent`, whose clients are like a command that never exits.
     func startRandomFaults() {
         do {
-            runningScenario = try randomFaults?.start(on: Testbed(host), for: []) { _ in }
+            runningScenario = try randomFaults?.start(on: Testbed(host), for: CommandUnderTest([])) { _ in }
             host.resetDelegate = runningScenario
         } catch {
             Terminal.printError("-sim-random-faults: \(error)")

@@ -82,13 +82,21 @@ final class UserCommandRun {
     }
 
     private func start(_ plan: Scenario, _ settings: RunSettings?) {
-        let testbed = Testbed(process.host)
-        testbed.run = { [launcher, host = process.host] command, done in
-            launcher.runShell(command) { message in host.after(.zero) { done(message) } }
+        let subject = CommandUnderTest(command)
+        subject.launch = launch
+        subject.onWait = { [weak self] in self?.limitRemainingTime() }
+        subject.runScript = { [launcher, host = process.host] script, done in
+            launcher.start(["/bin/sh", "-c", script]) { status, _ in host.after(.zero) { done(status) } }
+        }
+        subject.onHealing = { faults in
+            let names = faults.joined(separator: "; ")
+            Terminal.printError(
+                "The scenario heals its remaining faults: \(names). To keep them for longer, set duration."
+            )
         }
 
         do {
-            scenario = try plan.start(on: testbed, settings, for: command, begin: launch) { [self] in
+            scenario = try plan.start(on: Testbed(process.host), settings, for: subject) { [self] in
                 scenarioRun = $0
                 end()
             }
@@ -97,7 +105,6 @@ final class UserCommandRun {
         }
 
         process.host.resetDelegate = scenario
-        scenario?.onAwaitingCommand = { [weak self] in self?.limitRemainingTime() }
     }
 
     private func launch() {
@@ -129,11 +136,12 @@ final class UserCommandRun {
 
         Terminal.printError(
             "The scenario has run all its steps, and waits for the command to exit. "
-                + "It sends SIGTERM in \(GoDuration.format(exitTimeout)) (convergence_timeout)."
+                + "It sends SIGTERM in \(GoDuration.format(exitTimeout)) (convergence_timeout). "
+                + "A service in a program block needs no such wait."
         )
         process.loop.schedule(after: exitTimeout, owner: self) { run in
             if run.isRunning {
-                run.scenario?.isStoppingCommand = true
+                run.scenario?.willStopCommand()
                 run.launcher.terminateAll {}
             }
         }
@@ -156,6 +164,7 @@ final class UserCommandRun {
         guard !isEnding else { return }
 
         isEnding = true
+        scenario?.abort(because: error.map { "\($0)" } ?? ScenarioRunner.interruption)
         launcher.stopAll(with: signal) { [process] in process.stop(with: 0) }
     }
 

@@ -128,20 +128,6 @@ private enum ExamRunner {
         exam.timeBudget = seeds == nil && Environment["FAKE_CONSUL_SEEDS"] == nil ? Exam.defaultTimeBudget : nil
     }
 
-    private static func canTrace() throws -> Bool {
-        do throws(TracingError) {
-            try TracedRun.selfTest()
-            return true
-        } catch {
-            guard case .unsupportedPlatform = error else {
-                throw CommandError("Virtual time \(error). Pass -real-time to run the exam without it.")
-            }
-
-            Terminal.printError("Virtual time \(error). The exam runs in real time, and finds less.")
-            return false
-        }
-    }
-
     private static func url(_ text: String, of flag: String) throws -> String {
         guard text.hasPrefix("http://") else {
             throw CommandError("-\(flag): a URL must begin with http://, as in http://localhost:8080/")
@@ -168,7 +154,10 @@ private enum ExamRunner {
     }
 
     private static func configure(_ exam: inout Exam, from call: CommandCall) throws {
-        exam.isVirtual = try !call.isOn("real-time") && canTrace()
+        exam.isVirtual = try ProgramRuntime.prepareVirtualTime(
+            for: call,
+            otherwise: "The exam runs in real time, and finds less."
+        )
         exam.replicas = try call.integer("replicas") ?? 1
         guard Exam.replicaRange.contains(exam.replicas) else {
             throw CommandError("-replicas: must be from 1 to \(Exam.replicaRange.upperBound)")
@@ -231,13 +220,17 @@ private enum ExamRunner {
         let cluster = try options.applied(to: exam.cluster)
         let hasUsualPorts = exam.isVirtual || exam.jobs == 1
         let certificates =
-            hasUsualPorts ? try ExamCertificates(datacenter: options.settings["datacenter"]?.text ?? "dc1") : nil
+            hasUsualPorts ? try ProgramCertificates(for: options) : nil
         defer { certificates?.folder.remove() }
 
         var exam = exam
-        exam.variables = certificates.map { ["CONSUL_CACERT=" + $0.files.authority] } ?? []
-        let isCancelled = Locked(false)
-        let driver = driver(for: exam, on: cluster, certificates) { isCancelled { $0 } }
+        exam.variables = certificates?.variables ?? []
+        let runtime = ProgramRuntime()
+        let maxBusyTime = max(.seconds(2), exam.warmUpTime * 2)
+        let driver =
+            exam.isVirtual
+            ? runtime.virtualTimeDriver(for: cluster, tls: certificates?.material, maxBusyTime: maxBusyTime)
+            : runtime.realTimeDriver(for: cluster, jobs: exam.jobs, certificates: certificates)
 
         let named = TestCase.all.count { exam.testCases.contains($0.name) } + exam.schedules.count
         let total = Environment["FAKE_CONSUL_TIME"] == nil ? named + (exam.searchSeeds?.count ?? 0) : nil
@@ -249,65 +242,9 @@ private enum ExamRunner {
                 reporter.record(completed: completed)
                 reporter.describe(detail)
             }
-            return try handlingSignals(ExamSearch(exam, output: output, driver: driver)) { isCancelled { $0 = true } }
+            let search = ExamSearch(exam, output: output, driver: driver)
+            let report = try runtime.handlingSignals(search.run) { search.isInterrupted = true }
+            return (report, runtime.interruption)
         }
-    }
-
-    private static func driver(
-        for exam: Exam,
-        on cluster: Scenario,
-        _ certificates: ExamCertificates?,
-        isCancelled: @escaping @Sendable () -> Bool
-    ) -> ProgramDriver {
-        guard exam.isVirtual else {
-            let driver = RealTimeDriver(
-                cluster,
-                jobs: exam.jobs,
-                certificate: certificates.map { ($0.files.certificate, $0.files.key) },
-                detectsOverload: Environment["FAKE_CONSUL_IGNORE_OVERLOAD"] == nil,
-                isCancelled: isCancelled
-            )
-            return { try driver.perform(seed: $1, begin: $2) }
-        }
-
-        TracedRun.prepareProcess()
-        return { [files = SharedFiles(), tls = certificates?.material] job, seed, begin in
-            var run = TracedRun()
-            run.processor = job
-            run.maxBusyTime = max(.seconds(2), exam.warmUpTime * 2)
-            run.tls = tls ?? run.tls
-            run.sharedFiles = files
-            run.logPath = Environment["FAKE_CONSUL_TRACER_LOG"]
-            run.isCancelled = isCancelled
-
-            var abort: ((String?) -> Void)?
-            let remarks = run.perform(on: try cluster.makeTestbedForPrograms(seed: seed)) { abort = begin($0, $1) }
-            abort?(remarks.gaps.first)
-            return remarks
-        }
-    }
-
-    /// Runs the exam on other threads while this one handles signals. Otherwise Ctrl-C would orphan the programs.
-    private static func handlingSignals(
-        _ search: ExamSearch,
-        cancel: @escaping () -> Void
-    ) throws -> (ExamReport, Int32?) {
-        let loop = try EventLoop()
-        var interruption: Int32?
-        let signals = SignalSource(ProgramLauncher.interrupts, on: loop) { signal in
-            interruption = interruption ?? signal
-            search.isInterrupted = true
-            cancel()
-        }
-
-        let result = Locked<Result<ExamReport, any Error>>(.failure(CancellationError()))
-        Threads.start {
-            let report = Result<ExamReport, any Error> { try search.run() }
-            result { $0 = report }
-            loop.stop()
-        }
-        loop.run()
-        signals.close()
-        return (try result { $0 }.get(), interruption)
     }
 }

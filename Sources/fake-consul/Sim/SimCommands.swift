@@ -15,7 +15,7 @@ extension Subcommand {
             ("Network", ["partition", "slow", "lose", "gray", "dns"]),
             (
                 "Raft, disks and clocks",
-                ["elect", "transfer", "lag", "recover", "fill-disk", "slow-disk", "skew"]
+                ["elect", "transfer-leadership", "lag", "recover", "fill-disk", "slow-disk", "skew-clock"]
             ),
             ("Service instances", ["scale", "deploy", "vary"]),
             ("Virtual time", ["clock", "advance", "sleep"]),
@@ -242,16 +242,13 @@ extension Subcommand {
             },
         ]
 
-    /// The commands that have a shorter name than their kind of fault.
-    private static let shortNames = ["transfer_leadership": "transfer", "skew_clock": "skew"]
-
     /// Creates the subcommand for a kind of fault. The first field is its argument, and the others are its flags.
     private static func inject(_ kind: String) -> Subcommand {
         let codecs = Fault.codecs.filter { $0.name == kind }
         let members = codecs.flatMap(\.members).distinct
         let argument = members[0]
         let fields = members.dropFirst()
-        let name = shortNames[kind] ?? flagName(kind)
+        let name = flagName(kind)
         var flags = fields.map { field in
             let isSwitch = if case .flag = field.schema { true } else { false }
             return FlagSet.Flag(

@@ -72,7 +72,7 @@ struct CommandTimelineTests {
         let outcome = try await run("scenario run s.hcl", service)
         expectEqual(outcome.status, 3, "\(outcome)")
         expect(outcome.errors, contains: "waits for the command to exit")
-        expect(outcome.errors, contains: "Let a service exit with status 0 on SIGTERM")
+        expect(outcome.errors, contains: "Declare a service in a program block")
     }
 
     @Test(

@@ -116,6 +116,6 @@ struct ApplicationProcessTests {
         for name in ["", "worker", "c1", "leader", "a,b", "a@b", "machine:a"] {
             expectNil(try? world.perform(.addApplication(name, agent: 0)))
         }
-        try expect(require(world.errorMessage(.fillDisk("worker"))), contains: "only crash, restart, pause and resume")
+        try expect(require(world.errorMessage(.fillDisk("worker"))), contains: "only crash, leave, restart, pause")
     }
 }

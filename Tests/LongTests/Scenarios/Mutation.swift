@@ -126,11 +126,7 @@ struct Mutation: Sendable {
             in: "rollback-without-data",
             with: #"consul_version = "1.19""#
         ),
-        .replacing(
-            #"wait = "20s"  crash = "s2""#,
-            in: "rolling-restart",
-            with: #"wait = "1s"  crash = "s2""#
-        ),
+        .replacing("rolling = true", in: "rolling-restart", with: ""),
         .replacing(#"rpc_rate      = 10"#, in: "rpc-limit", with: #"rpc_rate      = 1000"#),
         .replacing(
             #"hold_time = "2m" }"#,

@@ -56,7 +56,8 @@ extension ScenarioVerdictTests {
             ([], #"pause = "c1""#, "INCONCLUSIVE: it sent no request"),
             ([1, 20], #"pause = "c1""#, "INCONCLUSIVE: 2 requests, but no fault affected any"),
             ([1, 7], #"pause = "c1""#, "PASS: 2 requests, 2 succeeded, 1 affected by a fault"),
-            ([1, 7], #"pause = "c2""#, "INCONCLUSIVE: 2 requests, but no fault affected any"),
+            ([1, 7], #"pause = "c2""#, "PASS: 2 requests, 2 succeeded, 0 affected by a fault"),
+            ([1, 7], #"pause = "c2"  optional = true"#, "INCONCLUSIVE: 2 requests, but no fault affected any"),
             ([1], #"crash = "c1""#, notChecked),
             ([1, 13], #"crash = "c1""#, notChecked),
             ([1, 7], resetRule("/v1/kv/a/*"), "INCONCLUSIVE: 2 requests, but no fault affected any"),
@@ -64,7 +65,7 @@ extension ScenarioVerdictTests {
             ([1, 7], resetRule("/v1/kv/b"), "PASS: 2 requests, 1 succeeded, 1 affected by a fault"),
         ] as [([Int], String, String)]
     )
-    func command_mustBeAffectedByAFault(seconds: [Int], fault: String, verdict: String) throws {
+    func command_mustBeExposedToTheFault(seconds: [Int], fault: String, verdict: String) throws {
         let run = try runCommand(requestingAt: seconds, in: Self.step(#"\#(fault)  for = "5s""#))
         expect(run.otherChecks.last?.verdict.description ?? "", hasPrefix: verdict)
         expectEqual(run.passed, verdict.hasPrefix("PASS"))

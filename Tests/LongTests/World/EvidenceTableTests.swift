@@ -139,7 +139,11 @@ struct EvidenceTableTests {
 
         var result: ScenarioRun?
         let scenario = try Self.scenario(at: Worker.outage.lowerBound)
-        let running = try scenario.start(on: testbed, for: ["tests"], timing: .init(warmUpTime: .zero)) { result = $0 }
+        let running = try scenario.start(
+            on: testbed,
+            for: CommandUnderTest(["tests"]),
+            timing: .init(warmUpTime: .zero)
+        ) { result = $0 }
         let request = try require(Request(method: "PUT", target: subject.path, headers: [], body: []))
         let worker = Worker(subject)
         for second in Worker.seconds {

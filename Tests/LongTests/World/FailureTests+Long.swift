@@ -11,6 +11,7 @@ extension FailureTests {
     private static let unsupported: [String: [FailureClient.Placement]] = [
         "gossip-flap": [.singleAgent],
         "agent-replaced": FailureClient.Placement.allCases.filter { !$0.datacenters.contains("+") },
+        "quorum-loss": [.singleAgent, .clientOfOneServer],
         "stale-follower": [.singleAgent, .clientOfOneServer],
     ]
 

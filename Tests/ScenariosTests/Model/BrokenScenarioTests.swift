@@ -127,7 +127,7 @@ struct BrokenScenarioTests {
         step { request = "GET /v1/kv/a" to = "nobody" } ⇒ 1:33: to: no agent matches "nobody"; the agents are
         step { restore = "mine" } ⇒ 1:8: restore: unknown snapshot "mine"
         step { advance = "-3s" } ⇒ 1:8: advance: must be from 1ns to 87600h0m0s, not -3s
-        step { partition = "leader" } ⇒ 1:8: partition: must be a list of lists of selectors, not "leader"
+        step { partition = 1 } ⇒ 1:8: partition: must be a selector, or a list of groups, not 1
         step { lose = "s1" ratio = 2 } ⇒ 1:20: ratio: must be from 0 to 1, as a number or as a string such as
         step [ crash ] ⇒ 1:6: expected = or {, not [
         step = "crash leader" ⇒ 1:1: step: must be a list, not "crash leader"
@@ -172,10 +172,10 @@ struct BrokenScenarioTests {
         expect { journal { match { method = "GET" } at_lest = 1 } } ⇒ 1:45: at_lest: unknown field; did you
         expect { journal { match { status = "6xx" } exactly = 1 } } ⇒ 1:28: status: must be a status such as
         expect { that = "leader elected" at = "5s" } ⇒ 1:34: at: has no effect on a final check; add within,
-        step { partition = ["leader"] } ⇒ 1:8: partition: must be a list of selectors, not "leader": put it in [ ]
+        step { partition = [1] } ⇒ 1:8: partition: must be a selector or a list of them, not 1
         expect "a" { that = "leader elected" } ⇒ 1:8: name: unknown field
         given { at = "3s" put = "a" } ⇒ 1:9: at: unknown field
-        given { crash = "leader" for = "3s" } ⇒ 1:26: for: unknown field
+        given { put = "a" for = "3s" } ⇒ 1:19: for: put is instantaneous
         given { put = "a" value = { b = 1 } } ⇒ 1:19: value: must be a string, not an object
         {"servers": 3 ⇒ 1:1: missing closing }
         {"steps": []} ⇒ 1:2: steps: unknown field; did you mean step?
@@ -191,7 +191,7 @@ struct BrokenScenarioTests {
         step { wire { match { path = "/" } ⇒ 1:13: missing closing }
         step { partition = [["s1"] ⇒ 1:20: missing closing ]
         step { transfer = "s2" } ⇒ 1:8: transfer: unknown field; did you mean transfer_leadership?
-        step { crash = "s1" colour = "red" } ⇒ 1:21: colour: unknown field; valid fields are name, at, after, wait, times, every, for, optional, crash
+        step { crash = "s1" colour = "red" } ⇒ 1:21: colour: unknown field; valid fields are name, at, after, wait, times, every, for, optional, rolling, ramp, crash
         load "a" { watchers = 3 service = "wbe" } given { register = "web" } ⇒ 1:25: service: nothing registers "wbe"; did you mean web?
         load "a" { registrars = 3 service = "web" } expect { that = "instances of wbe >= 1" } ⇒ 1:45: expect: nothing registers "wbe"; did you mean web?
         load "a" { writers = 3 keys = "a/" at = "3s" after = "leader elected" } ⇒ 1:46: after: cannot be combined with at

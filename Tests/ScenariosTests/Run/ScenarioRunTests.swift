@@ -51,7 +51,7 @@ struct ScenarioRunTests {
         expect(lines[1], contains: " evaluations, longest time without a leader: ")
         expect(lines[2], hasPrefix: "  PASS  errors of orders < 50%     ")
         expect(lines[3], hasPrefix: "  PASS  no lost write ")
-        expect(lines[4], hasSuffix: " errors, raft_multiplier 5")
+        expect(lines[4], hasSuffix: " due but not sent, raft_multiplier 5")
     }
 
     @Test func run_isTheSameForASeed() throws {
@@ -125,10 +125,15 @@ struct ScenarioRunTests {
     }
 
     @Test func run_fails_whenTheClusterDoesNotConverge() throws {
+        let text = #"clients = 1  convergence_timeout = "20s"  step { request = "PUT /v1/agent/leave" }"#
+        try expect(Scenario(parsing: text).run().verdict.reason, hasPrefix: "did not converge")
+    }
+
+    @Test func within_getsItsTime_evenBeyondTheConvergenceTimeout() throws {
         let run = try Scenario("Nobody writes the key.", convergenceTimeout: .seconds(20)) {
             Expect("value of color = green", within: .seconds(120))
         }.run()
-        expect(run.verdict.reason.hasPrefix("did not converge"), "\(run)")
+        expect(run.description, contains: "failed at 120.0s")
     }
 
     @Test func loads_startAtTheirTriggers() throws {
@@ -227,7 +232,7 @@ struct ScenarioRunTests {
     @Test func stepThatCannotRun_abortsTheRun() throws {
         let run = try Scenario("No real time.") { Step(.run("true")) }.run()
         expect(run.isAborted)
-        expectEqual(run.failures, ["step 1: commands require real time: run the scenario with -- COMMAND"])
+        expectEqual(run.failures, ["step 1: only `fake-consul scenario run` can run commands"])
     }
 
     @Test func scenario_fails_whenAStepNeverHappens() throws {

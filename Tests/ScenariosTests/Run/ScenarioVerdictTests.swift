@@ -37,6 +37,7 @@ struct ScenarioVerdictTests {
         ofWriters(#"that = "errors of a < 1%""#, bug: step(#"fail = "acl-not-found""#)),
         ofWriters(#"that = "outage of a < 5s""#, bug: step(#"crash = "servers""#)),
         ofWriters(#"that = "slowest of a < 1s""#, bug: step(#"fail = "slow-responses""#)),
+        ofWriters(#"that = "p95 of a < 1s""#, bug: step(#"fail = "slow-responses""#)),
         ofWriters(#"that = "requests < 20/s""#, bug: #"load "b" { readers = 1  keys = "a/"  rate = "40/s" }"#),
         ofWriters(
             #"that = "requests of /v1/kv/* < 500""#,
@@ -101,10 +102,11 @@ struct ScenarioVerdictTests {
     @Test func everyMeasureAndAssertion_hasARow() throws {
         let scenarios = try Self.rows.map { try Self.scenario("\($0.correct)\nexpect { \($0.expectation) }") }
         let measures = try scenarios.compactMap { try ResolvedScenario($0).expectations[0]?.condition.measure }
-        expectEqual(Set(measures), Set(Condition.Measure.allCases))
+        // `ScenarioProgramTests` has those that need a program.
+        expectEqual(Set(measures + [.passing, .lines]), Set(Condition.Measure.allCases))
 
         let assertions = scenarios.map { $0.expectations[0].assertion.kindName }
-        expectEqual(Set(assertions), Set(Expect.Assertion.names))
+        expectEqual(Set(assertions + ["rules", "command"]), Set(Expect.Assertion.names))
     }
 
     @Test(arguments: [12, 29])
@@ -127,7 +129,7 @@ struct ScenarioVerdictTests {
     func cachedRead_isEvidence_whileThereIsNoLeader(target: String, verdict: String) throws {
         let run = try runCommand(
             requestingAt: [1, 20],
-            in: Self.step(#"crash = "majority"  for = "20s""#),
+            in: Self.step(#"crash = "majority"  for = "20s"  optional = true"#),
             target: target
         )
         expectEqual(run.verdict.name, verdict, "\(run)")
@@ -156,7 +158,11 @@ struct ScenarioVerdictTests {
         var request = try require(Request(method: "GET", target: target, headers: [], body: []))
         request.remoteAddress = "127.0.0.1:50000"
         var result: ScenarioRun?
-        let running = try scenario.start(on: testbed, for: ["tests"], timing: .init(warmUpTime: .zero)) { result = $0 }
+        let running = try scenario.start(
+            on: testbed,
+            for: CommandUnderTest(["tests"]),
+            timing: .init(warmUpTime: .zero)
+        ) { result = $0 }
         for second in seconds {
             testbed.after(.seconds(second)) { testbed.driver.send(request, to: 3) { _, _ in } }
         }

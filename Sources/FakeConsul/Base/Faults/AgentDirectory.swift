@@ -112,6 +112,20 @@ struct AgentDirectory: Sendable {
         return rest.first { $0.number == number }?.name ?? ""
     }
 
+    /// Returns the process with a name, or else the replicas `NAME-1`, `NAME-2` and so on.
+    fileprivate func applications(named name: String) -> [ApplicationProcess] {
+        if let process = applications.first(where: { $0.name == name }) {
+            return [process]
+        }
+        guard serviceDatacenters[name] == nil else { return [] }
+        return applications.filter { $0.name.hasPrefix(name + "-") && UInt($0.name.dropFirst(name.count + 1)) != nil }
+    }
+
+    /// Returns the agent of a process, and any other number unchanged.
+    fileprivate func agent(of number: Int) -> Int {
+        applications.first { $0.number == number }?.agent ?? number
+    }
+
     func names(of agents: [Int]) -> String {
         abbreviated(agents, name: name)
     }
@@ -132,11 +146,19 @@ struct AgentDirectory: Sendable {
 /// Random choices are made once per fault: `follower` and `client` name the same agent each time, and `minority` and
 /// `majority` never overlap.
 struct SelectorResolver {
+    /// The target of a fault that names an application process.
+    enum ApplicationTarget {
+        case unsupported, process
+        /// The links of its machine, which it shares with its agent.
+        case machine
+    }
+
     let directory: AgentDirectory
     /// True if the fault can also affect service instances.
     var includesInstances = false
-    /// True if the fault can also affect application processes.
-    var includesApplications = false
+    var applications = ApplicationTarget.unsupported
+    /// Returns the number of the process or the agent that holds the lock on a key in a datacenter.
+    var holder: (_ key: String, _ datacenter: String) -> Int? = { _, _ in nil }
     /// The servers of each datacenter, in shuffled order.
     private var shuffledServers: [String: [Int]] = [:]
     private var randomPicks: [AgentSelector: Int] = [:]
@@ -174,19 +196,19 @@ struct SelectorResolver {
             throw directory.noLeaderError
         }
 
+        if let (_, key) = selector.description.cut(at: "holder:") {
+            throw FakeConsulError("no session holds a lock on \(GoQuote.quote(key))")
+        }
         if case .meta(let key, _) = selector.role {
             let known = directory.knownMetadata(for: key, in: selector.datacenter)
             throw FakeConsulError("no agent matches \(GoQuote.quote(selector.description)); \(known)")
         }
 
         if case .named(let name) = selector.role {
-            if let process = directory.applications.first(where: { $0.name == name }),
-                selector.datacenter == nil || selector.datacenter == directory.members[process.agent].datacenter
-            {
-                guard includesApplications else {
-                    throw FakeConsulError("\(name): only crash, restart, pause and resume apply to a process")
-                }
-                return [process.number]
+            let processes = directory.applications(named: name)
+                .filter { selector.datacenter == nil || selector.datacenter == directory.members[$0.agent].datacenter }
+            if !processes.isEmpty {
+                return try targets(for: processes, named: name)
             }
 
             let instances = directory.instances
@@ -214,10 +236,12 @@ struct SelectorResolver {
         }
 
         let names = includesInstances ? directory.instances.flatMap { [$0.service, $0.name] } : []
+        let processes = abbreviated(directory.applications, name: \.name)
         let hint =
             SpellingSuggestion.hint(for: selector.description, among: names + directory.applications.map(\.name)) ?? ""
         throw FakeConsulError(
-            "no agent matches \(GoQuote.quote(selector.description)); the agents are \(directory.summary)\(hint)"
+            "no agent matches \(GoQuote.quote(selector.description)); the agents are \(directory.summary)"
+                + (processes.isEmpty ? "" : ", and the processes \(processes)") + hint
         )
     }
 
@@ -227,6 +251,20 @@ struct SelectorResolver {
             result.formUnion(try agents(selector))
         }
         return result.sorted()
+    }
+
+    private func targets(for processes: [ApplicationProcess], named name: String) throws(FakeConsulError) -> [Int] {
+        switch applications {
+        case .process:
+            return processes.map(\.number)
+        case .machine:
+            return processes.map(\.agent).unique.sorted()
+        case .unsupported:
+            throw FakeConsulError(
+                "\(name): only crash, leave, restart, pause, resume and network faults apply to a process; "
+                    + "its agent is agent:\(name)"
+            )
+        }
     }
 
     private mutating func members(_ role: AgentSelector.Role, in datacenter: String, isNamed: Bool) -> [Int] {
@@ -254,8 +292,15 @@ struct SelectorResolver {
         case .several:
             return []
         case .machine(let name):
-            let role = AgentSelector.keywords.first { $0.word == name }?.role ?? .named(name)
-            return machines(of: members(role, in: datacenter, isNamed: isNamed))
+            return machines(of: members(.agent(of: name), in: datacenter, isNamed: isNamed))
+        case .agent(let name):
+            let named = members(AgentSelector.role(named: name), in: datacenter, isNamed: isNamed)
+            let hosts =
+                directory.applications(named: name).map(\.agent)
+                + directory.instances.filter { named.isEmpty && $0.isSelected(by: name) }.map(\.agent)
+            return (named.isEmpty ? hosts.filter(here.contains) : named.map(directory.agent)).unique
+        case .holder(let key):
+            return holder(key, datacenter).map { [applications == .process ? $0 : directory.agent(of: $0)] } ?? []
         case .meta(let key, let value):
             return machines(of: here.filter { directory.members[$0].meta[key] == value })
         case .named(let name):
@@ -282,8 +327,8 @@ struct SelectorResolver {
     private func machines(of agents: [Int]) -> [Int] {
         let selected = Set(agents)
         let instances = directory.instances.filter { includesInstances && selected.contains($0.agent) }
-        let applications = directory.applications.filter { includesApplications && selected.contains($0.agent) }
-        return agents + instances.map(\.number) + applications.map(\.number)
+        let processes = directory.applications.filter { applications == .process && selected.contains($0.agent) }
+        return agents + instances.map(\.number) + processes.map(\.number)
     }
 
     private mutating func pickOne(

@@ -31,10 +31,14 @@ public struct AgentSelector: Hashable, Sendable {
         /// The servers that are not in `minority`. Within one fault, the two never overlap.
         case majority
         /// The agent with this name (`s1`, `c1`, `s1.dc2`), or the service instance (`web-2`), or all instances of a
-        /// service (`web`).
+        /// service (`web`). Likewise, a process (`worker-1`), or all replicas of a program (`worker`).
         case named(String)
         /// The agents with this name or role, and the instances on their machines: `machine:c1`, `machine:leader`.
         case machine(String)
+        /// The agent on the machine of a process, an instance or a lock's holder: `agent:worker-1`.
+        case agent(of: String)
+        /// The process that holds the lock on a key, or else the agent of its session: `holder:jobs/leader`.
+        case holder(of: String)
         /// The agents whose node metadata has this pair, and the service instances on their machines: `meta:rack=r2`.
         case meta(key: String, value: String)
         /// All agents of several selectors.
@@ -104,6 +108,8 @@ public struct AgentSelector: Hashable, Sendable {
     }
 
     private static let machinePrefix = "machine:"
+    private static let agentPrefix = "agent:"
+    private static let holderPrefix = "holder:"
     private static let metaPrefix = "meta:"
 
     static let keywords: [(word: String, role: Role)] = [
@@ -153,10 +159,18 @@ extension AgentSelector: CustomStringConvertible, ExpressibleByStringLiteral, Ex
             return
         }
 
-        let isMachine = name.hasPrefix(Self.machinePrefix)
-        role =
-            Self.keywords.first { $0.word == name }?.role
-            ?? (isMachine ? .machine(String(name.dropFirst(Self.machinePrefix.count))) : .named(name))
+        role = Self.role(named: name)
+    }
+
+    /// Parses any single role but `meta`.
+    static func role(named name: String) -> Role {
+        let argument = name.cut(at: ":")?.1 ?? ""
+        return switch String(name.dropLast(argument.count)) {
+        case machinePrefix: .machine(argument)
+        case agentPrefix: .agent(of: argument)
+        case holderPrefix: .holder(of: argument)
+        default: keywords.first { $0.word == name }?.role ?? .named(name)
+        }
     }
 
     /// Parses the text form. An invalid literal becomes a name that no agent has.
@@ -185,6 +199,12 @@ extension AgentSelector: CustomStringConvertible, ExpressibleByStringLiteral, Ex
         }
         if case .machine(let name) = role {
             text = Self.machinePrefix + name
+        }
+        if case .agent(let name) = role {
+            text = Self.agentPrefix + name
+        }
+        if case .holder(let key) = role {
+            text = Self.holderPrefix + key
         }
         if case .meta(let key, let value) = role {
             text = "\(Self.metaPrefix)\(key)=\(value)"
@@ -221,8 +241,11 @@ extension Field<[[AgentSelector]]> {
         }
         return Self(name, .list(.list(.selector)), summary, else: nil, write: write) { object in
             guard let value = object.take(name) else { return nil }
+            if case .string = value {
+                return [try object.selectors(value, at: name)]
+            }
             guard case .array(let groups) = value else {
-                throw object.mismatch(name, "a list of lists of selectors", value)
+                throw object.mismatch(name, "a selector, or a list of groups", value)
             }
             guard groups.count <= AgentSelector.maxSelectors else { throw object.tooManySelectors(name) }
 
@@ -264,8 +287,11 @@ extension StrictObject {
     }
 
     fileprivate func selectors(_ value: JSONValue, at name: String) throws(FakeConsulError) -> [AgentSelector] {
+        if case .string(let text) = value {
+            return [try selector(text, at: name)]
+        }
         guard case .array(let elements) = value else {
-            throw error(name, "must be a list of selectors, not \(value.errorSummary): put it in [ ]")
+            throw error(name, "must be a selector or a list of them, not \(value.errorSummary)")
         }
         guard elements.count <= AgentSelector.maxSelectors else { throw tooManySelectors(name) }
 

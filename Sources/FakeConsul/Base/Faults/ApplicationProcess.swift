@@ -41,6 +41,9 @@ package struct ApplicationProcess: Equatable, Sendable {
     /// True from SIGTERM until the process is dead.
     package var isTerminating = false
 
+    /// True if it was killed at the end of the grace period.
+    package var hasIgnoredTermination: Bool { exit == .forced }
+
     /// Identifies the requests of the current incarnation.
     package var sender: Request.Sender { Request.Sender(process: name, incarnation: incarnation) }
 }

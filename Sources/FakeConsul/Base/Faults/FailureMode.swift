@@ -56,6 +56,8 @@ public struct FailureMode: Hashable, Sendable {
 
     /// Requests that need a leader wait for 7 to 21 seconds, and then fail with `500 No cluster leader`.
     public static let noLeader = known("no-leader")
+    /// A majority of the servers is down, so there is no leader. It needs several servers.
+    public static let quorumLoss = known("quorum-loss")
     /// Requests fail with `500 rpc error making call: EOF`, an error that the agent forwards from a server.
     public static let wrappedError = known("wrapped-error")
     /// Writes fail with `500 leadership lost while committing log`, but some of them take effect.

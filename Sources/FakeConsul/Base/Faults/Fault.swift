@@ -6,8 +6,9 @@
 /// of them have ended. `resume` and `transferLeadership` are instantaneous and cannot be undone. A `restart` ends when
 /// its agents are running again.
 ///
-/// `crash`, `restart`, `pause` and `resume` also apply to the processes that a simulation test declares. Select these
-/// by name or with their machine. A graceful restart asks them to stop, and kills them 30 seconds later.
+/// `crash`, `leave`, `restart`, `pause` and `resume` also apply to the processes that a simulation test declares.
+/// Select these by name or with their machine. `leave` and a graceful restart ask them to stop, and kill them 30
+/// seconds later. A network fault that names a process applies to its machine.
 public enum Fault: Hashable, Sendable {
     /// Kills agents: their ports close and open connections are reset. Undoing the fault starts them again with their
     /// data.
@@ -179,7 +180,7 @@ public enum Fault: Hashable, Sendable {
 
     func target(_ resolver: inout SelectorResolver) throws(FakeConsulError) -> FaultTarget {
         resolver.includesInstances = appliesToInstances
-        resolver.includesApplications = appliesToApplications
+        resolver.applications = applicationTarget
         return switch self {
         case .crash(let agents), .pause(let agents):
             FaultTarget(agents: try resolver.agents(agents), wholeMachines: try resolver.agents(agents.wholeMachines))
@@ -221,10 +222,11 @@ public enum Fault: Hashable, Sendable {
         }
     }
 
-    private var appliesToApplications: Bool {
+    private var applicationTarget: SelectorResolver.ApplicationTarget {
         switch self {
-        case .crash, .restart, .pause, .resume: true
-        default: false
+        case .crash, .leave, .restart, .pause, .resume: .process
+        case .partition, .oneWay, .slow, .lose: .machine
+        default: .unsupported
         }
     }
 

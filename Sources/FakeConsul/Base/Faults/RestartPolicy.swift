@@ -5,7 +5,7 @@
 /// The delay is between 100 ms and 24 hours, and the number of restarts has no limit. Faults that kill a process
 /// restart it under every policy.
 public struct RestartPolicy: Hashable, Sendable {
-    enum Condition: String, CaseIterable {
+    package enum Condition: String, CaseIterable, Sendable {
         case never, always
         case onFailure = "on_failure"
     }
@@ -25,7 +25,7 @@ public struct RestartPolicy: Hashable, Sendable {
         Self(condition: condition, delay: delay)
     }
 
-    func restarts(afterStatus status: Int) -> Bool {
+    package func restarts(afterStatus status: Int) -> Bool {
         condition == .always || condition == .onFailure && status != 0
     }
 
@@ -34,6 +34,10 @@ public struct RestartPolicy: Hashable, Sendable {
             throw FakeConsulError("the restart delay must be between 100ms and 24h")
         }
     }
+}
+
+extension RestartPolicy.Condition {
+    package var policy: RestartPolicy { RestartPolicy(condition: self) }
 }
 
 extension RestartPolicy: BinaryCodable {

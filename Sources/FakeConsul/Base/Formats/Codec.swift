@@ -173,7 +173,10 @@ extension Codec {
         _ unwrap: @escaping @Sendable (Other) -> Value?
     ) -> Codec<Other> {
         let first = members[0]
-        let schema = first.isRequired ? first.schema : .oneOf([first.schema, .flag])
+        var schema = first.isRequired ? first.schema : .oneOf([first.schema, .flag])
+        if schema == .list(.list(.selector)) {
+            schema = .oneOf([.selector, .list(.oneOf([.selector, .list(.selector)]))])
+        }
         return Codec<Other>(
             name: name,
             summary: summary,

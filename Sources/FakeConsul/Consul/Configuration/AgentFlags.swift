@@ -11,6 +11,8 @@ package struct AgentFlags: Sendable {
     package var format: ConfigurationFormat?
     /// The values of `-hcl`, which are applied after the files.
     package var fragments: [String] = []
+    /// True if a fragment can also be JSON. Consul reads all as HCL, which nests some JSON objects differently.
+    package var detectsJSON = false
     /// The values of list flags. Lists from files are appended to them.
     package var lists = ConfigurationTree()
     package var values = ConfigurationTree()
@@ -41,7 +43,8 @@ package struct AgentFlags: Sendable {
 
     var fragmentSources: [ConfigurationSource] {
         fragments.enumerated().map { index, text in
-            ConfigurationSource(name: "flags-\(index).hcl", format: .hcl, text: Array(text.utf8))
+            let format = detectsJSON ? ConfigurationFormat(guessing: text) : .hcl
+            return ConfigurationSource(name: "flags-\(index).hcl", format: format, text: Array(text.utf8))
         }
     }
 

@@ -83,8 +83,10 @@ package struct ProbeResult: Hashable, Sendable {
     package var output: String
     /// True if an HTTP response has failed the check. Only the rules need that, so recordings leave it out.
     var isErrorResponse = false
-    /// The body of a complete HTTP response. Only the exam needs that.
+    /// The body of a complete HTTP response. Health checks don't need that.
     package var page: String?
+    /// The status of that response.
+    package var statusCode: Int?
 }
 
 /// Identifies one run of a `consul exec` command.

@@ -1,5 +1,9 @@
 // Formats a duration as in scenario files, such as 1m2.5s.
 export function time(seconds, digits = seconds < 1 ? 3 : 2) {
+  if (seconds < 0) {
+    return "-" + time(-seconds, digits);
+  }
+
   const all = +seconds.toFixed(digits);
   const hours = Math.floor(all / 3600);
   const minutes = Math.floor(all / 60) % 60;

@@ -18,6 +18,8 @@ export const machinesOf = ({ agents, instances = [] }) => [...agents, ...instanc
 export function lanesOf(run) {
   return [
     ...scenarioLanes(run),
+    ...probeLanes(run),
+    ...replicaLanes(run),
     ...callLanes(run),
     ...requestLanes(run),
     ...agentLanes(run),
@@ -49,14 +51,11 @@ export const stepsOf = ({ steps = [] }) =>
     instant(at, "step", i + 1, plain(what), line && `line ${line}`),
   );
 
+export const verdictMarks = { passed: "✓", failed: "✗", inconclusive: "?" };
+
 export const expectationsOf = ({ expectations = [], seconds }) =>
   expectations.map(({ verdict, what, reason, at }) =>
-    instant(
-      at ?? seconds,
-      verdict,
-      { passed: "✓", failed: "✗", inconclusive: "?" }[verdict],
-      what + (reason && `: ${reason}`),
-    ),
+    instant(at ?? seconds, verdict, verdictMarks[verdict], what + (reason && `: ${reason}`)),
   );
 
 export const failedExpectationsOf = (run) =>
@@ -266,6 +265,43 @@ function agentLanes(run) {
       ...(hidden ? [title(`and ${hidden} more`)] : []),
     ];
   });
+}
+
+// Programs
+
+function replicaLanes(run) {
+  const faults = faultsOf(run);
+  const lanes = (run.replicas ?? []).map((replica) => ({
+    key: `replica ${replica.name}`,
+    name: replica.name,
+    height: 20,
+    spans: statesOf(replica, run.seconds),
+    bands: faults.filter(
+      ({ agents }) => agents.includes(replica.name) || agents.includes(replica.at),
+    ),
+  }));
+  return withTitle("Programs", lanes);
+}
+
+// Shows when each replica passes a probe. Its samples are drawn like requests only if an expectation
+// counts them, because a standby that doesn't pass is no error.
+function probeLanes({ probes = [] }) {
+  const lanes = probes.flatMap((probe) => {
+    const key = `probe ${probe.name}`;
+    if (probe.is_counted) {
+      return [laneOf(key, probe.name, [probe], probe.what)];
+    }
+
+    const passes = probe.passes.map(({ replica, from, to }) => ({
+      from,
+      to,
+      kind: "lock",
+      label: `${replica} passes`,
+      more: probe.name,
+    }));
+    return passes.length ? rowsOf(key, passes) : [{ key, name: probe.name, height: 22, spans: [] }];
+  });
+  return withTitle("Probes", lanes);
 }
 
 // Requests

@@ -4,8 +4,6 @@ import { duration, swift } from "./swift.js";
 
 // Formats an action of the web UI as a command, an HTTP request, Swift code or a scenario step.
 
-const shortNames = { transfer_leadership: "transfer", skew_clock: "skew" };
-
 // Returns the arguments of `fake-consul sim` for a fault.
 export function command({ kind, selector, name, action, rule, kinds = [], groups = [], ...fault }) {
   if (kind === "scale") {
@@ -29,7 +27,7 @@ export function command({ kind, selector, name, action, rule, kinds = [], groups
     ...(typeof value === "boolean" ? [] : [String(value)]),
   ]);
 
-  return [shortNames[kind] ?? kind.replaceAll("_", "-"), ...args, ...flags].map(quote).join(" ");
+  return [kind.replaceAll("_", "-"), ...args, ...flags].map(quote).join(" ");
 }
 
 function hcl(value) {

@@ -14,7 +14,7 @@ extension ClientNetwork {
     }
 
     /// - Parameter target: `localhost`, the name of an agent, or an IP address.
-    func declareHost(_ name: String, as target: String) throws(FakeConsulError) {
+    package func declareHost(_ name: String, as target: String) throws(FakeConsulError) {
         guard hosts.count < Self.maxHosts else { throw FakeConsulError("too many hosts (limit \(Self.maxHosts))") }
         guard !name.isEmpty, ipAddress(of: name.lowercased()) == nil else {
             throw FakeConsulError("\(GoQuote.quote(name)) is empty, or already has an address", field: "name")

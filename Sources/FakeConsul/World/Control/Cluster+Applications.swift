@@ -66,13 +66,20 @@ extension Cluster {
     }
 
     func applyFaults(toApplication number: Int) {
-        if faults.state(of: number).isDown {
+        let state = faults.state(of: number)
+        if state.hasLeft, !state.isCrashed, applications[number]?.state != .dead {
+            terminateApplication(number)
+        } else if state.isDown {
             // A machine that boots also starts the processes that had exited.
             applications.setExit(nil, of: number)
             changeApplication(number, to: .dead)
         } else if faults.restarts[number] != nil, applications[number]?.isTerminating == false {
             completeRestartIfOverdue(of: number)
         } else if applications[number]?.exit == nil {
+            // If its leave has ended while it is still stopping, it exits first.
+            if applications[number]?.isTerminating == true, faults.restarts[number] == nil {
+                faults.addRestart(PendingRestart(), of: number)
+            }
             runApplication(number)
         }
     }
@@ -94,7 +101,34 @@ extension Cluster {
         effects.append(.adjustApplication(process))
         record(.process(agent: number, state))
         if wasTerminating, state == .dead {
+            if faults.state(of: number).isDown {
+                applications.setExit(nil, of: number)
+            }
             scheduleStart(of: number)
         }
+    }
+
+    /// Returns a resolver that also knows the holders of locks.
+    func makeResolver(random: SeededRandom) -> SelectorResolver {
+        var resolver = SelectorResolver(at: directory, random: random)
+        resolver.holder = holder
+        return resolver
+    }
+
+    /// Returns the number of the process that holds a lock, or else that of its session's agent.
+    func holder(of key: String, in datacenter: String) -> Int? {
+        guard let store = newestStore(of: datacenter), let id = store.kv.pairs[KVKey(key)]?.session, !id.isEmpty,
+            let node = store.sessions[id]?.node,
+            let agent = agents.first(where: { $0.identity.nodeName == node && $0.identity.datacenter == datacenter })
+        else { return nil }
+
+        let newestFirst = (journal.dropped..<journal.total).reversed().lazy.map { self.journal.record($0 + 1) }
+        if case let acquisition?? = newestFirst.first(where: { $0?.query.contains("acquire=" + id) == true }) {
+            return acquisition.process.flatMap(applications.named)?.number ?? agent.number
+        }
+
+        // It was acquired long ago, or in a transaction.
+        let local = applications.all.filter { $0.agent == agent.number }
+        return local.count == 1 ? local[0].number : agent.number
     }
 }

@@ -68,7 +68,7 @@ extension Cluster {
     /// - Throws: `FakeConsulError` if the fault is invalid. Then nothing has changed, not even the random stream.
     func inject(_ new: ActiveFault) throws(FakeConsulError) -> FaultState {
         let injection = new.injection
-        var resolver = SelectorResolver(at: directory, random: random.faults)
+        var resolver = makeResolver(random: random.faults)
         var target = try injection.fault.target(&resolver)
         target.agents = withoutMachinesDownAsInSource(target.agents)
         try checkProcesses(of: target.agents, for: injection.fault)
@@ -447,7 +447,7 @@ extension Cluster {
     ///
     /// - Returns: the names of the candidates.
     func forceElection(of selector: AgentSelector) throws(FakeConsulError) -> [String] {
-        var resolver = SelectorResolver(at: directory, random: random.faults)
+        var resolver = makeResolver(random: random.faults)
         let candidates = try resolver.agents(selector).map { agents[$0] }
         for agent in candidates {
             guard let raft = agent.server?.raft else {

@@ -19,6 +19,8 @@ struct RequestRows {
     /// The number of early requests that the journal has, but that got no row.
     let droppedCount: Int
     private let start: Instant
+    /// The time from which those in the texts count.
+    private let origin: Instant
     private let end: Instant
     private let mark: Mark?
     /// The times of the faults after the newest request.
@@ -37,12 +39,14 @@ struct RequestRows {
     init(
         of cluster: Cluster,
         from start: Instant,
+        origin: Instant?,
         to end: Instant,
         faultTimes: [Duration],
         freezes: [Freeze],
         mark: Mark?
     ) {
         self.start = start
+        self.origin = origin ?? start
         self.faultTimes = faultTimes[...]
         self.end = end
         self.mark = mark
@@ -154,7 +158,7 @@ struct RequestRows {
             return ("\(record.status) \(content)".trimmingASCIISpaces(), .error)
         }
         if content == "false", let delayEnd = record.details?.lockDelayEnd {
-            return ("200 false (lock-delay until \(RunTimeline.format(delayEnd - start)))", .error)
+            return ("200 false (lock-delay until \(RunTimeline.format(delayEnd - origin)))", .error)
         }
         if content == "false" {
             let query = QueryParameters.parse(record.query)
@@ -189,7 +193,7 @@ struct RequestRows {
 
         let isUnacknowledged = record.isErrorOrHangUp || record.details?.content == "false"
         for (number, commit) in (record.details?.commits ?? []).enumerated() where commit.at <= end {
-            let when = "at \(RunTimeline.format(commit.at - start)) with index \(commit.index)"
+            let when = "at \(RunTimeline.format(commit.at - origin)) with index \(commit.index)"
             if number > 0 {
                 remarks.append(("again", "applied again \(when)", .anomaly))
             } else if isUnacknowledged {

@@ -23,7 +23,7 @@ package struct RunTimeline: Sendable {
 
     struct Row: Sendable {
         /// The time since the start of the run. For a request, that of its response.
-        let time: Duration
+        var time: Duration
         /// `fault`, `cluster`, or the sender of a request.
         let source: String
         let text: String
@@ -58,9 +58,19 @@ package struct RunTimeline: Sendable {
     private static let maxLostLocks = 3
 
     /// Returns the timeline without the rows after a time.
-    package func ending(at time: Duration) -> Self {
+    func ending(at time: Duration) -> Self {
         var timeline = self
         timeline.rows = rows.filter { $0.time <= time }
+        return timeline
+    }
+
+    /// Returns the timeline with another origin. Earlier rows get negative times.
+    func counting(from origin: Duration) -> Self {
+        var timeline = self
+        for position in rows.indices {
+            timeline.rows[position].time -= origin
+            timeline.rows[position].repetitions?.until -= origin
+        }
         return timeline
     }
 
@@ -76,7 +86,7 @@ package struct RunTimeline: Sendable {
         guard !rows.isEmpty else { return [] }
 
         let shown = selection(limit: Self.maxRows, minimum: .change)
-        let timeWidth = Self.format(duration).count
+        let timeWidth = max(Self.format(duration).count, Self.format(rows[0].time).count)
         let sources = shown.map { rows[$0].source.shortened(to: 24) }
         let sourceWidth = sources.map(\.count).max() ?? 0
         let gap = "  " + Self.padding("...", to: timeWidth) + "..."
@@ -166,7 +176,9 @@ package struct RunTimeline: Sendable {
 
     /// Formats a time in seconds with three decimals: `12.300s`.
     static func format(_ time: Duration) -> String {
-        "\(time.milliseconds / 1000).\(String(1000 + time.milliseconds % 1000).dropFirst())s"
+        let milliseconds = abs(time.milliseconds)
+        let sign = time.milliseconds < 0 ? "-" : ""
+        return "\(sign)\(milliseconds / 1000).\(String(1000 + milliseconds % 1000).dropFirst())s"
     }
 
     private static func padding(_ text: String, to width: Int) -> String {

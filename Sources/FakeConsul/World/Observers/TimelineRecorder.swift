@@ -36,6 +36,8 @@ package final class TimelineRecorder {
 
     private var cluster: Cluster
     private let start: Instant
+    /// The time from which the timeline counts, if that is later than its start.
+    package var origin: Instant?
     private let log = DetailLog()
     private var events = Buffer()
     private var notes = Buffer()
@@ -124,6 +126,11 @@ package final class TimelineRecorder {
     /// The run up to now.
     package var timeline: RunTimeline { timeline(until: nil, marking: nil) }
 
+    /// Returns the run as it was at a time, counted from `origin`.
+    package func timeline(until time: Instant) -> RunTimeline {
+        timeline(until: time, marking: nil).counting(from: (origin ?? start) - start)
+    }
+
     /// Returns the run as it was at a time, or else now.
     func timeline(until time: Instant?, marking mark: RequestRows.Mark?) -> RunTimeline {
         let end = min(time ?? cluster.now, cluster.now)
@@ -167,6 +174,7 @@ package final class TimelineRecorder {
         let current = RequestRows(
             of: cluster,
             from: start,
+            origin: origin,
             to: end,
             faultTimes: faultTimes,
             freezes: freezes,
@@ -319,7 +327,9 @@ package final class TimelineRecorder {
 
         for change in changes.all {
             let suspects = change.loser.map { self.suspects(forEndOf: $0, by: changes) }
-            let names = (suspects ?? []).map { "\($0.summary) (\(RunTimeline.format($0.start - start)))" }
+            let names = (suspects ?? []).map {
+                "\($0.summary) (\(RunTimeline.format($0.start - (self.origin ?? start))))"
+            }
             let cause = names.isEmpty ? "" : ", probably because of " + names.joined(separator: " or ")
             var row = makeRow(
                 "\(change.text), index \(index)\(cause)",

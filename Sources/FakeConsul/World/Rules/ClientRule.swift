@@ -51,7 +51,7 @@ package struct RuleFinding: Hashable, Sendable {
     /// The activity that the finding is about, if only the run without faults shows that it must go on.
     var activity: ClientActivity?
     /// The time at which the behaviour became a violation; nil for the end of the run.
-    var time: Instant?
+    package internal(set) var time: Instant?
     /// The journal's number of the request that shows the behaviour; nil if no single one does.
     var request: UInt64?
 

@@ -99,6 +99,15 @@ package final class RuleChecker {
         }
     }
 
+    /// A real port can't report the connections that it refuses, so a program is assumed to notice when it closes.
+    func observeRealPorts() {
+        journal.onPortChange = { [weak self] agent in
+            if let self, !journal.hasAllRefusals, let name = driver.world.socketClients[agent] {
+                client(ofProcess: name).lostConnection()
+            }
+        }
+    }
+
     // MARK: Events
 
     func client(ofProcess name: String) -> ObservedClient {

@@ -77,11 +77,7 @@ package final class RunLog {
                 cluster.faults.fixtures.add(key: key)
             }
         }
-        cluster.journal.onPortChange = { [weak self] agent in
-            if !hasAllRefusals, let name = self?.driver.world.socketClients[agent] {
-                self?.rules.client(ofProcess: name).lostConnection()
-            }
-        }
+        rules.observeRealPorts()
     }
 
     private func countRetry(_ record: JournalRecord) {

@@ -64,6 +64,11 @@ extension ClusterInspector {
         }
     }
 
+    /// Returns the name of the process that holds a lock, or else that of its session's agent.
+    package func holder(of key: String, in datacenter: String) -> String? {
+        cluster.holder(of: key, in: datacenter).map(cluster.name)
+    }
+
     /// Returns the keys that were never used as locks, in order.
     package func plainKeys(in datacenter: String) -> [(key: String, flags: UInt64)] {
         let pairs = cluster.newestStore(of: datacenter)?.kv.pairs.filter { $0.value.lockIndex == 0 } ?? []

@@ -162,6 +162,26 @@ package struct ClusterInspector {
         !cluster.instances.of(service).isEmpty
     }
 
+    /// The services whose instances forward their connections to a real program.
+    package var forwardingServices: [String] {
+        cluster.instances.all.filter { !$0.settings.forward.isEmpty }.map(\.settings.service).unique
+    }
+
+    /// Returns true if an agent or a service instance is back in service: as a voter, a member, or with passing checks.
+    package func isInService(_ name: String) -> Bool {
+        if let instance = cluster.instances.named(name) {
+            let datacenter = cluster.agents[instance.agent].identity.datacenter
+            return cluster.links[instance.machine] == .running
+                && passing(instance.settings.service, in: datacenter).contains(instance.serviceID)
+        }
+
+        guard let agent = cluster.agents.first(where: { $0.name == name }), cluster.links[agent.machine] == .running,
+            let leader = leader(of: agent.identity.datacenter).map({ cluster.agents[$0] }),
+            cluster.membership.status(of: agent, seenBy: leader) == .alive
+        else { return false }
+        return agent.server.map { cluster.hasVote(agent) && $0.raft.leader == leader.server?.id } ?? true
+    }
+
     /// Returns true if an agent's local state has the service with this ID.
     package func hasService(_ id: String, at agent: Int) -> Bool {
         cluster.agents[agent].local.state.service(id) != nil

@@ -85,6 +85,18 @@ package final class JournalInspector {
         }
     }
 
+    /// Returns the requests of the code under test to agents after this number, including refused connections.
+    package func arrivals(after number: UInt64) -> [(at: Instant, process: String?)] {
+        cluster.journal.after(number).filter { $0.agent < Instance.first && $0.isUnderTest }.map { ($0.at, $0.process) }
+    }
+
+    /// Returns true if one of these processes waits for an earlier request that is no blocking query.
+    package func hasOpenRequest(of processes: [String], before time: Instant) -> Bool {
+        cluster.journal.openRecords.contains {
+            $0.at < time && $0.parkedAt == nil && $0.endedAt == nil && $0.process.map(processes.contains) == true
+        }
+    }
+
     /// Returns the calls to service instances after this number that the journal still has.
     package func calls(after number: UInt64) -> [JournalEntry] {
         entries(after: number) { $0.agent >= Instance.first }

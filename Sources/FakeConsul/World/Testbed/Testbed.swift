@@ -21,11 +21,6 @@ package class Testbed {
     package let datacenters: [String]
     /// The client agents, or the servers if there are none.
     private let defaultAgents: [Int]
-    /// Runs a command for a step. `done` gets the error, or nil if the command succeeded.
-    package var run: (_ command: String, _ done: @escaping (String?) -> Void) -> Void = { _, done in
-        done("commands require real time: run the scenario with -- COMMAND")
-    }
-
     /// Called when an application process must start, freeze, resume, terminate or die.
     package var onApplicationChange: ((ApplicationProcess) -> Void)?
 
@@ -68,9 +63,10 @@ package class Testbed {
         return try driver.world.perform(operation)
     }
 
-    /// Starts an application process that receives signals. It is the sender of its agent's requests over real sockets.
+    /// Starts an application process that receives signals. Unless it shares its agent with another one, it is the
+    /// sender of that agent's requests over real sockets.
     package func addProgram(_ name: String, at agent: Int, restart: RestartPolicy) throws(FakeConsulError) {
-        driver.world.socketClients[agent] = name
+        driver.world.socketClients[agent] = cluster.applications.all.contains { $0.agent == agent } ? nil : name
         cluster.journal.expectSocketClient(of: agent)
         try perform(.addApplication(name, agent: agent, restart: restart))
     }
@@ -146,8 +142,16 @@ package class Testbed {
     /// are no client agents.
     package func agents(for selector: AgentSelector?) -> [Int] {
         guard let selector else { return defaultAgents }
-        var resolver = SelectorResolver(at: cluster.directory, random: SeededRandom(seed: seed))
+        var resolver = cluster.makeResolver(random: SeededRandom(seed: seed))
         return (try? resolver.agents(selector)) ?? []
+    }
+
+    /// Returns the names of the agents, instances and processes that a fault would affect now, with leaders last.
+    package func targets(of fault: Fault) throws(FakeConsulError) -> [String] {
+        var resolver = cluster.makeResolver(random: cluster.random.faults)
+        let numbers = try fault.target(&resolver).agents
+        let leaders = numbers.filter { agents.indices.contains($0) && state.isLeader($0) }
+        return (numbers.filter { !leaders.contains($0) } + leaders).map(cluster.name)
     }
 
     /// Returns the node that a name such as `s2` or `c1` stands for in a copy; nil for any other name.
@@ -167,6 +171,13 @@ extension Testbed {
     /// Starts the timeline of a command.
     package func recordTimeline() -> TimelineRecorder {
         driver.world.recordTimeline(listsInProcessClients: false)
+    }
+
+    /// Checks the rules on the requests of programs, for as long as the result is kept.
+    package func checkRules(_ options: RuleChecker.Options) -> RuleChecker {
+        let rules = RuleChecker(on: driver, commits: CommitTracker(cluster), options: options)
+        rules.observeRealPorts()
+        return rules
     }
 
     /// Draws the schedule of an injection that has been validated. Returns nil unless its kind is `random_faults`.

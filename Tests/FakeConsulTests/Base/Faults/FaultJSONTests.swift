@@ -119,7 +119,7 @@ struct FaultJSONTests {
         (#"{"kind":"partition"}"#, "partition: pass either groups, or from and to"),
         (#"{"kind":"partition","groups":[]}"#, "groups: must have at least one group"),
         (#"{"kind":"partition","groups":[["s1"],[]]}"#, "groups: must name at least one agent"),
-        (#"{"kind":"partition","groups":["s1"]}"#, "groups: must be a list of selectors, not"),
+        (#"{"kind":"partition","groups":[1]}"#, "groups: must be a selector or a list of them, not"),
         (#"{"kind":"partition","groups":[["s1"]],"from":["s1"],"to":["s2"]}"#, "partition: pass either groups, or"),
         (#"{"kind":"partition","from":["s1"]}"#, "to: is required"),
         (#"{"kind":"slow","selector":"s1"}"#, "slow: requires a latency or jitter greater than zero"),

@@ -11,6 +11,7 @@ extension FailureClient {
     func checkSummary() throws {
         switch failure.name {
         case "no-leader": try checkNoLeader()
+        case "quorum-loss": try checkQuorumLoss()
         case "wrapped-error": try checkErrors(500, "rpc error making call: EOF")
         case "leadership-lost": try checkLeadershipLost()
         case "leader-unknown": try checkErrors(500, "Raft leader not found in server lookup mapping")
@@ -156,6 +157,16 @@ extension FailureClient {
 
         world.advance(by: .seconds(2))
         expectEqual(followers.map { world.value(of: "a", at: $0.name) }, ["two", "two"])
+    }
+
+    private func checkQuorumLoss() throws {
+        try inject()
+        world.advance(by: .seconds(30))
+        expect(world.leader == nil)
+
+        end()
+        world.advance(by: .seconds(60))
+        expect(world.leader != nil)
     }
 
     private func checkGossipFlap() throws {

@@ -89,7 +89,8 @@ final class HTTPProbeRun<Run: TaskContext<ProbeResult>>: ExternalTask {
                 status: status,
                 output: output,
                 isErrorResponse: status == .critical,
-                page: probe.keepsPage ? body.text : nil
+                page: probe.keepsPage ? body.text : nil,
+                statusCode: probe.keepsPage ? head.code : nil
             )
         )
     }

@@ -4,8 +4,8 @@ import FakeConsul
 import FakeConsulLibC
 import Scenarios
 
-/// A new CA for one exam, and a certificate for the HTTPS port of each program's own agent.
-struct ExamCertificates {
+/// A new CA for one command, and a certificate for the HTTPS port of each program's own agent.
+struct ProgramCertificates {
     let folder: TemporaryFolder
     private(set) var material = TLSMaterial()
 
@@ -13,7 +13,10 @@ struct ExamCertificates {
         (folder.path + "/ca.pem", folder.path + "/agent.pem", folder.path + "/agent-key.pem")
     }
 
-    init(datacenter: String) throws {
+    var variables: [String] { ["CONSUL_CACERT=" + files.authority] }
+
+    init(for cluster: ClusterOptions) throws {
+        let datacenter = cluster.settings["datacenter"]?.text ?? "dc1"
         // They are valid in virtual and in real time.
         let start = min(.simulationStart, WallClock().now) - .seconds(86_400)
         let days = 36_500

@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// Reads something from each replica of a program at a fixed rate, and tests it.
+package struct Probe: Sendable {
+    enum Source: Sendable {
+        /// A whole URL, or only its end: `:8080/status`, `/status`.
+        case url(String)
+        case file(String)
+        case command(String)
+        /// The latest line of the output that contains this text.
+        case output(String)
+    }
+
+    /// The result of one reading.
+    struct Sample {
+        let reading: Replica.Reading
+        let hasExpectedStatus: Bool
+        /// The text, or the part of it that `json` selects; nil if there is none.
+        let value: String?
+        let matchingLines: Int
+        /// The reason why the sample has not passed; nil if it has.
+        let failure: String?
+    }
+
+    let name: String
+    /// A program, or one replica.
+    let target: String
+    let rate: Rate
+    let timeout: Duration
+    /// Nil for any HTTP status from 200 to 299, or the exit status 0.
+    let status: Int?
+    /// Names and indexes, separated by dots; nil for the whole text.
+    let jsonPath: String?
+    let requiredText: String
+    let source: Source
+
+    private static let maxConcurrentReadings = 1_000
+
+    var readsOutput: Bool { if case .output = source { true } else { false } }
+    var readsURL: Bool { if case .url = source { true } else { false } }
+
+    /// True if all runs have the same file, so that they must not overlap.
+    var readsSharedFile: Bool { if case .file(let path) = source { !path.contains("TMPDIR") } else { false } }
+
+    /// Returns false if the reading may show a mistake in the probe, such as a wrong port, path or command.
+    func hasReachedProgram(_ reading: Replica.Reading) -> Bool {
+        guard readsURL else { return !ShellCommand.launchFailures.contains(Int32(reading.status)) }
+        return reading.text != nil && (reading.status != 404 || status != nil)
+    }
+
+    /// Returns true if only the end of the text may have been kept.
+    func mayBeIncomplete(_ reading: Replica.Reading) -> Bool {
+        let size = reading.text?.utf8.count ?? 0
+        return if case .command = source { size >= ProgramOutput.maxSize } else { size >= Replica.maxTextSize }
+    }
+
+    func test(_ reading: Replica.Reading) -> Sample {
+        guard let text = reading.text else {
+            return Sample(
+                reading: reading,
+                hasExpectedStatus: false,
+                value: nil,
+                matchingLines: 0,
+                failure: reading.error
+            )
+        }
+
+        let lines = selectedLines(of: text)
+        let value = lines?.joined(separator: "\n")
+        let statuses = status.map { $0...$0 } ?? (readsURL ? 200...299 : 0...0)
+        let hasExpectedStatus = statuses.contains(reading.status)
+
+        var failure: String?
+        if !hasExpectedStatus {
+            failure = "status \(reading.status) with \(Self.excerpt(of: text))"
+        } else if value == nil {
+            failure = "no \(jsonPath ?? "") in \(Self.excerpt(of: text))"
+        } else if let value, !matches(value) {
+            failure = Self.excerpt(of: value)
+        }
+        return Sample(
+            reading: reading,
+            hasExpectedStatus: hasExpectedStatus,
+            value: value,
+            matchingLines: lines?.count(where: matches) ?? 0,
+            failure: failure
+        )
+    }
+
+    static func excerpt(of text: String) -> String {
+        GoQuote.quote(text.shortened(to: 100))
+    }
+
+    private func matches(_ text: String) -> Bool {
+        requiredText.isEmpty || text.contains(requiredText)
+    }
+
+    /// Each element of a JSON array is a line.
+    private func selectedLines(of text: String) -> [String]? {
+        guard let jsonPath else { return text.split(whereSeparator: \.isNewline).map(String.init) }
+
+        var json = JSONValue.reading(Array(text.utf8))
+        for name in jsonPath.trimmingPrefix("$").split(whereSeparator: ".[]".contains) {
+            if case .array(let elements)? = json {
+                json = Int(name).flatMap { elements.indices.contains($0) ? elements[$0] : nil }
+            } else {
+                json = json?[String(name)]
+            }
+        }
+        guard let json else { return nil }
+
+        let values = if case .array(let elements) = json { elements } else { [json] }
+        return values.map { if case .string(let text) = $0 { text } else { $0.orderedJSON } }
+    }
+}
+
+extension Probe: CodecRepresentable {
+    package static let codecs: [Codec<Self>] = [
+        Codec(
+            "probe",
+            "Reads the state of a program",
+            Field<String>.text("name", "A name, for conditions and reports."),
+            Field<String>.text("of", "A program, or one of its replicas."),
+            Field<Rate>.stringEncoded(
+                "rate",
+                as: Rate.expectedFormat,
+                else: .perSecond(1),
+                "The rate for each replica."
+            ),
+            Field<Duration>.duration(
+                "timeout",
+                in: Duration.milliseconds(1)...Duration.seconds(3_600),
+                else: .seconds(5),
+                "The time after which a request or a command has failed."
+            ),
+            Field<Int?>.optional(.integer("status", in: 0...599, "The HTTP status or exit status that passes.")),
+            Field<String?>.optional(.text("json", "The path of the value in a JSON text, such as members.0.role.")),
+            Field<String>.text("contains", else: "", "A text that the value must contain to pass."),
+            Field<Source>.inlined,
+            make: {
+                try Probe(
+                    name: $0,
+                    target: $1,
+                    rate: $2,
+                    timeout: $3,
+                    status: $4,
+                    jsonPath: $5,
+                    requiredText: $6,
+                    source: $7
+                )
+                .validated()
+            },
+            parts: { ($0.name, $0.target, $0.rate, $0.timeout, $0.status, $0.jsonPath, $0.requiredText, $0.source) }
+        )
+    ]
+
+    private func validated() throws -> Self {
+        guard timeout <= rate.interval * Self.maxConcurrentReadings else {
+            let reason = "more than \(Self.maxConcurrentReadings) samples could overlap; lower the rate or the timeout"
+            throw FakeConsulError(reason, field: "rate")
+        }
+
+        switch source {
+        case .url(let url) where !["/", ":", "http://"].contains(where: url.hasPrefix):
+            throw FakeConsulError("must be like /status, :8080/status or http://localhost:8080/status", field: "get")
+        case .file where status != nil, .output where status != nil:
+            throw FakeConsulError("only applies to get and command", field: "status")
+        default:
+            return self
+        }
+    }
+}
+
+extension Probe.Source: CodecRepresentable {
+    static let codecs: [Codec<Self>] = [
+        Codec("get", "Requests a URL", .text("get", "A URL, or its end: /status, :8080/status."), make: { .url($0) }) {
+            if case .url(let url) = $0 { url } else { nil }
+        },
+        Codec("file", "Reads a file", .text("file", "Its path, such as $TMPDIR/state."), make: { .file($0) }) {
+            if case .file(let path) = $0 { path } else { nil }
+        },
+        Codec("command", "Runs a command", .text("command", "A shell command."), make: { .command($0) }) {
+            if case .command(let command) = $0 { command } else { nil }
+        },
+        Codec("output", "Reads the output", .text("output", "The text that selects lines."), make: { .output($0) }) {
+            if case .output(let text) = $0 { text } else { nil }
+        },
+    ]
+}

@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// One of the user's own programs in a scenario file.
+package struct Program: Sendable {
+    let name: String
+    /// A shell command.
+    let command: String
+    let replicas: Int
+    /// Additional environment variables, as `NAME=value`. A value may refer to other variables.
+    let variables: [String]
+    /// Nil for a client agent for each replica.
+    let agents: AgentSelector?
+    let token: String?
+    /// The programs that must be ready before this one starts.
+    let dependencies: [String]
+    /// The condition under which it is ready; empty for the default of `ProgramSet.isReady`.
+    let readiness: String
+    let restart: RestartPolicy.Condition
+    let isJob: Bool
+
+    static let maxReplicas = 100
+
+    var replicaNames: [String] { (1...replicas).map { "\(name)-\($0)" } }
+}
+
+extension Program: CodecRepresentable {
+    package static let codecs: [Codec<Self>] = [
+        Codec(
+            "program",
+            "One of your own programs",
+            Field<String>.text("name", "Its name. Its replicas are NAME-1, NAME-2 and so on.")
+                .converted(validName, back: { $0 }),
+            Field<String>.text("command", "The shell command, which runs in the file's folder."),
+            Field<Int>.integer("replicas", in: 1...maxReplicas, else: 1, "The number of copies."),
+            variablesField,
+            Field<AgentSelector?>.optional(
+                .selector("agent", "The agents on whose machines it runs. Default: a client agent for each replica.")
+            ),
+            Field<String?>.optional(.text("token", "Its CONSUL_HTTP_TOKEN. Default: the scenario's.")),
+            dependenciesField,
+            Field<String>.text("ready", else: "", "The condition under which it is ready."),
+            Field<RestartPolicy.Condition>.choice("restart", else: .never, "When it starts again after an exit."),
+            Field<Bool>.flag("job", "It ends by itself, and must exit with status 0."),
+            make: {
+                Program(
+                    name: $0,
+                    command: $1,
+                    replicas: $2,
+                    variables: $3,
+                    agents: $4,
+                    token: $5,
+                    dependencies: $6,
+                    readiness: $7,
+                    restart: $8,
+                    isJob: $9
+                )
+            },
+            parts: {
+                (
+                    $0.name, $0.command, $0.replicas, $0.variables, $0.agents, $0.token, $0.dependencies, $0.readiness,
+                    $0.restart, $0.isJob
+                )
+            }
+        )
+    ]
+
+    /// The name is also a host name, a selector, and a part of variable names.
+    @Sendable private static func validName(_ name: String) throws -> String {
+        guard name.first?.isLetter == true, name.count <= 50,
+            name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0)) })
+        else {
+            throw FakeConsulError("must be a word of up to 50 letters, digits and hyphens", field: "name")
+        }
+        guard try AgentSelector(name) == .named(name) else {
+            throw FakeConsulError("in a step, \(name) selects agents; use a name such as my-\(name)", field: "name")
+        }
+        return name
+    }
+
+    private static let variablesField: Field<[String]> =
+        Field<JSONValue>.value("env", else: .object([]), "Additional environment variables.").converted { json in
+            guard case .object(let members) = json,
+                members.allSatisfy({ !$0.name.contains("=") && ($0.value == "" || !$0.value.text.isEmpty) })
+            else {
+                throw FakeConsulError(#"must be names with values, such as { MODE = "test" }"#, field: "env")
+            }
+            return members.map { "\($0.name)=\($0.value.text)" }
+        } back: { variables in
+            .object(variables.compactMap { $0.cut(at: "=") }.map { ($0, .string($1)) })
+        }
+
+    private static let dependenciesField: Field<[String]> =
+        Field<JSONValue>.value("after", else: .array([]), "The programs that must be ready first.").converted { json in
+            if case .array(let names) = json { names.map(\.text) } else { [json.text] }
+        } back: { names in
+            names.count == 1 ? .string(names[0]) : .array(names.map(JSONValue.string))
+        }
+}
+
+extension Scenario {
+    /// The replicas of all programs. Their indexes identify them in a run.
+    var replicaNames: [String] { programs.flatMap(\.replicaNames) }
+
+    /// The number of client agents, including those that the replicas need.
+    var clientCount: Int { max(clients, replicaNames.count) }
+
+    /// True if the scenario starts processes, and therefore needs a `ProgramHost`.
+    package var startsProcesses: Bool {
+        !programs.isEmpty
+            || (given.map(\.action) + steps.map(\.action)).contains { if case .run = $0 { true } else { false } }
+    }
+
+    /// Returns the indexes of a program's replicas, or that of a single replica; nil for any other name.
+    func replicas(named name: String) -> Range<Int>? {
+        let names = programs.first { $0.name == name }?.replicaNames ?? [name]
+        return replicaNames.firstIndex(of: names[0]).map { $0..<$0 + names.count }
+    }
+
+    /// Returns the agent of each replica. As long as there are enough, only those with `agent` share one.
+    func placeReplicas(on testbed: Testbed) -> [Int] {
+        let chosen: [Int?] = programs.flatMap { program -> [Int?] in
+            let agents = program.agents.map(testbed.agents(for:)) ?? []
+            return (0..<program.replicas).map { agents.isEmpty ? nil : agents[$0 % agents.count] }
+        }
+        let all = testbed.agents(for: nil)
+        let candidates = all.filter { !chosen.contains($0) } + all.filter { chosen.contains($0) }
+        return chosen.indices.map { chosen[$0] ?? candidates[chosen[..<$0].count { $0 == nil } % candidates.count] }
+    }
+
+    /// Returns a script that runs a shell command in the scenario's folder.
+    func script(for command: String) -> String {
+        directory.isEmpty ? command : "cd \(ScenarioRun.quoted(directory)) || exit 127; " + command
+    }
+}

@@ -1,0 +1,293 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// The user's programs in one run. It starts them in their order, and watches their output and their exits.
+final class ProgramSet {
+    /// The means with which a run starts processes.
+    struct Context {
+        let host: any ProgramHost
+        /// Further environment variables of all commands, as `NAME=value`.
+        let variables: [String]
+        /// A new folder for each replica, and a last one for the scenario's own commands.
+        let folders: [String]
+        /// Called after the run, when no process is left.
+        let done: () -> Void
+    }
+
+    let context: Context
+    private(set) var replicas: [Replica] = []
+    private(set) var probes: [ProbeRunner] = []
+    private(set) var rules: RuleChecker?
+    /// The states of each replica's process.
+    private(set) var states: [[(since: Instant, phase: AgentPhase)]]
+    var log: ProgramLog
+    unowned let run: RunningScenario
+
+    /// The program of each replica.
+    private let programs: [Program]
+    /// The variables with the addresses of all replicas, such as `WORKER_1_ADDR`.
+    private var addresses: [String] = []
+    private var startTimes: [String: Instant] = [:]
+    private var readyPrograms: Set<String> = []
+    /// For each replica, the services that its agent had before any program started.
+    private var foreignServices: [[String]] = []
+
+    /// A replica that has sent no request for this long may not use Consul.
+    private static let firstRequestTimeout = Duration.seconds(5)
+    /// A replica that has run for this long is ready in any case. A standby may never pass its checks.
+    private static let maxReadinessWait = Duration.seconds(30)
+    /// A program may exit a few times until another one is up.
+    private static let maxStarts = 15
+    private static let commandTimeout = Duration.seconds(600)
+    /// Each replica can use this many ports, starting at its `PORT`.
+    private static let portCount = 10
+
+    var testbed: Testbed { context.host.testbed }
+    var isVirtual: Bool { network != nil }
+    /// A delay of up to a second, so that each seed's steps meet the programs' timers in another phase.
+    var phaseShift: Duration { .milliseconds((testbed.seed &- 1) &* 618 % 1_000) }
+    private var network: ClientNetwork? { (testbed as? EmbeddedTestbed)?.socketNetwork }
+    private var scenario: Scenario { run.scenario }
+
+    init(_ context: Context, in run: RunningScenario) {
+        self.context = context
+        self.run = run
+        programs = run.scenario.programs.flatMap { Array(repeating: $0, count: $0.replicas) }
+        states = programs.map { _ in [] }
+        let hasCheck = run.scenario.expectations.contains { if case .command = $0.assertion { true } else { false } }
+        log = ProgramLog(keepsHistory: hasCheck)
+        createReplicas()
+    }
+
+    /// Returns a callback for an event of a process. In real time, the cluster's clock has to catch up first.
+    func synchronized<Value>(_ body: @escaping (Value) -> Void) -> (Value) -> Void {
+        run.ifAlive { [unowned self] value in isVirtual ? body(value) : run.after(.zero) { body(value) } }
+    }
+
+    // MARK: Starting
+
+    private func createReplicas() {
+        let names = scenario.replicaNames
+        let agents = scenario.placeReplicas(on: testbed)
+        let hosts = agents.map { network?.machine(of: $0).address ?? "127.0.0.1" }
+        let ports = agents.indices.map { index in
+            let neighbours = agents[..<index].count { $0 == agents[index] }
+            return isVirtual ? 8_080 + Self.portCount * neighbours : ProgramLauncher.freePorts(Self.portCount)
+        }
+
+        for name in names + scenario.programs.map(\.name) {
+            guard let index = scenario.replicas(named: name)?.first else { continue }
+
+            addresses.append("\(name.uppercased().replacing("-", with: "_"))_ADDR=\(hosts[index]):\(ports[index])")
+            // `ResolvedScenario` has rejected the names of agents.
+            try? network?.declareHost(name, as: testbed.agents[agents[index]].name)
+        }
+
+        replicas = programs.enumerated().map { index, program in
+            let own = ["REPLICA=\(names[index])", "HOST=\(hosts[index])", "PORT=\(ports[index])"]
+            let defaults = own + variables(token: program.token, folder: context.folders[index])
+            let known = defaults + context.host.environment(at: agents[index])
+            return Replica(
+                names[index],
+                command: ["/bin/sh", "-c", scenario.script(for: ShellCommand.replacingTheShell(program.command))],
+                variables: ProgramLaunch.merge(
+                    program.variables.map { ShellCommand.expand($0, with: known) },
+                    over: defaults
+                ),
+                tokenRules: nil,
+                agent: agents[index],
+                on: context.host
+            )
+        }
+    }
+
+    private func variables(token: String?, folder: String) -> [String] {
+        let token = token ?? (scenario.token.isEmpty ? nil : scenario.token)
+        // Python would keep its output in a buffer, so that lines had wrong times, or were lost.
+        let own = ["TMPDIR=" + folder, "PYTHONUNBUFFERED=1"]
+        return own + addresses + context.variables + (token.map { ["CONSUL_HTTP_TOKEN=" + $0] } ?? [])
+    }
+
+    /// Starts the programs and their probes, and continues when all are ready.
+    func start(then resume: @escaping () -> Void) {
+        // The file says which exits are acceptable.
+        rules = testbed.checkRules(.init(disabledRules: [.exits, .neverStarts], acceptsLongTimeouts: true))
+        foreignServices = replicas.map { testbed.state.localServices(of: $0.agent).map(\.id) }
+        probes = scenario.probes.map { ProbeRunner($0, of: self, in: run) }
+        testbed.onApplicationChange = run.ifAlive { [unowned self] in follow($0) }
+
+        for (index, replica) in replicas.enumerated() {
+            replica.delaysRestarts = false
+            replica.onLine = synchronized { [unowned self] in record(line: $0, of: index) }
+            replica.onExit = synchronized { [unowned self] in exited(index, wasTerminated: $0) }
+        }
+        startPrograms(then: resume)
+    }
+
+    private func startPrograms(then resume: @escaping () -> Void) {
+        for (program, readiness) in zip(scenario.programs, run.resolved.readiness) where !run.isOver {
+            if let start = startTimes[program.name], !readyPrograms.contains(program.name) {
+                checkReadiness(of: program, readiness, since: start)
+            } else if startTimes[program.name] == nil, program.dependencies.allSatisfy(readyPrograms.contains) {
+                launch(program)
+            }
+        }
+
+        guard !run.isOver else { return }
+        guard readyPrograms.count < scenario.programs.count else { return resume() }
+        run.after(.milliseconds(250)) { [self] in startPrograms(then: resume) }
+    }
+
+    private func launch(_ program: Program) {
+        startTimes[program.name] = testbed.now
+        do {
+            for replica in replicas[indexes(of: program)] {
+                try testbed.addProgram(replica.name, at: replica.agent, restart: program.restart.policy)
+            }
+        } catch {
+            run.abort(because: error.reason)
+        }
+    }
+
+    private func indexes(of program: Program) -> Range<Int> {
+        scenario.replicas(named: program.name) ?? 0..<0
+    }
+
+    private func checkReadiness(of program: Program, _ condition: Condition?, since start: Instant) {
+        guard let problem = lackOfReadiness(of: program, condition) else {
+            readyPrograms.insert(program.name)
+            return
+        }
+
+        let limit = max(scenario.convergenceTimeout, Self.maxReadinessWait * 2)
+        if testbed.now - start > limit {
+            run.abort(because: "\(program.name) is not ready after \(GoDuration.format(limit)): \(problem)")
+        }
+    }
+
+    private func lackOfReadiness(of program: Program, _ condition: Condition?) -> String? {
+        let own = indexes(of: program)
+        if let condition {
+            let state = run.check(condition)
+            return state.holds
+                ? nil
+                : "\(condition.text) is false (got \(state.measuredValue)\(state.detail.isEmpty ? "" : ": " + state.detail))"
+        }
+        if program.isJob, scenario.programs.contains(where: { $0.dependencies.contains(program.name) }) {
+            return own.allSatisfy(hasFinished) ? nil : "the job has not finished"
+        }
+
+        // A program that starts during a fault may only become ready after a step has healed that.
+        guard !run.timeline.hasActiveFaults, let late = own.first(where: { !isReady($0) }) else { return nil }
+        return "\(replicas[late].name) \(replicas[late].lastExit?.summary ?? "is not running")"
+    }
+
+    /// Returns true once a replica has used Consul, responds to its probes, and its services pass their checks.
+    func isReady(_ index: Int) -> Bool {
+        let replica = replicas[index]
+        guard let start = replica.runningSince else { return replica.hasFinished }
+
+        let uptime = testbed.now - start
+        guard uptime < Self.maxReadinessWait else { return true }
+        guard replica.firstSuccess != nil || uptime >= Self.firstRequestTimeout else { return false }
+        // The steps must not miss a job's work.
+        guard !programs[index].isJob else { return true }
+
+        let datacenter = testbed.agents[replica.agent].datacenter
+        return probes.allSatisfy { $0.isReady(index) }
+            && testbed.state.localServices(of: replica.agent).allSatisfy { id, name in
+                let listed = testbed.state.health(of: name, in: datacenter).filter { $0.id == id }
+                return foreignServices[index].contains(id) || !listed.isEmpty && listed.allSatisfy(\.isPassing)
+            }
+    }
+
+    // MARK: Running
+
+    /// Returns true if the replica is a job that has succeeded.
+    func hasFinished(_ index: Int) -> Bool {
+        programs[index].isJob && replicas[index].hasFinished
+    }
+
+    /// The reason why the run can't end yet; nil if all jobs have ended.
+    var unfinishedJob: String? {
+        let unfinished = zip(programs, replicas).first { program, replica in
+            program.isJob && !replica.hasFinished && (replica.runningSince != nil || program.restart != .never)
+        }
+        return unfinished.map { "the job \($1.name) has not finished" }
+    }
+
+    private func follow(_ process: ApplicationProcess) {
+        guard let index = replicas.firstIndex(where: { $0.name == process.name }) else { return }
+
+        if process.hasIgnoredTermination {
+            run.warn("\(process.name) did not exit within 30s of SIGTERM, and was killed")
+        }
+
+        replicas[index].follow(process)
+        let phase: AgentPhase =
+            switch process.state {
+            case .running: .running
+            case .frozen: .frozen
+            case .dead: hasFinished(index) ? .gone : .down
+            }
+        states[index].append((testbed.now, phase))
+    }
+
+    private func record(line: String, of index: Int) {
+        log.record(line: line, of: replicas[index].name, at: testbed.now)
+        for probe in probes {
+            probe.record(line: line, of: index)
+        }
+    }
+
+    private func exited(_ index: Int, wasTerminated: Bool) {
+        let (program, replica) = (programs[index], replicas[index])
+        guard let exit = replica.lastExit else { return }
+
+        if replica.hasLeftChildren {
+            let advice = wasTerminated ? "start the last command with exec" : "keep the program in the foreground"
+            run.warn("the first process of \(replica.name) exited before its children, which were killed: \(advice)")
+        }
+
+        let isInCrashLoop = run.isWarmingUp && !run.timeline.hasActiveFaults && replica.quickExits >= Self.maxStarts
+        let couldNotStart = ShellCommand.launchFailures.contains(exit.status) || isInCrashLoop && exit.status != 0
+        let isRestarted = program.restart.policy.restarts(afterStatus: Int(exit.status)) && !couldNotStart
+        guard !wasTerminated, !isRestarted, !program.isJob || exit.status != 0 else { return }
+
+        let advice = exit.status == 0 ? "; if it ends by itself, set job = true" : ""
+        if run.isWarmingUp, couldNotStart || !run.timeline.hasActiveFaults && !program.isJob {
+            run.abort(because: "\(replica.name) could not start: it \(exit.summary)\(advice)")
+        } else {
+            run.recordViolation("unexpected exit of \(program.name)", "\(replica.name) \(exit.summary)\(advice)")
+        }
+    }
+
+    /// Runs one of the scenario's own scripts.
+    func runScript(_ script: String, with own: [String] = [], completion: @escaping (Int32, String) -> Void) {
+        // In real time, the agent of a replica would attribute the script's requests to that.
+        let agent = run.unaffectedAgent(avoiding: isVirtual ? [] : replicas.map(\.agent))
+        let finish = synchronized(completion)
+        let deadline = testbed.now + Self.commandTimeout
+        var launch = ProgramLaunch(["/bin/sh", "-c", script], as: .setup, agent: agent) { [testbed] status, output in
+            let note = testbed.now < deadline ? "" : "\n(killed after \(GoDuration.format(Self.commandTimeout)))"
+            finish((status, output + note))
+        }
+        launch.variables = own + variables(token: nil, folder: context.folders[programs.count])
+        launch.limit = Self.commandTimeout
+        context.host.start(launch)
+    }
+
+    /// Stops all processes, first with SIGTERM, so that a database can free its shared memory.
+    func stop() {
+        testbed.onApplicationChange = nil
+        for replica in replicas {
+            replica.detach()
+        }
+        guard isVirtual else { return context.host.terminateAll(context.done) }
+
+        // Unlike the host for real time, the tracer only kills.
+        replicas.forEach { $0.terminate() }
+        testbed.after(ProgramLauncher.gracePeriod) { [context] in context.host.terminateAll(context.done) }
+    }
+}

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+import FakeConsulTracer
+import Scenarios
+
+/// The parts with which both `exam` and `scenario run` run programs: the choice of a clock, a driver, and Ctrl-C.
+final class ProgramRuntime: Sendable {
+    private let signal = Locked<Int32?>(nil)
+    private let sharedFiles = SharedFiles()
+
+    /// The signal that has interrupted the work.
+    var interruption: Int32? { signal { $0 } }
+
+    @Sendable func isCancelled() -> Bool {
+        interruption != nil
+    }
+
+    /// Returns true if programs run in virtual time. Call it on the main thread, before any other one starts.
+    ///
+    /// - Parameter consequence: the sentence to print if the platform only has real time.
+    static func prepareVirtualTime(for call: CommandCall, otherwise consequence: String) throws -> Bool {
+        guard !call.isOn("real-time") else { return false }
+
+        do throws(TracingError) {
+            try TracedRun.selfTest()
+        } catch {
+            guard case .unsupportedPlatform = error else {
+                throw CommandError("Virtual time \(error). Pass -real-time to run without it.")
+            }
+
+            Terminal.printError("Virtual time \(error). \(consequence)")
+            return false
+        }
+
+        TracedRun.prepareProcess()
+        return true
+    }
+
+    func realTimeDriver(for cluster: Scenario, jobs: Int, certificates: ProgramCertificates?) -> ProgramDriver {
+        let driver = RealTimeDriver(
+            cluster,
+            jobs: jobs,
+            certificate: certificates.map { ($0.files.certificate, $0.files.key) },
+            detectsOverload: Environment["FAKE_CONSUL_IGNORE_OVERLOAD"] == nil,
+            isCancelled: isCancelled
+        )
+        return { try driver.perform(seed: $1, begin: $2) }
+    }
+
+    /// - Parameter maxBusyTime: nil for the default of `TracedRun`.
+    func virtualTimeDriver(for cluster: Scenario, tls: TLSMaterial?, maxBusyTime: Duration? = nil) -> ProgramDriver {
+        { [self] job, seed, begin in
+            var run = TracedRun()
+            run.processor = job
+            run.maxBusyTime = maxBusyTime ?? run.maxBusyTime
+            run.tls = tls ?? run.tls
+            run.sharedFiles = sharedFiles
+            run.logPath = Environment["FAKE_CONSUL_TRACER_LOG"]
+            run.isCancelled = isCancelled
+
+            var abort: ((String?) -> Void)?
+            let remarks = run.perform(on: try cluster.makeTestbedForPrograms(seed: seed)) { abort = begin($0, $1) }
+            abort?(remarks.gaps.first)
+            return remarks
+        }
+    }
+
+    /// Does work on another thread while this one handles signals. Otherwise Ctrl-C would orphan the programs.
+    func handlingSignals<Value: Sendable>(
+        _ work: @escaping @Sendable () throws -> Value,
+        onInterrupt: @escaping () -> Void = {}
+    ) throws -> Value {
+        let loop = try EventLoop()
+        let signals = SignalSource(ProgramLauncher.interrupts, on: loop) { [self] number in
+            onInterrupt()
+            signal { $0 = $0 ?? number }
+        }
+
+        let result = Locked<Result<Value, any Error>>(.failure(CancellationError()))
+        Threads.start {
+            let value = Result(catching: work)
+            result { $0 = value }
+            loop.stop()
+        }
+        loop.run()
+        signals.close()
+        return try result { $0 }.get()
+    }
+}

@@ -1,0 +1,361 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+import FakeConsulLibC
+import FakeConsulTracer
+import Scenarios
+
+/// `fake-consul scenario run`.
+struct ScenarioCommand: Sendable {
+    private let call: CommandCall
+    private let seed: UInt64?
+    private let runtime: ProgramRuntime
+    private let runner: ScenarioRunner
+
+    /// Each run of a command takes real time.
+    private static let maxShrinkRunsOfCommand = 12
+
+    private var shrinks: Bool { call.values["shrink"] == nil ? call.values["seeds"] != nil : call.isOn("shrink") }
+
+    static func execute(_ call: CommandCall) throws {
+        if call.arguments.isEmpty {
+            _ = try call.requiredArgument("the name of a scenario, or a file")
+        }
+
+        let cluster = try ClusterOptions(call)
+        let scenarios = try files(in: call.arguments).map { file in
+            let scenario = try read(file)
+            try cluster.checkSize(source: scenario.copyOf, datacenters: scenario.datacenters)
+            return try cluster.applied(to: scenario)
+        }
+        try checkFlags(of: call, for: scenarios)
+        for scenario in scenarios {
+            try cluster.announceCopy(for: call, in: scenario)
+        }
+
+        let hasProcesses = call.command == nil && scenarios.contains(where: \.startsProcesses)
+        let isVirtual =
+            try hasProcesses && ProgramRuntime.prepareVirtualTime(for: call, otherwise: "Programs run in real time.")
+        let certificates = isVirtual ? try ProgramCertificates(for: cluster) : nil
+        defer { certificates?.folder.remove() }
+
+        let runtime = ProgramRuntime()
+        // In real time, the runs share the machine's ports.
+        let jobs = isVirtual ? TracedRun.processors : 1
+        let engine = ScenarioRunner.Engine(isVirtual: isVirtual, jobs: jobs, variables: certificates?.variables ?? []) {
+            isVirtual
+                ? runtime.virtualTimeDriver(for: $0, tls: certificates?.material)
+                : runtime.realTimeDriver(for: $0, jobs: jobs, certificates: nil)
+        }
+        let runner = ScenarioRunner(engine, isCancelled: runtime.isCancelled)
+        let command = Self(call: call, seed: cluster.seed, runtime: runtime, runner: runner)
+        let status = try call.values["vary"] == nil ? command.run(scenarios) : command.compare(scenarios[0])
+        throw runtime.interruption.map(CommandError.interrupted) ?? CommandError("", status: status)
+    }
+
+    private static func checkFlags(of call: CommandCall, for scenarios: [Scenario]) throws {
+        func reject(_ flags: [String], with subject: String) throws {
+            if let flag = flags.first(where: { call.values[$0] != nil }) {
+                throw CommandError("-\(flag): cannot be combined with \(subject)")
+            }
+        }
+
+        if call.isJSON, call.command != nil || call.isOn("shrink") {
+            throw CommandError("-json: a command and -shrink print their own output; use -report FILE.json")
+        }
+        if call.values["vary"] != nil {
+            try reject(["shard", "shrink", "record"], with: "-vary")
+        } else {
+            try call.rejectWithSchedule(["seeds"])
+        }
+
+        if call.command != nil {
+            try reject(["shard"], with: "a command")
+            try reject(["vary"], with: "a command; declare it in a program block instead")
+        } else if scenarios.contains(where: \.startsProcesses) {
+            try reject(["record"], with: "programs or run steps")
+        }
+        if call.values["shard"] != nil, call.values["seeds"] == nil {
+            throw CommandError("-shard: requires -seeds")
+        }
+
+        guard scenarios.count > 1 else { return }
+        try reject(["vary", "record"] + (call.isOn("shrink") ? ["shrink"] : []), with: "several scenarios")
+        // A mistake in the last file must not come after a long run.
+        for scenario in scenarios where call.command == nil {
+            try scenario.check()
+        }
+    }
+
+    // MARK: Files
+
+    /// Reads a scenario: a built-in one by its name, or a file. Names have no dots and slashes.
+    static func read(_ name: String) throws -> Scenario {
+        guard name.contains(".") || name.contains("/") else { return try Scenario(named: name) }
+        return try Scenario(parsing: String(decoding: Subcommand.read(name), as: UTF8.self), name: name)
+    }
+
+    /// Replaces each folder with the `.hcl` files in it. Its subfolders are left for the files of the programs.
+    static func files(in arguments: [String]) throws -> [String] {
+        try arguments.flatMap { argument -> [String] in
+            guard Files.isDirectory(argument), !Scenario.names.contains(argument) else { return [argument] }
+
+            let names = try Files.names(in: argument).filter { $0.hasSuffix(".hcl") && !$0.hasPrefix(".") }
+            guard !names.isEmpty else { throw CommandError("\(argument) has no .hcl file") }
+            return names.sorted().map { argument + (argument.hasSuffix("/") ? "" : "/") + $0 }
+        }
+        .unique
+    }
+
+    // MARK: Running
+
+    /// Runs the scenarios, prints and writes their reports, and returns the exit status.
+    private func run(_ scenarios: [Scenario]) throws -> Int32 {
+        let reports = try ReportFiles(call, json: \ScenarioSuite.json, html: \.html, junit: \.junit)
+        var runs: [ScenarioRun]
+        if let command = call.command {
+            runs = try run(scenarios, for: command) { try reports.write(ScenarioSuite($0)) }
+        } else {
+            runs = try runtime.handlingSignals { try perform(scenarios) }
+        }
+        for index in runs.indices {
+            runs[index].allowsInconclusive = call.allowsInconclusive
+        }
+
+        let suite = ScenarioSuite(runs)
+        try reports.write(suite)
+        if call.isJSON {
+            Terminal.print(suite.json)
+        } else if runs.count > 1 {
+            // The failures come last, where the reader of a log looks.
+            let sorted = runs.filter(\.passed) + runs.filter { !$0.passed }
+            show((sorted.map(\.description) + [suite.summary]).joined(separator: "\n\n"))
+        } else if shrinks, runs[0].verdict.isFailure, call.command == nil, !runtime.isCancelled() {
+            try shrink(scenarios[0], after: runs[0])
+        } else {
+            let recording = suite.exitStatus == 0 ? nil : call.values["record"]
+            let replay = recording.map { "\n  Replay it with: fake-consul replay \($0)" } ?? ""
+            show("\(runs[0])\(replay)", isError: runs[0].isAborted)
+        }
+        return suite.exitStatus
+    }
+
+    /// Standard output belongs to the command, if there is one.
+    private func show(_ report: String, isError: Bool = false) {
+        call.command == nil && !isError ? Terminal.print(report) : Terminal.printError(report)
+    }
+
+    private func seed(of scenario: Scenario) -> UInt64 {
+        seed ?? scenario.seed ?? 1
+    }
+
+    private func perform(_ scenarios: [Scenario]) throws -> [ScenarioRun] {
+        if let seeds = try call.seeds() {
+            return try search(scenarios, in: seeds)
+        }
+
+        let variables = SearchVariables.current.get().ignoring(["FAKE_CONSUL_SEED"])
+        let perform = { @Sendable (scenario: Scenario) throws -> ScenarioRun in
+            let settings = try variables.settings(orSeed: seed(of: scenario))
+            var run =
+                try call.values["record"].map {
+                    try scenario.run(settings, recording: $0, isCancelled: runtime.isCancelled)
+                }
+                ?? runner.run(scenario, settings)
+            run.notes = variables.reproductionNote.map { [$0] } ?? []
+            return run
+        }
+        guard scenarios.count > 1 || scenarios[0].startsProcesses else { return [try perform(scenarios[0])] }
+
+        let memory = scenarios.map(\.minimumMemory).max() ?? 0
+        return try ProgressReporter.show(Self.progress(total: scenarios.count, unit: "scenario")) {
+            try Parallel.map(scenarios, bytesEach: memory, progress: $0.record, perform)
+        }
+    }
+
+    private func shrink(_ scenario: Scenario, after run: ScenarioRun) throws {
+        Terminal.printError("\(run)\n\nShrinking to the smallest scenario that still fails...\n")
+        let smallest = try ProgressReporter.show(Progress(total: nil, unit: "attempt")) { reporter in
+            try runtime.handlingSignals { scenario.minimized(from: run, with: runner, progress: reporter.record) }
+        }
+        Terminal.print(String(smallest.text.dropLast()))
+        if isatty(STDOUT_FILENO) == 1 {
+            Terminal.printError("\nTo save it: \(run.command) -shrink > shrunk.hcl")
+        }
+    }
+
+    // MARK: Many seeds
+
+    /// Runs the scenario with each value of the `-vary` fields, prints a table of the results, and returns the status.
+    private func compare(_ scenario: Scenario) throws -> Int32 {
+        let reports = try ReportFiles(call, json: \ScenarioComparison.json, junit: \.junit)
+        let seeds = try call.seeds() ?? seed(of: scenario)...seed(of: scenario)
+        let variations = try call.list("vary").map { text in
+            if text.hasPrefix("seed=") {
+                throw CommandError("-vary: use -seeds to run several seeds")
+            }
+            if !scenario.copyOf.isEmpty, text.hasPrefix("servers=") || text.hasPrefix("clients=") {
+                throw CommandError("-vary: a copy has the agents of its source")
+            }
+
+            do {
+                return try Variation(text, in: scenario)
+            } catch {
+                throw CommandError("-vary: \(error)")
+            }
+        }
+
+        let count = try ScenarioComparison.runCount(variations, seeds: seeds)
+        var comparison = try ProgressReporter.show(Self.progress(total: count, unit: "run")) { reporter in
+            try runtime.handlingSignals {
+                try ScenarioComparison(scenario, variations, seeds: seeds, with: runner, progress: reporter.record)
+            }
+        }
+
+        comparison.allowsInconclusive = call.allowsInconclusive
+        try reports.write(comparison)
+        let status = comparison.verdict.exitStatus(allowingInconclusive: call.allowsInconclusive)
+        if call.isJSON {
+            Terminal.print(comparison.json)
+            return status
+        }
+
+        if seeds.count > 1 {
+            Terminal.print("Median (worst) of \(seeds.count) seeds:")
+        }
+
+        Terminal.table(comparison.table).forEach(Terminal.print)
+        Terminal.print("Clusters ran with \(comparison.timing).")
+        return status
+    }
+
+    /// Searches one scenario after the other, each on all cores.
+    private func search(_ scenarios: [Scenario], in seeds: ClosedRange<UInt64>) throws -> [ScenarioRun] {
+        let searches = try scenarios.map { try ScenarioSearch($0, searchOptions(for: $0, in: seeds)) }
+        let count = searches[0].engine.runCount
+        var runs = try ProgressReporter.show(Self.progress(total: count.map { $0 * searches.count }, unit: "seed")) {
+            reporter in
+            try searches.enumerated().map { index, search in
+                if searches.count > 1 {
+                    reporter.describe(scenarios[index].source.name)
+                }
+                return try search.runOnAllCores(with: runner) { reporter.record(completed: index * (count ?? 0) + $0) }
+            }
+        }
+
+        if let recording = call.values["record"] {
+            _ = try scenarios[0].run(runs[0].settings, recording: recording, isCancelled: runtime.isCancelled)
+        }
+        for (index, search) in searches.enumerated() where runs[index].passed && runs[index].searchVerdict == nil {
+            let passed = search.engine.snapshot.passedCount
+            guard passed > 1, !call.isJSON else { continue }
+
+            let note = "All \(passed) seeds passed. Each expectation shows its worst run."
+            searches.count == 1 ? Terminal.print(note) : runs[index].notes.append(note)
+        }
+        return runs
+    }
+
+    private func searchOptions(for scenario: Scenario, in range: ClosedRange<UInt64>) throws -> SeedSearch.Options {
+        let bounds = (Int(range.lowerBound), Int(range.upperBound))
+        let shard = call.values["shard"]
+        let part = shard.map { Self.numbers($0, around: "/") } ?? (1, 1)
+        guard let part, part.0 >= 1, part.0 <= part.1 else {
+            throw CommandError("-shard: must be INDEX/COUNT, such as 3/20, not \(shard ?? "")")
+        }
+
+        let seeds = stride(from: bounds.0 + part.0 - 1, through: bounds.1, by: part.1)
+        let count = (bounds.1 - bounds.0 + part.1 - part.0 + 1) / part.1
+        guard count > 0 else { throw CommandError("-shard: this shard has no seeds") }
+
+        var options = try SeedSearch.Options(seeds: seeds.lazy.map { UInt64($0) })
+        options.shard = .init(index: part.0 - 1, count: part.1)
+        options.shrinkBudget = shrinks ? runner.shrinkBudget(for: scenario) ?? options.shrinkBudget : 0
+        return options
+    }
+
+    /// Returns the progress of many runs. In a debug build, it recommends a release build if they take long.
+    private static func progress(total: Int?, unit: String) -> Progress {
+        var progress = Progress(total: total, unit: unit)
+        #if DEBUG
+        progress.hint = """
+            This is a debug build. A release build is several times faster: run bin/build-release once,
+            which takes up to 15 minutes. bin/fake-consul then uses it.
+            """
+        #endif
+        return progress
+    }
+
+    private static func numbers(_ text: String, around separator: String) -> (Int, Int)? {
+        let parts = text.split(separator: separator, omittingEmptySubsequences: false).map { Int($0) }
+        guard parts.count == 2,
+            let first = parts[0],
+            let last = parts[1],
+            first >= 0,
+            last < Int.max / 2
+        else {
+            return nil
+        }
+
+        return (first, last)
+    }
+
+    // MARK: With a command
+
+    /// Runs the command with one scenario and seed at a time, because its runs may share ports and files.
+    ///
+    /// - Parameter onError: gets the results so far before an error, such as an interrupt, is thrown.
+    private func run(
+        _ scenarios: [Scenario],
+        for command: [String],
+        onError: ([ScenarioRun]) throws -> Void
+    ) throws -> [ScenarioRun] {
+        var runs: [ScenarioRun] = []
+        for scenario in scenarios {
+            var options = try SeedSearch.Options(seeds: call.seeds() ?? seed(of: scenario)...seed(of: scenario))
+            options.shrinkBudget = shrinks ? Self.maxShrinkRunsOfCommand : 0
+            let search = try ScenarioSearch(scenario, options, command: command)
+            try search.perform { settings in
+                let run = try execute(scenario, for: command, settings) { try onError(runs + [$0]) }
+                guard search.engine.runCount != 1 || settings.isRerun else { return run }
+
+                let passedWithoutFaults = run.settings.schedule.faults == [] && run.failures.isEmpty
+                let result = passedWithoutFaults ? "No failure without random faults (seed \(run.seed))" : run.summary
+                Terminal.printError((settings.isRerun ? "Shrinking: " : "") + result)
+                return run
+            }
+            runs.append(try search.result())
+        }
+        return runs
+    }
+
+    private func execute(
+        _ scenario: Scenario,
+        for command: [String],
+        _ settings: RunSettings,
+        onError: (ScenarioRun) throws -> Void
+    ) throws -> ScenarioRun {
+        var arguments = ["-dev", "-http-port=0", "-sim-seed=\(settings.schedule.seed)", "-hcl=" + scenario.settings]
+        for (name, value) in scenario.simulationSettings.members {
+            arguments.append("-sim-\(String(name.map { $0 == "_" ? "-" : $0 }))=\(value.text)")
+        }
+
+        if let recording = call.values["record"] {
+            arguments.append("-sim-record=" + recording)
+        }
+
+        var flags = try AgentFlags(parsing: arguments)
+        flags.detectsJSON = true
+        let run = UserCommandRun(command, in: try AgentCommand.start(flags))
+        run.exitTimeout = scenario.convergenceTimeout
+        do {
+            try run.run(scenario, settings)
+        } catch {
+            try run.scenarioRun.map(onError)
+            throw error
+        }
+
+        guard let result = run.scenarioRun else { throw CommandError("the scenario did not finish") }
+        return result
+    }
+}
