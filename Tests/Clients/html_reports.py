@@ -106,6 +106,21 @@ def check_exams(browser, folder):
             check("the diagram shows '%s'" % text, text in texts["figures"], texts["figures"])
 
 
+def check_programs(browser, folder):
+    """A report of two scenarios opens at the one that has failed."""
+    path = os.path.join(folder, "exits.hcl")
+    with open(path, "w") as file:
+        file.write('program "app" { command = "echo up; sleep 10; echo oops; exit 1" }\n')
+        file.write('probe "alive" { of = "app"  output = "up" }\n')
+
+    _, texts = open_report(browser, folder, path, 2, ("scenario", "run", "leader-loss"))
+    check("the report lists both", "leader-loss" in texts["scenarios"], texts["scenarios"])
+    for text in ("Probes", "alive", "app-1 passes", "Programs", "down"):
+        check("the diagram shows '%s'" % text, text in texts["diagram"], texts["diagram"])
+    order = re.search(r"-7s .*up.* 3s .*oops.*unexpected exit", texts["output"], re.DOTALL)
+    check("the output leads up to the violation", order, texts["output"])
+
+
 chromium = (
     shutil.which("chromium") or shutil.which("chromium-browser") or shutil.which("google-chrome")
 )
@@ -146,7 +161,8 @@ with tempfile.TemporaryDirectory() as directory:
 
     if tracing.is_permitted():
         check_exams(chromium, directory)
+        check_programs(chromium, directory)
     else:
-        print("SKIPPED: the exam's reports, because tracing is impossible here")
+        print("SKIPPED: the reports of programs, because tracing is impossible here")
 
 print("HTML reports: passed")

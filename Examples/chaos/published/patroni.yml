@@ -1,0 +1,22 @@
+# The settings that both members share. patroni.hcl adds each one's name and address.
+scope: orders
+watchdog: { mode: "off" }
+
+bootstrap:
+  dcs: { ttl: 30, loop_wait: 10, retry_timeout: 10 }
+  initdb: [no-sync]
+
+postgresql:
+  data_dir: data
+  pgpass: pgpass
+  authentication:
+    superuser: { username: postgres }
+    replication: { username: replicator }
+  pg_hba: [host all all 127.0.0.0/8 trust, host replication all 127.0.0.0/8 trust]
+  basebackup: [no-sync]
+  parameters:
+    fsync: "off"
+    shared_buffers: 1MB
+    # These keep PostgreSQL's files out of /run and /dev/shm.
+    unix_socket_directories: ""
+    dynamic_shared_memory_type: mmap
