@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Follows the tutorials for alerts and for any language: each finds its bug, and its fix passes.
+"""Follows the tutorials that need only the command: each finds its bug, and its fix passes.
 
 usage: tutorials.py BINARY
 
@@ -30,10 +30,11 @@ def without_numbers(line):
     return re.sub(r"\d+", "0", line)
 
 
-def check(file, text, command, status, lines):
-    """Runs a command next to a file, and checks its status and that it prints these lines."""
+def check(files, command, status, lines):
+    """Runs a command next to files, and checks its status and that it prints these lines."""
     with tempfile.TemporaryDirectory() as folder:
-        pathlib.Path(folder, file).write_text(text)
+        for name, text in files.items():
+            pathlib.Path(folder, name).write_text(text)
         result = subprocess.run(
             [BINARY, *shlex.split(command)[1:]], cwd=folder, text=True, capture_output=True
         )
@@ -58,14 +59,10 @@ def follow_alerts():
     assert len(sessions) == len(steps)
     for (text, status), session in zip(steps, sessions):
         command, *lines = session.removeprefix("$ ").splitlines()
-        check("rules.yml", text, command, status, lines)
+        check({"rules.yml": text}, command, status, lines)
 
 
 def follow_any_language():
-    if not tracing.is_permitted():
-        print("SKIPPED: the exam, because tracing is impossible here")
-        return
-
     service, fix = blocks("any-language.md", "js")
     fixed = re.sub(r"  } catch .*?\n  }\n", fix, service, flags=re.DOTALL)
     failure, success = blocks("any-language.md", "")
@@ -73,8 +70,22 @@ def follow_any_language():
     for text, session, status in [(service, failure, FAILED), (fixed, success, PASSED)]:
         command, *lines = session.removeprefix("$ ").splitlines()
         # The whole search needs too much CPU time.
-        check("service.mjs", text, command.replace(" -- ", " -seeds 5 -- "), status, lines)
+        check({"service.mjs": text}, command.replace(" -- ", " -seeds 5 -- "), status, lines)
+
+
+def follow_chaos():
+    program, fix = blocks("chaos.md", "sh")
+    fixed = re.sub(r"  color=.*\n", fix, program)
+    (scenario,) = blocks("chaos.md", "hcl")
+
+    for text, session, status in zip([program, fixed], blocks("chaos.md", ""), [FAILED, PASSED]):
+        command, *lines = session.removeprefix("$ ").splitlines()
+        check({"app.sh": text, "outage.hcl": scenario}, command, status, lines)
 
 
 follow_alerts()
-follow_any_language()
+if tracing.is_permitted():
+    follow_any_language()
+    follow_chaos()
+else:
+    print("SKIPPED: the exam and the scenario, because tracing is impossible here")
