@@ -44,7 +44,11 @@ final class RequestTracker {
     /// Must be called again after a reset.
     func observeCluster() {
         lastArrival = testbed.journal.newestRequest
-        testbed.journal.observeRequests(run.ifAlive { [unowned self] in record($0) })
+        // The journal calls its observers while it changes a record, and must not be read until that is done.
+        let observer = run.ifAlive { [unowned self] (request: JournalEntry) in
+            self.run.after(.zero) { self.record(request) }
+        }
+        testbed.journal.observeRequests(observer)
     }
 
     private func sender(named process: String?) -> Int? {
