@@ -173,13 +173,6 @@ extension Testbed {
         driver.world.recordTimeline(listsInProcessClients: false)
     }
 
-    /// Checks the rules on the requests of programs, for as long as the result is kept.
-    package func checkRules(_ options: RuleChecker.Options) -> RuleChecker {
-        let rules = RuleChecker(on: driver, commits: CommitTracker(cluster), options: options)
-        rules.observeRealPorts()
-        return rules
-    }
-
     /// Draws the schedule of an injection that has been validated. Returns nil unless its kind is `random_faults`.
     ///
     /// - Parameter count: the number of schedules before this one, which determines its default seed.
