@@ -64,7 +64,11 @@ final class ProbeRunner {
         targets = (run.scenario.replicas(named: probe.target) ?? 0..<0).map {
             Target(index: $0, replica: programs.replicas[$0])
         }
+    }
 
+    /// Begins to take samples. Call it after the setup, and before the programs start.
+    func start() {
+        latestRound = run.testbed.now
         if case .file(let path) = probe.source {
             for position in targets.indices {
                 targets[position].oldFile = Files.fingerprint(of: absolute(path, of: targets[position]))

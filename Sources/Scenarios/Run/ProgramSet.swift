@@ -58,6 +58,7 @@ final class ProgramSet {
         let hasCheck = run.scenario.expectations.contains { if case .command = $0.assertion { true } else { false } }
         log = ProgramLog(keepsHistory: hasCheck)
         createReplicas()
+        probes = scenario.probes.map { ProbeRunner($0, of: self, in: run) }
     }
 
     /// Returns a callback for an event of a process. In real time, the cluster's clock has to catch up first.
@@ -114,7 +115,7 @@ final class ProgramSet {
         // The file says which exits are acceptable.
         rules = testbed.checkRules(.init(disabledRules: [.exits, .neverStarts], acceptsLongTimeouts: true))
         foreignServices = replicas.map { testbed.state.localServices(of: $0.agent).map(\.id) }
-        probes = scenario.probes.map { ProbeRunner($0, of: self, in: run) }
+        probes.forEach { $0.start() }
         testbed.onApplicationChange = run.ifAlive { [unowned self] in follow($0) }
 
         for (index, replica) in replicas.enumerated() {

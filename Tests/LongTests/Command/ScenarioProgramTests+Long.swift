@@ -53,6 +53,7 @@ extension ScenarioProgramTests {
             "was killed"
         ),
         (poller + #"given { crash = "c1"  for = "30s" } expect { at = "30s"  that = "errors of app = 0" }"#, 0, "PASS"),
+        (idle + #"given { run = "false" } "# + probe(#"get = "/""#, #"that = "errors of p = 0""#), 1, "given 1"),
         // Evidence
         (idle + probe(#"get = "/""#, #"always = "passing of p = 0""#), 3, "never reached app-1"),
         (idle + probe(#"get = "/""#, #"that = "errors of p = 0""#), 3, "connection refused"),
