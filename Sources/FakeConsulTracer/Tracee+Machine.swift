@@ -102,10 +102,7 @@ extension Tracee {
         // The clock for files lags a little.
         let start = time(nil) - 1
         return .then { [clock = tracer.clock] result in
-            guard result >= 0, let real = realpath(Files.directory(of: path), nil) else { return result }
-            defer { free(real) }
-
-            let folder = String(cString: real)
+            guard result >= 0, let folder = Files.realPath(of: Files.directory(of: path)) else { return result }
             guard (folder + "/").hasPrefix(root + "/") else { return result }
 
             let now = clock.read()

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-import FakeConsulLibC
 
 /// Scenarios as files, in HCL or JSON.
 extension Scenario {
@@ -76,11 +75,10 @@ extension Scenario {
     private func absoluteDirectory() throws(FakeConsulError) -> String {
         let base = source.name.isEmpty ? "." : Files.directory(of: source.name)
         let path = directory.hasPrefix("/") ? directory : base + "/" + directory
-        guard Files.isDirectory(path), let resolved = realpath(path, nil) else {
+        guard Files.isDirectory(path), let resolved = Files.realPath(of: path) else {
             throw FakeConsulError("\(path) is not a folder", field: "directory")
         }
-        defer { free(resolved) }
-        return String(cString: resolved)
+        return resolved
     }
 
     /// Validates each part of a file separately and returns the errors, including unknown top-level keys.

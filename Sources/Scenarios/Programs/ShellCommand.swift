@@ -9,17 +9,13 @@ enum ShellCommand {
 
     /// Returns a simple command in a form that replaces the shell, so that the program itself gets SIGTERM.
     static func replacingTheShell(_ command: String) -> String {
-        var words = command.drop(while: \.isWhitespace)
-        while words.last?.isWhitespace == true {
-            words.removeLast()
-        }
-
+        let words = command.trimmingWhitespace()
         let first = words.prefix { !$0.isWhitespace }
         guard isSimple(words), !["exec", "exit", "eval", "."].contains(first) else { return command }
         return (first.contains("=") ? "exec env " : "exec ") + words
     }
 
-    private static func isSimple(_ command: Substring) -> Bool {
+    private static func isSimple(_ command: String) -> Bool {
         var quote: Character?
         var previous: Character = " "
         for character in command {

@@ -13,7 +13,7 @@ extension ProgramSet {
             awaitRecovery { [self] in
                 let violation = violations.first { !exceptions.contains($0.rule.name) }
                 let verdict = Verdict(
-                    violation: violation.map(Self.describe),
+                    violation: violation.map(\.violationSummary),
                     evidence: Verdict.Evidence(testbed.journal.exposure.requests, "request"),
                     otherwise: Self.noRequest
                 )
@@ -38,7 +38,7 @@ extension ProgramSet {
         guard testbed.journal.exposure.requests > 0 else { return ofOutput + [Self.noRequest] }
 
         let areExpected = run.scenario.expectations.contains { if case .rules = $0.assertion { true } else { false } }
-        return ofOutput + (areExpected ? [] : violations.map(Self.describe))
+        return ofOutput + (areExpected ? [] : violations.map(\.violationSummary))
     }
 
     /// The check that the programs were there for the steps. An unexpected exit is a violation instead.
@@ -58,10 +58,6 @@ extension ProgramSet {
     private var violations: [RuleFinding] {
         var seen: Set<ClientRule> = []
         return rules?.findings().filter { $0.severity == .violation && seen.insert($0.rule).inserted } ?? []
-    }
-
-    private static func describe(_ violation: RuleFinding) -> String {
-        "the rule \(GoQuote.quote(violation.rule.name)) was violated: \(violation.message)"
     }
 
     /// Some rules give a program many minutes to recover.

@@ -202,8 +202,7 @@ extension RunningScenario {
     }
 
     private func mayHaveRefused(_ fault: Timeline.Span) -> Bool {
-        let start = testbed.now - now
-        return testbed.journal.mayLackRefusals(since: start + fault.from, until: fault.to.map { start + $0 })
+        testbed.journal.mayLackRefusals(since: startedAt + fault.from, until: fault.to.map { startedAt + $0 })
     }
 
     /// Notes on what the number of the command's requests doesn't show.

@@ -29,6 +29,13 @@ package enum Files {
         return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFDIR
     }
 
+    /// Returns the absolute path without symbolic links; nil if it can't be resolved.
+    package static func realPath(of path: String) -> String? {
+        guard let resolved = realpath(path, nil) else { return nil }
+        defer { free(resolved) }
+        return String(cString: resolved)
+    }
+
     /// Returns the path of the parent directory; `.` for a name without a slash.
     package static func directory(of path: String) -> String {
         let end = path.lastIndex { $0 != "/" } ?? path.startIndex

@@ -138,9 +138,8 @@ extension Host {
         let program = CommandLine.arguments[0]
 
         // A program that was called without a path is on the PATH already.
-        guard let path, program.contains("/"), let location = realpath(program, nil) else { return path }
-        defer { free(location) }
-        let folder = Files.directory(of: String(cString: location))
+        guard let path, program.contains("/"), let location = Files.realPath(of: program) else { return path }
+        let folder = Files.directory(of: location)
         let isOnPath = path.split(separator: ":").contains { $0 == folder }
         return isOnPath || folder.contains(":") ? path : path + ":" + folder
     }

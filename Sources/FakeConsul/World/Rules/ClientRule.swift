@@ -61,6 +61,9 @@ package struct RuleFinding: Hashable, Sendable {
         self.message = message
     }
 
+    /// The first line of the report of a violation.
+    package var violationSummary: String { "the rule \(GoQuote.quote(rule.name)) was violated: \(message)" }
+
     /// Returns the finding with its place in the run.
     package func at(_ time: Instant, request: UInt64?) -> Self {
         var finding = self

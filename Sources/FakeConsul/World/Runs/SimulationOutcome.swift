@@ -62,9 +62,7 @@ extension SimulationOutcome {
         guard let violation = violations.first(where: { .rule($0.rule) == kind }) else { return self }
 
         let rule = violation.rule
-        var lines = [
-            "the rule \(GoQuote.quote(rule.name)) was violated: \(violation.message)", rule.reason, rule.advice,
-        ]
+        var lines = [violation.violationSummary, rule.reason, rule.advice]
         if let option = ruleOptions[rule] {
             lines.append("To accept this, set " + option)
         }
