@@ -127,7 +127,6 @@ final class ActionRunner {
     /// A command that fails in a step fails the run. In the setup, or if it can't start, it aborts it.
     private func runCommand(_ command: String, of step: Int?, _ done: @escaping Completion) {
         let finish = run.ifAlive { [self] (status: Int32, output: String) in
-            runningCommands = max(0, runningCommands - 1)
             guard status != 0 else { return done(nil) }
 
             let summary = ShellCommand.summary(status: status, output: output)
@@ -142,7 +141,10 @@ final class ActionRunner {
         let script = run.scenario.script(for: command)
         if let programs = run.programs {
             runningCommands += 1
-            programs.runScript(script) { finish(($0, $1)) }
+            programs.runScript(script) { [self] status, output in
+                runningCommands -= 1
+                finish((status, output))
+            }
         } else if let runScript = run.command?.runScript {
             runScript(script) { finish(($0, "")) }
         } else {

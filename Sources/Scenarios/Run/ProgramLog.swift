@@ -28,6 +28,8 @@ struct ProgramLog {
             output[replica]?.removeFirst(Self.maxLines / 4)
         }
         output[replica, default: []].append((time, line.shortened(to: 1_000)))
+        guard history != nil else { return }
+
         record(["replica": .string(replica), "output": .string(line)], textSize: line.utf8.count, at: time)
     }
 

@@ -198,8 +198,10 @@ final class ProgramSet {
         let datacenter = testbed.agents[replica.agent].datacenter
         return probes.allSatisfy { $0.isReady(index) }
             && testbed.state.localServices(of: replica.agent).allSatisfy { id, name in
+                guard !foreignServices[index].contains(id) else { return true }
+
                 let listed = testbed.state.health(of: name, in: datacenter).filter { $0.id == id }
-                return foreignServices[index].contains(id) || !listed.isEmpty && listed.allSatisfy(\.isPassing)
+                return !listed.isEmpty && listed.allSatisfy(\.isPassing)
             }
     }
 

@@ -295,10 +295,12 @@ struct SelectorResolver {
             return machines(of: members(.agent(of: name), in: datacenter, isNamed: isNamed))
         case .agent(let name):
             let named = members(AgentSelector.role(named: name), in: datacenter, isNamed: isNamed)
+            guard named.isEmpty else { return named.map(directory.agent).unique }
+
             let hosts =
                 directory.applications(named: name).map(\.agent)
-                + directory.instances.filter { named.isEmpty && $0.isSelected(by: name) }.map(\.agent)
-            return (named.isEmpty ? hosts.filter(here.contains) : named.map(directory.agent)).unique
+                + directory.instances.filter { $0.isSelected(by: name) }.map(\.agent)
+            return hosts.filter(here.contains).unique
         case .holder(let key):
             return holder(key, datacenter).map { [applications == .process ? $0 : directory.agent(of: $0)] } ?? []
         case .meta(let key, let value):
