@@ -108,8 +108,7 @@ extension Scenario {
 
     /// True if the scenario starts processes, and therefore needs a `ProgramHost`.
     package var startsProcesses: Bool {
-        !programs.isEmpty
-            || (given.map(\.action) + steps.map(\.action)).contains { if case .run = $0 { true } else { false } }
+        !programs.isEmpty || actions.contains { if case .run = $0.action { true } else { false } }
     }
 
     /// Returns the indexes of a program's replicas, or that of a single replica; nil for any other name.

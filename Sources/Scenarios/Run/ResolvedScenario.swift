@@ -268,7 +268,7 @@ struct ResolvedScenario {
 
     /// Rejects misspelled names of services that the scenario registers.
     private func checkServices() throws(FakeConsulError) {
-        let actions = (scenario.given.map(\.action) + scenario.steps.map(\.action))
+        let actions = scenario.actions.map(\.action)
         let texts =
             [scenario.settings]
             + actions.map { action in
@@ -309,9 +309,15 @@ struct ResolvedScenario {
 }
 
 extension Scenario {
+    /// The actions of the setup and of the steps, with the number of times that each one runs.
+    var actions: [(position: FaultFilter.Position, action: Action, times: Int)] {
+        given.enumerated().map { (.given($0), $1.action, 1) }
+            + steps.enumerated().map { (.step($0), $1.action, $1.times) }
+    }
+
     /// The service of each `register` action.
     var servicesOfActions: [String] {
-        (given.map(\.action) + steps.map(\.action)).compactMap { action in
+        actions.compactMap { _, action, _ in
             guard case .register(let name, _, _) = action else { return nil }
             return name
         }

@@ -153,7 +153,7 @@ extension Scenario {
         let copy = copyOf.isEmpty ? nil : try? DatacenterSource.read(copyOf)
         let counts = datacenters.split { ",=+".contains($0) }.compactMap { UInt16($0) }
         let agents = copy?.agentCount ?? (datacenters.isEmpty ? servers &+ clients : counts.reduce(0) { $0 + Int($1) })
-        let registered = (given.map { ($0.action, 1) } + steps.map { ($0.action, $0.times) }).map { action, times in
+        let registered = actions.map { _, action, times in
             if case .register(_, let count, _) = action {
                 Double(count) * Double(times)
             } else {

@@ -140,12 +140,6 @@ extension Scenario {
         }
     }
 
-    /// The actions of the setup and of the steps, with the number of times that each one runs.
-    fileprivate var actions: [(position: FaultFilter.Position, action: Action, times: Int)] {
-        given.enumerated().map { (.given($0), $1.action, 1) }
-            + steps.enumerated().map { (.step($0), $1.action, $1.times) }
-    }
-
     private typealias Size = (name: String, servers: Int, clients: Int)
 
     private static func sizes(of agents: [FakeConsul.AgentInfo]) -> [Size] {
