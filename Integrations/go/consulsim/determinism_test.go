@@ -164,6 +164,31 @@ func TestComputationIsNotPreempted(t *testing.T) {
 	})
 }
 
+// The runtime's monitor has its own thread. It may have decided on a preemption just before a run disables them.
+func TestNoPreemptionIsLeftOver(t *testing.T) {
+	Test(t, lenient, func(t *T) {
+		var turns atomic.Int64
+		var isDone atomic.Bool
+		defer isDone.Store(true)
+		go func() {
+			for !isDone.Load() {
+				turns.Add(1)
+				runtime.Gosched()
+			}
+		}()
+
+		for range 1_000_000 {
+			simRuntime.DisablePreemption(0)
+			simRuntime.DisablePreemption(int64(time.Hour))
+			before := turns.Load()
+			syscall.Close(-1) // A system call lets the monitor pass the processor on.
+			if turns.Load() != before {
+				t.Fatal("another goroutine has run")
+			}
+		}
+	})
+}
+
 func TestGOMAXPROCSStaysOne(t *testing.T) {
 	Test(t, lenient, func(t *T) {
 		runtime.GOMAXPROCS(4)

@@ -316,7 +316,13 @@ func (*simDriver) NextTimer(limit int64) int64 {
 
 // DisablePreemption makes the order of goroutines deterministic, for this many real nanoseconds.
 func (*simDriver) DisablePreemption(duration int64) {
+	// On a busy machine, sysmon can act long after it has read the variable. It holds this lock in between.
+	lock(&sched.sysmonlock)
 	simPreemptionOffUntil.Store(nanotime() + duration)
+	gp := getg()
+	gp.preempt, gp.stackguard0 = false, gp.stack.lo+stackGuard
+	unlock(&sched.sysmonlock)
+
 	// This counter decides when goroutines that have yielded run again. It has counted what happened before the run.
-	getg().m.p.ptr().schedtick = 1
+	gp.m.p.ptr().schedtick = 1
 }
