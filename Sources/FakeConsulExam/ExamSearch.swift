@@ -412,7 +412,7 @@ package final class ExamSearch: Sendable {
 
         var names: [ClientRule: [String]] = [:]
         for fault in faults ?? [] {
-            guard case .vary(let variation, _) = fault.injection.fault else { continue }
+            guard case .untidy(let variation, _) = fault.injection.fault else { continue }
 
             let settings = RunSettings(RunSchedule([fault], seed: exam.seed))
             let result = try job.perform(request(variation.rawValue, settings, for: plan.usage), fromStart: true)

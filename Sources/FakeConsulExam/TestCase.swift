@@ -206,8 +206,8 @@ package struct TestCase: Sendable {
                 .folderKeys, .keyFlags, .otherServices, .externalNode, .oddTags, .oddMeta, .weights, .severalChecks,
                 .longOutput,
             ]
-            return [ScheduledFault(.vary(.largeIndexes), for: plan.reactionTime)]
-                + variations.map { ScheduledFault(.vary($0), at: .seconds(2), for: plan.reactionTime) }
+            return [ScheduledFault(.untidy(.largeIndexes), for: plan.reactionTime)]
+                + variations.map { ScheduledFault(.untidy($0), at: .seconds(2), for: plan.reactionTime) }
         },
     ]
 
@@ -218,14 +218,14 @@ package struct TestCase: Sendable {
             "The node of an instance fails, while the instance's own check keeps passing.",
             needs: .eachService
         ) {
-            try $0.onInstance { .vary(.failedNode, of: $0) }
+            try $0.onInstance { .untidy(.failedNode, of: $0) }
         },
         Self("one-check", "One of an instance's checks fails, while two others keep passing.") {
             try $0.requireInstances()
-            return try $0.onInstance { .vary(.severalChecks, of: $0) } + $0.onInstance(Fault.crash)
+            return try $0.onInstance { .untidy(.severalChecks, of: $0) } + $0.onInstance(Fault.crash)
         },
         Self("drained-instance", "An instance is in maintenance mode, but still responds.") {
-            try $0.onInstance { .vary(.serviceMaintenance, of: $0) }
+            try $0.onInstance { .untidy(.serviceMaintenance, of: $0) }
         },
         Self("error-at-change", "An instance is removed, and the next lookup fails.") {
             try $0.requireInstances()
@@ -238,7 +238,7 @@ package struct TestCase: Sendable {
             try $0.require($0.usage.isVirtual, "runs in real time")
             // A caller's retries would hide a single instance that it can't reach.
             let service = try $0.service()
-            return try $0.onInstance { .vary(.noAddress, of: service.isCalled ? service.selector : $0) }
+            return try $0.onInstance { .untidy(.noAddress, of: service.isCalled ? service.selector : $0) }
         },
         Self("gone", "All instances of a service are removed.") {
             try $0.requireInstances()

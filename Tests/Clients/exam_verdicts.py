@@ -86,8 +86,8 @@ FILES = {
     "default.cfg": HAPROXY_CONFIGURATION,
     "long-holds.cfg": HAPROXY_CONFIGURATION + LONG_HOLDS,
     "main.tf": TERRAFORM_CONFIGURATION,
-    "names.json": '{"seed":1,"faults":[{"kind":"vary","variation":"host_name","of":"web-1"}]}',
-    "node.json": '{"seed":9,"faults":[{"kind":"vary","variation":"no_address","of":"web-1"}]}',
+    "names.json": '{"seed":1,"faults":[{"kind":"untidy","variation":"host_name","of":"web-1"}]}',
+    "node.json": '{"seed":9,"faults":[{"kind":"untidy","variation":"no_address","of":"web-1"}]}',
     # The leader is the agent of all instances.
     "leader.json": '{"seed":1,"faults":[{"kind":"crash","selector":"leader","for":"75s"}]}',
     # The exam reads the state right after this restart.

@@ -189,7 +189,7 @@ extension World {
             state = cluster.state(of: fault)
         case .randomFaults(let kinds, _):
             state = try startSchedule(schedule, of: kinds, as: fault)
-        case .vary(let variation, _):
+        case .untidy(let variation, _):
             try variations.start(variation, as: fault)
             state = cluster.register(fault)
             // A schedule's variation without a lifetime outlasts the schedule.

@@ -17,7 +17,7 @@ extension Subcommand {
                 "Raft, disks and clocks",
                 ["elect", "transfer-leadership", "lag", "recover", "fill-disk", "slow-disk", "skew-clock"]
             ),
-            ("Service instances", ["scale", "deploy", "vary"]),
+            ("Service instances", ["scale", "deploy", "untidy"]),
             ("Virtual time", ["clock", "advance", "sleep"]),
             ("Manage the simulation", ["listen", "reset"]),
         ],
@@ -465,7 +465,7 @@ extension Subcommand {
         if name == "trigger" {
             return ("ACTION -on REQUEST", CommandHelp(of: "faults that wait").details)
         }
-        if name == "vary" {
+        if name == "untidy" {
             let names = DataVariation.allCases.map { "  " + $0.rawValue }.joined(separator: "\n")
             return ("VARIATION", "\(summary). The variations are:\n\n\(names)")
         }

@@ -34,7 +34,7 @@ struct DataVariationTests {
         let world = try world()
         let tidy = try records(world)
 
-        let id = try world.inject(.vary(variation, of: "web-2"))
+        let id = try world.inject(.untidy(variation, of: "web-2"))
         try expectNotEqual(records(world), tidy)
         try expectEqual(entries(world).count, 3)
         try expectEqual(entries(world, "?passing").count, variation.span == .fault ? 2 : 3)
@@ -54,7 +54,7 @@ struct DataVariationTests {
     func variedInstances_areReachableWhereTheyAreListed_evenAfterADeployment(_ variations: [DataVariation]) async throws
     {
         try await FakeConsul.simulate(.init(clients: 2, instances: ["web": 3])) { sim in
-            for fault in variations.map({ Fault.vary($0) }) + [.deploy("web")] {
+            for fault in variations.map({ Fault.untidy($0) }) + [.deploy("web")] {
                 try await sim.consul.inject(fault)
                 try await sim.clock.sleep(for: .seconds(60))
 
@@ -78,7 +78,7 @@ struct DataVariationTests {
     ])
     func variation_isRejected_whenTheSettingIsSpecified(_ variation: DataVariation, _ setting: String) throws {
         let world = try world(#""instances":{"web":{\#(setting)}}"#)
-        expect("\(Result { try world.inject(.vary(variation)) })", contains: "applies to no instance")
+        expect("\(Result { try world.inject(.untidy(variation)) })", contains: "applies to no instance")
     }
 
     @Test func keys_areVaried_whereAClientListsThem() throws {
@@ -91,7 +91,7 @@ struct DataVariationTests {
 
         try expectEqual(list().count, 1)
         for variation in [DataVariation.largeIndexes, .keyFlags, .folderKeys, .siblingKeys] {
-            try world.inject(.vary(variation))
+            try world.inject(.untidy(variation))
         }
 
         let pairs = try list()
@@ -123,7 +123,7 @@ struct DataVariationTests {
             try await sim.clients[0].register(service)
             _ = try await sim.clients[0].send("PUT", "/v1/agent/service/register", body: Array(#"{"Name":"own"}"#.utf8))
             for variation in [DataVariation.oddTags, .oddMeta, .warning, .otherServices] {
-                try await sim.consul.inject(.vary(variation), for: .seconds(20))
+                try await sim.consul.inject(.untidy(variation), for: .seconds(20))
             }
 
             try await sim.clock.sleep(for: .seconds(10))
@@ -172,8 +172,8 @@ struct DataVariationTests {
 
     @Test func optionalData_canBePartial() throws {
         let world = try world()
-        try world.inject(.vary(.sharedNode, of: "web-3"))
-        try world.inject(.vary(.taggedAddresses))
+        try world.inject(.untidy(.sharedNode, of: "web-3"))
+        try world.inject(.untidy(.taggedAddresses))
         let all = try entries(world)
         expectEqual(all.last?["Node"]?["TaggedAddresses"]?.members.map(\.name), ["wan"])
         expectEqual(all.last?["Node"]?["Meta"]?.members.map(\.name), ["external-source"])
@@ -191,7 +191,7 @@ struct DataVariationTests {
         try expectEqual(entries(crashed, "?passing"), [])
 
         let drained = try world(#""instance_counts":"web=1""#)
-        try drained.inject(.vary(.serviceMaintenance))
+        try drained.inject(.untidy(.serviceMaintenance))
         let before = try records(drained)
         try drained.perform(.inject(noChecks))
         try expectEqual(records(drained), before)
@@ -231,7 +231,7 @@ struct DataVariationTests {
         }
 
         var seen: Set<DataVariation> = []
-        for case .vary(let variation, _) in schedules.joined() {
+        for case .untidy(let variation, _) in schedules.joined() {
             seen.insert(variation)
         }
         expectEqual(seen, Set(DataVariation.allCases.filter { $0.subject != .keys }))

@@ -60,7 +60,7 @@ extension ExamStartTests {
         var script = ScriptedExam([], showsState: true) {
             $0.watch("/v1/health/service/web?passing", then: $0.showInstances)
         }
-        let faults: [Fault] = [.crash("c1"), .leave("web-1"), .pause("s1"), .vary(.failedNode, of: "web-1")]
+        let faults: [Fault] = [.crash("c1"), .leave("web-1"), .pause("s1"), .untidy(.failedNode, of: "web-1")]
         let schedule = faults.enumerated().map { ScheduledFault($1, at: .seconds(30 + 90 * $0), for: .seconds(45)) }
         script.exam.schedules = [("schedule", RunSchedule(schedule, seed: 1))]
         try expectOutcome(script.run(), "passed")

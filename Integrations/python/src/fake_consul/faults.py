@@ -371,11 +371,11 @@ class Faults:
             lifetime=lifetime,
         )
 
-    def vary(
+    def untidy(
         self, variation: str, *, of: str | None = None, lifetime: Duration | None = None
     ) -> Fault:
-        """Makes data valid but untidy: `vary("warning", of="web-2")`. See the fault reference."""
-        return self._inject("vary", variation=variation, of=of, lifetime=lifetime)
+        """Makes data valid but untidy: `untidy("warning", of="web-2")`. See the fault reference."""
+        return self._inject("untidy", variation=variation, of=of, lifetime=lifetime)
 
     def fail(
         self,

@@ -63,7 +63,7 @@ async def test_truncated_answers_are_repeated_over_tcp(sim):
 @pytest.mark.parametrize("variation", ["no_address", "host_name", "ipv6", "external_node"])
 @simulation
 async def test_clients_reach_varied_instances_by_name(sim, variation):
-    sim.faults.vary(variation)
+    sim.faults.untidy(variation)
     await asyncio.sleep(10)
 
     url = f"http://{WEB}:8080"

@@ -67,7 +67,7 @@ async def test_an_agent_moves_to_its_new_address(sim):
 @pytest.mark.parametrize("variation", ["no_address", "host_name", "ipv6", "external_node"])
 @pytest.mark.consul_simulation(clients=2, instances={"web": 3})
 async def test_varied_instances_are_reachable_where_they_are_listed(sim, variation):
-    sim.faults.vary(variation)
+    sim.faults.untidy(variation)
     await asyncio.sleep(10)
 
     names = []

@@ -3,7 +3,7 @@
 /// Valid data that an old, healthy datacenter has, and a new one doesn't.
 ///
 /// In a simulation test, random faults pick some variations for whatever the test has left unspecified. To apply one
-/// yourself, inject ``Fault/vary(_:of:)``. `docs/reference/faults.md` has the source of each.
+/// yourself, inject ``Fault/untidy(_:of:)``. `docs/reference/faults.md` has the source of each.
 public enum DataVariation: String, Hashable, Sendable, CaseIterable {
     /// New indexes need more than 32 bits. This cannot be undone.
     case largeIndexes = "large_indexes"
@@ -145,11 +145,11 @@ public enum DataVariation: String, Hashable, Sendable, CaseIterable {
 
 extension Fault {
     package var isVariation: Bool {
-        if case .vary = self { true } else { false }
+        if case .untidy = self { true } else { false }
     }
 
-    static let varyCodec = Codec<Fault>(
-        "vary",
+    static let untidyCodec = Codec<Fault>(
+        "untidy",
         "Makes data valid but untidy, as in an old datacenter",
         Field<DataVariation>.choice("variation", "The variation."),
         Field.optional(.selector("of", "The service instances to vary. Default: all.")),
@@ -157,10 +157,10 @@ extension Fault {
             guard variation.takesSelector || selector == nil else {
                 throw FakeConsulError("cannot be used with \(variation.rawValue)", field: "of")
             }
-            return .vary(variation, of: selector)
+            return .untidy(variation, of: selector)
         }
     ) {
-        if case .vary(let variation, let selector) = $0 {
+        if case .untidy(let variation, let selector) = $0 {
             (variation, selector)
         } else {
             nil

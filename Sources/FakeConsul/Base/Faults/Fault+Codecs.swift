@@ -4,7 +4,7 @@
 extension Fault: CodecRepresentable {
     package static let codecs: [Codec<Fault>] =
         processCodecs + networkCodecs + serverCodecs + instanceCodecs + clientCodecs + [
-            varyCodec, triggerCodec, randomFaultsCodec,
+            untidyCodec, triggerCodec, randomFaultsCodec,
         ]
 
     private static let agents = Field.selector("selector", "")

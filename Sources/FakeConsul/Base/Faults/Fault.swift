@@ -76,11 +76,11 @@ public enum Fault: Hashable, Sendable {
     case scale(String, to: Int, creates: Bool = false)
     /// Replaces instances of services, as an orchestrator does. Undoing the deployment stops it.
     case deploy(AgentSelector, Deployment = Deployment())
-    /// Makes data valid but untidy: `.vary(.warning, of: "web-2")`. It changes no setting that you have specified, and
+    /// Makes data valid but untidy: `.untidy(.warning, of: "web-2")`. It changes no setting that you have specified, and
     /// instances stay reachable. The change and its reversal take effect as soon as the cluster can make them.
     ///
     /// - `of`: the service instances; nil for all, and for variations of other data.
-    case vary(DataVariation, of: AgentSelector? = nil)
+    case untidy(DataVariation, of: AgentSelector? = nil)
     /// Performs a rolling upgrade: restarts agents one by one with another release, keeping their data. Followers go
     /// first, then the leader, then client agents. Undoing the upgrade stops it. See `docs/guides/upgrades.md`.
     ///
@@ -203,11 +203,11 @@ public enum Fault: Hashable, Sendable {
             FaultTarget(agents: try Self.successors(to, &resolver))
         case .scale(let service, let count, let creates):
             try scaleTarget(service, to: count, creates: creates, in: resolver.directory)
-        case .deploy(let selector, _), .vary(_, let selector?):
+        case .deploy(let selector, _), .untidy(_, let selector?):
             FaultTarget(agents: try instances(selector, &resolver))
         case .fail(_, let agent?), .trigger(_, _, _, _, _, let agent?):
             FaultTarget(agents: try resolver.agents(.named(agent)))
-        case .fail, .wire, .trigger, .randomFaults, .vary(_, nil):
+        case .fail, .wire, .trigger, .randomFaults, .untidy(_, nil):
             FaultTarget()
         }
     }
@@ -271,7 +271,7 @@ public enum Fault: Hashable, Sendable {
             graceful || down != nil ? .onAgents { _ in } : .instantaneous
         case .resume, .transferLeadership, .scale, .recover:
             .instantaneous
-        case .fail, .wire, .trigger, .randomFaults, .vary:
+        case .fail, .wire, .trigger, .randomFaults, .untidy:
             .appliedByWorld
         }
     }

@@ -277,7 +277,7 @@ struct FaultGenerator {
             let mustEnd =
                 variation.takesSelector && selector == nil
                 || variation.changesLocation && hasFaults && !kinds.contains(.instance)
-            let fault = Fault.vary(variation, of: selector)
+            let fault = Fault.untidy(variation, of: selector)
             if variation.span == .run, !mustEnd {
                 return .init(at: .zero, Injection(fault))
             }

@@ -50,7 +50,7 @@ extension Fault {
         case .trigger(.reload, _, _, _, _, _): .lostState
         case .trigger, .dns: .interception
         case .randomFaults, .resume: .none
-        case .vary: .changedCatalog + .changedData
+        case .untidy: .changedCatalog + .changedData
         case .skewClock: .lostState + .changedCatalog
         case .fail(.sessionGone, _), .fail(.indexGoesBack, _), .fail(.watchesAbandoned, _):
             .error + .lostState + .changedData

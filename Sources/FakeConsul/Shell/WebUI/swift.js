@@ -116,7 +116,7 @@ const customArguments = {
         : `.error(${stringLiteral(error)})`,
   }),
   dns: ({ answers }) => ({ "": `.${dnsFailureModes[answers] ?? answers}` }),
-  vary: ({ variation, of }) => ({ "": dataVariation(variation), of: of && selector(of) }),
+  untidy: ({ variation, of }) => ({ "": dataVariation(variation), of: of && selector(of) }),
   trigger: ({ action, on, skip, lasting, matching, agent }) => ({
     "": `.${camelCase(action)}`,
     on: `.${on}`,

@@ -327,7 +327,7 @@ package struct FaultState: Hashable, Sendable, JSONConvertible, JSONWritable {
 
     /// One line with the fault as it was given and the agents that this has selected: `slow leader (s2), latency 1s`.
     package var summary: String {
-        if case .vary(let variation, let selector) = fault {
+        if case .untidy(let variation, let selector) = fault {
             return variation.summary(of: selector)
         }
 

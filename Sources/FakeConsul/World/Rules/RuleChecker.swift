@@ -456,7 +456,7 @@ extension RuleChecker {
     /// Returns true if a fault hits only service instances, alone or with their machines.
     private func isOnInstances(_ fault: ActiveFault) -> Bool {
         switch fault.fault {
-        case .scale, .vary(.failedNode, _), .vary(.serviceMaintenance, _?): true
+        case .scale, .untidy(.failedNode, _), .untidy(.serviceMaintenance, _?): true
         default: !fault.agents.allSatisfy(isAgent) && !fault.agents.contains(where: concernsClients)
         }
     }
@@ -464,7 +464,7 @@ extension RuleChecker {
     /// Returns true if the fault itself can keep a correct client from recovering. Its parts are separate faults.
     private func isOutage(_ fault: ActiveFault) -> Bool {
         switch fault.fault {
-        case .randomFaults, .vary: false
+        case .randomFaults, .untidy: false
         case .wire(let rule): rule.count == nil
         case .fail(let failure, _): failure == .gossipFlap || !fault.undoRequests.isEmpty
         default: !fault.isArmed && !isOnInstances(fault)

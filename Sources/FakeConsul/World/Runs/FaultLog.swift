@@ -30,7 +30,7 @@ package struct RunFaults: Sendable {
     /// True if a variation has changed the data for good.
     package var leavesVariation: Bool {
         (schedule.faults ?? []).contains { fault in
-            DataVariation.permanent.contains { fault.injection.fault == .vary($0) }
+            DataVariation.permanent.contains { fault.injection.fault == .untidy($0) }
         }
     }
 

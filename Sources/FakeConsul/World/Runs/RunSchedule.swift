@@ -91,7 +91,7 @@ package struct ScheduledFault: Hashable, Sendable {
         switch injection.fault {
         case .restart(_, _, _, _, let down, _): down
         case .trigger(let action, _, _, let lasting, _, _): action.takesTime ? lasting : nil
-        case .vary, .fail(.sessionGone, _): nil
+        case .untidy, .fail(.sessionGone, _): nil
         case .wire(let rule) where rule.count == 1: nil
         default: injection.lifetime
         }

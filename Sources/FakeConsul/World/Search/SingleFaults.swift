@@ -320,7 +320,7 @@ struct SingleFaults {
         let isLookedUp = !namedServices.isEmpty
         for (index, instance) in targetInstances.enumerated() {
             let early: Priority = isLookedUp && index == 0 ? .first : .high
-            let maintenance = Fault.vary(.serviceMaintenance, of: .named(instance.name))
+            let maintenance = Fault.untidy(.serviceMaintenance, of: .named(instance.name))
             var candidates = [
                 powerLoss(early, like: instance), instanceOutage(early, .variation(.serviceMaintenance), maintenance),
             ]
@@ -348,7 +348,7 @@ struct SingleFaults {
         // The new node is listed last. As after a real loss of power, the order of the instances stays the same.
         let last = all.max { ($0.agent, $0.name) < ($1.agent, $1.name) } ?? instance
         let target = AgentSelector.named(last.name)
-        var candidate = instanceOutage(priority, .variation(.failedNode), .vary(.failedNode, of: target))
+        var candidate = instanceOutage(priority, .variation(.failedNode), .untidy(.failedNode, of: target))
         // The instance only moves in a single write while no other fault is active.
         let length = min(Self.minOutage, period.duration - settledTime) - Self.tick * 2
         if length > .zero {
@@ -364,7 +364,7 @@ struct SingleFaults {
         for variation in [DataVariation.noAddress, .noChecks, .externalNode, .emptyKeys]
         where allows(.variation(variation)) {
             let injection = Injection(
-                .vary(variation, of: variation.takesSelector ? instance : nil),
+                .untidy(variation, of: variation.takesSelector ? instance : nil),
                 lifetime: variation.span == .run && allows(.instance)
                     ? nil : DataVariation.lifetime(in: period.duration)
             )

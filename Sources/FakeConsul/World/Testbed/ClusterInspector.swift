@@ -204,7 +204,7 @@ package struct ClusterInspector {
     /// The active variations that change the form of the data, and not only an instance's health.
     package var variations: [DataVariation] {
         let ofFaults: [DataVariation] = cluster.faults.active.compactMap {
-            if case .vary(let variation, _) = $0.fault { variation } else { nil }
+            if case .untidy(let variation, _) = $0.fault { variation } else { nil }
         }
         // Those that last for the rest of a run have no active fault.
         return (ofFaults + cluster.instances.all.flatMap(\.variations)).filter { $0.span != .fault }

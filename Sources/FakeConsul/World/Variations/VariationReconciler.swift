@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Applies and reverts the faults of the kind `vary`, with ordinary registrations and writes.
+/// Applies and reverts the faults of the kind `untidy`, with ordinary registrations and writes.
 ///
 /// Other faults can delay or undo any of these. So, like anti-entropy, it compares the data with the active variations
 /// at intervals, and stops some time after the last one has been reverted.
@@ -60,7 +60,7 @@ final class VariationReconciler {
     /// - Throws: `FakeConsulError` if there is nothing to vary. Then nothing has changed.
     func start(_ variation: DataVariation, as fault: ActiveFault) throws(FakeConsulError) {
         guard !cluster.isMultiProcess || cluster.agents.count == 1 else {
-            throw FakeConsulError("not supported in a multi-process cluster", field: "vary")
+            throw FakeConsulError("not supported in a multi-process cluster", field: "untidy")
         }
         guard !variation.changesLocation || cluster.faults.isPartOfRun else {
             throw FakeConsulError(

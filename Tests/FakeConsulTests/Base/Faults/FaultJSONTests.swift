@@ -61,7 +61,7 @@ struct FaultJSONTests {
             #"{"kind":"skew_clock","selector":"s1","offset":"-1h0m0s","rate":1.5}"#,
             Injection(.skewClock("s1", offset: .seconds(-3600), rate: 1.5))
         ),
-        (#"{"kind":"vary","variation":"other_services"}"#, Injection(.vary(.otherServices))),
+        (#"{"kind":"untidy","variation":"other_services"}"#, Injection(.untidy(.otherServices))),
         (#"{"kind":"fill_disk","selector":"leader"}"#, Injection(.fillDisk(.leader))),
         (#"{"kind":"slow_disk","selector":"s1","latency":"1s"}"#, Injection(.slowDisk("s1", latency: .seconds(1)))),
         (#"{"kind":"dns","selector":"all","answers":"servfail"}"#, Injection(.dns(.all, .serverFailure))),

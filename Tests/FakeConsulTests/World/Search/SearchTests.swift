@@ -254,7 +254,7 @@ struct SearchTests {
     @Test(arguments: [
         (#""kind":"pause","selector":"renamed""#, #"doesn't fit the test: no agent matches "renamed""#),
         (#""kind":"fail","name":"session-gone","agent":"c9""#, #"doesn't fit the test: no agent matches "c9""#),
-        (#""kind":"vary","variation":"warning","of":"renamed""#, "doesn't fit the test: "),
+        (#""kind":"untidy","variation":"warning","of":"renamed""#, "doesn't fit the test: "),
         (#""at":"1m","kind":"pause","selector":"c1""#, "its fault at 1m0s comes after the end"),
         (#""call":2,"kind":"pause","selector":"c1""#, "did not ask for the random faults"),
         (#""kind":"random_faults","for":"1s""#, "regressions[0].faults[0].kind: must be a single fault"),
