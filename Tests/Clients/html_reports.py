@@ -121,6 +121,14 @@ def check_programs(browser, folder):
     check("the output leads up to the violation", order, texts["output"])
 
 
+def check_command(browser, folder):
+    """A comparison has a page for each value, with the output of its command."""
+    command = ("-vary", "servers=3,5", "--", "sh", "-c", "echo oops$?; exit 1")
+    _, texts = open_report(browser, folder, "leader-loss", 2, program=command)
+    check("the report lists the values", "servers=5" in texts["scenarios"], texts["scenarios"])
+    check("the report has the output", "oops0" in texts["output"], texts["output"])
+
+
 chromium = (
     shutil.which("chromium") or shutil.which("chromium-browser") or shutil.which("google-chrome")
 )
@@ -162,6 +170,7 @@ with tempfile.TemporaryDirectory() as directory:
     if tracing.is_permitted():
         check_exams(chromium, directory)
         check_programs(chromium, directory)
+        check_command(chromium, directory)
     else:
         print("SKIPPED: the reports of programs, because tracing is impossible here")
 

@@ -10,6 +10,8 @@ extension Scenario {
         package var name = ""
         /// The flags that have changed the scenario, for the command that reproduces a run.
         package var flags: [String] = []
+        /// The values that a comparison has set, as `FIELD=VALUE`.
+        var variedFields: [String] = []
         /// How to reproduce a run, if not with `scenario run`.
         package var reproduction: String?
         fileprivate var document: LocatedDocument?

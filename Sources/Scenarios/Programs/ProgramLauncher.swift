@@ -27,6 +27,7 @@ package final class ProgramLauncher {
     /// - Parameters:
     ///   - variables: additional environment variables, as `NAME=value`.
     ///   - limit: the time after which the program is killed; nil for none.
+    ///   - onLine: gets each line of output. With inherited streams, the output then reaches them through pipes.
     ///   - onExit: called with the exit status as a shell reports it, and the tail of the captured output or the reason
     ///     why the program could not start. Child processes may still be running.
     @discardableResult
@@ -37,7 +38,7 @@ package final class ProgramLauncher {
         onLine: ((String) -> Void)? = nil,
         onExit: @escaping (_ status: Int32, _ output: String) -> Void
     ) -> any ProgramHandle {
-        let program = RunningProgram(on: loop, output: ProgramOutput(onLine: onLine), onExit)
+        let program = RunningProgram(on: loop, onLine: onLine, onExit)
         programs.removeAll(where: \.isFinished)
         programs.append(program)
         program.start(command, ProgramLaunch.merge(variables, over: environment()), inheritsStreams: inheritsStreams)

@@ -14,12 +14,12 @@ func terminalForegroundGroup() -> pid_t? {
 /// A program and its children.
 ///
 /// They have their own process group, unless they share our terminal: its input and Ctrl-C reach only one group.
-final class RunningProgram: ReadinessHandler, ProgramHandle {
+final class RunningProgram: ProgramHandle {
     private let loop: EventLoop
     private var onExit: ((Int32, String) -> Void)?
     private var child: ChildProcess?
-    private var isOutputOpen = false
-    private var output: ProgramOutput
+    private let onLine: ((String) -> Void)?
+    private var pipes: [OutputPipe] = []
     private(set) var hasExited = false
     /// The environment variable that identifies the program's children, even those that have left its process group.
     private let variable = "FAKE_CONSUL_PROGRAM_\(UInt64.random(in: 0...UInt64.max))=1"
@@ -27,12 +27,12 @@ final class RunningProgram: ReadinessHandler, ProgramHandle {
     private var marker: String?
 
     var hasProcesses: Bool { !hasExited || !members.isEmpty }
-    var isFinished: Bool { !isOutputOpen && !hasProcesses }
+    var isFinished: Bool { !pipes.contains(where: \.isOpen) && !hasProcesses }
 
     var processID: String? { hasExited ? nil : child.map { String($0.id) } }
 
-    init(on loop: EventLoop, output: ProgramOutput, _ onExit: @escaping (Int32, String) -> Void) {
-        self.output = output
+    init(on loop: EventLoop, onLine: ((String) -> Void)?, _ onExit: @escaping (Int32, String) -> Void) {
+        self.onLine = onLine
         self.loop = loop
         self.onExit = onExit
     }
@@ -42,17 +42,31 @@ final class RunningProgram: ReadinessHandler, ProgramHandle {
             if inheritsStreams {
                 marker = terminalForegroundGroup().map { _ in variable }
                 let variables = environment + [marker].compactMap { $0 }
-                child = try ChildProcess(inForeground: command, environment: variables, hasOwnGroup: marker == nil)
+                var outputs: [Int32] = []
+                defer { outputs.forEach(closeDescriptor) }
+                for stream in onLine == nil ? [] : [STDOUT_FILENO, STDERR_FILENO] {
+                    let (reader, writer) = try ChildProcess.makePipe()
+                    outputs.append(writer)
+                    pipes.append(OutputPipe(reader, on: loop, copyingTo: stream, onLine: onLine))
+                }
+                child = try ChildProcess(
+                    inForeground: command,
+                    environment: variables,
+                    outputs: outputs,
+                    hasOwnGroup: marker == nil
+                )
             } else {
                 let child = try ChildProcess(command, environment: environment + [variable])
                 self.child = child
-                isOutputOpen = loop.watch(child.output, self)
+                pipes = [OutputPipe(child.output, on: loop, onLine: onLine)]
             }
 
             poll(after: .milliseconds(1))
         } catch {
-            output.append(Array(error.message.utf8))
-            loop.later { [self] in finish(127) }
+            loop.later { [self] in
+                onLine?(error.message)
+                finish(127, output: error.message)
+            }
         }
     }
 
@@ -69,36 +83,12 @@ final class RunningProgram: ReadinessHandler, ProgramHandle {
         guard !hasExited, let status = child?.collectStatus() else { return }
 
         // Children may keep the output open for longer.
-        read()
-        finish(status)
+        finish(status, output: pipes.map { $0.finish() }.joined())
     }
 
-    private func finish(_ status: Int32) {
+    private func finish(_ status: Int32, output: String) {
         hasExited = true
-        onExit.take()?(status, output.finish())
-    }
-
-    func ready(_ readiness: Readiness) {
-        read()
-    }
-
-    private func read() {
-        for _ in 0..<16 {
-            guard isOutputOpen, let bytes = child?.read(maxBytes: 16 << 10) else { return }
-            if bytes.isEmpty {
-                return closeOutput()
-            }
-            output.append(bytes)
-        }
-
-        // A program that prints continuously must not starve the simulation.
-        loop.later { [self] in read() }
-    }
-
-    private func closeOutput() {
-        guard isOutputOpen, let child else { return }
-        isOutputOpen = false
-        loop.close(child.output)
+        onExit.take()?(status, output)
     }
 
     /// The running processes of the program. Only Linux lists them.
@@ -148,6 +138,59 @@ final class RunningProgram: ReadinessHandler, ProgramHandle {
         for id in marker == nil ? Self.processes(in: nil, with: variable) : [] {
             ChildProcess.send(SIGKILL, to: id)
         }
-        closeOutput()
+        pipes.forEach { $0.close() }
+    }
+}
+
+/// Reads the output of a program.
+private final class OutputPipe: ReadinessHandler {
+    private(set) var isOpen = false
+    private let descriptor: Int32
+    private let loop: EventLoop
+    /// The stream of ours that gets a copy, if any.
+    private let stream: Int32?
+    private var output: ProgramOutput
+
+    init(_ descriptor: Int32, on loop: EventLoop, copyingTo stream: Int32? = nil, onLine: ((String) -> Void)?) {
+        self.descriptor = descriptor
+        self.loop = loop
+        self.stream = stream
+        output = ProgramOutput(onLine: onLine)
+        isOpen = loop.watch(descriptor, self)
+    }
+
+    /// Reads what the program has written so far, and returns its tail, unless the user has seen that.
+    func finish() -> String {
+        read()
+        let tail = output.finish()
+        return stream == nil ? tail : ""
+    }
+
+    func ready(_ readiness: Readiness) {
+        read()
+    }
+
+    private func read() {
+        for _ in 0..<16 {
+            guard isOpen, let bytes = ChildProcess.read(descriptor, maxBytes: 16 << 10) else { return }
+            if bytes.isEmpty {
+                return close()
+            }
+
+            output.append(bytes)
+            if let stream {
+                try? Files.write(stream, bytes, "the output")
+            }
+        }
+
+        // A program that prints continuously must not starve the simulation.
+        loop.later { [self] in read() }
+    }
+
+    func close() {
+        guard isOpen else { return }
+
+        isOpen = false
+        loop.close(descriptor)
     }
 }

@@ -29,6 +29,8 @@ struct CodeReport: Sendable {
     /// The run up to its first failure; nil if there is none.
     let timeline: RunTimeline?
     let hasProgramsInRealTime: Bool
+    /// The command's lines around the first failure, or else its last ones.
+    let commandOutput: [(at: Duration, text: String)]
 
     init?(_ run: RunningScenario, failedAt failure: Duration?) {
         guard run.programs != nil || run.command != nil else { return nil }
@@ -43,8 +45,12 @@ struct CodeReport: Sendable {
         }
         hasProgramsInRealTime = run.programs?.isVirtual == false
 
+        let focus = start + (failure ?? run.now)
+        commandOutput = (run.command?.log.lines(of: CommandUnderTest.name, around: focus) ?? []).map {
+            ($0 - start, $1)
+        }
         replicas = zip(run.programs?.replicas ?? [], run.programs?.states ?? []).map { replica, states in
-            let lines = run.programs?.log.lines(of: replica.name, around: start + (failure ?? run.now)) ?? []
+            let lines = run.programs?.log.lines(of: replica.name, around: focus) ?? []
             return ReplicaReport(
                 name: replica.name,
                 agent: run.testbed.agents[replica.agent],

@@ -106,10 +106,12 @@ extension ScenarioRun {
 
     /// The report in the JUnit XML format, for CI systems.
     public var junit: String {
-        let details = description
+        // The text report lacks these lines, because they precede it on the terminal.
+        let output = (code?.commandOutput ?? []).map { "\n    \(Self.time($0))  \($1)" }.joined()
+        let details = description + (output.isEmpty ? "" : "\n  Output of the command:" + output)
         let failed = findings.map {
             Check(
-                name: $0.what.hasPrefix(CommandUnderTest.failurePrefix) ? "the command" : $0.what,
+                name: $0.what.hasPrefix(CommandUnderTest.failurePrefix) ? CommandUnderTest.name : $0.what,
                 verdict: .failed($0.text)
             )
         }
@@ -154,6 +156,7 @@ extension ScenarioRun {
             ("loads", .array(scenario.loads.indices.map(load) + requestsOfCode)),
             ("replicas", .array((code?.replicas ?? []).map(replica))),
             ("probes", .array((code?.probes ?? []).map(probe))),
+            ("output", lines(code?.commandOutput ?? [])),
             ("warnings", .array(warnings.map(JSONValue.string))),
             ("faults", .array(timeline.faults.map { band($0) })),
             ("links", .array(links.map(change))),
@@ -200,8 +203,12 @@ extension ScenarioRun {
             "at": .string(replica.agent.name),
             "datacenter": .string(replica.agent.datacenter),
             "states": .array(replica.states.map(\.json)),
-            "output": .array(replica.output.map { .array([.seconds($0), .string($1)]) }),
+            "output": lines(replica.output),
         ]
+    }
+
+    private func lines(_ output: [(at: Duration, text: String)]) -> JSONValue {
+        .array(output.map { .array([.seconds($0), .string($1)]) })
     }
 
     private func probe(_ report: CodeReport.ProbeReport) -> JSONValue {
@@ -216,7 +223,7 @@ extension ScenarioRun {
 
     /// The requests of each replica, or of the command, to Consul.
     private var requestsOfCode: [JSONValue] {
-        let names = commandUnderTest == nil ? scenario.replicaNames : ["the command"]
+        let names = commandUnderTest == nil ? scenario.replicaNames : [CommandUnderTest.name]
         let requests = Dictionary(grouping: code?.requests ?? [], by: \.load)
         return requests.sorted { $0.key < $1.key }.map { load(names[$0], "to Consul", clients: 1, $1) }
     }

@@ -133,14 +133,18 @@ extension ScenarioRun: CustomStringConvertible {
         return start..<end
     }
 
-    package var title: String { scenario.source.name.isEmpty ? "Scenario" : scenario.source.name }
+    package var title: String {
+        let source = scenario.source
+        return ([source.name.isEmpty ? "Scenario" : source.name] + source.variedFields).joined(separator: " ")
+    }
 
     package var command: String {
         let name = scenario.source.name.isEmpty ? "FILE" : scenario.source.name
         let rest = commandUnderTest.map { " -- " + $0.map(Self.quoted).joined(separator: " ") } ?? ""
         let source = scenario.copyOf.isEmpty ? "" : " -from " + Self.quoted(scenario.copyOf)
         let mode = code?.hasProgramsInRealTime == true ? ["-real-time"] : []
-        let flags = (scenario.source.flags + mode).map { " " + Self.quoted($0) }.joined()
+        let varied = scenario.source.variedFields.flatMap { ["-vary", $0] }
+        let flags = (scenario.source.flags + varied + mode).map { " " + Self.quoted($0) }.joined()
         let schedule = hasChosenFaults ? faults.schedule.assignment + " " : ""
         return schedule + "fake-consul scenario run \(Self.quoted(name))\(source)\(flags) -seed \(seed)\(rest)"
     }

@@ -33,8 +33,11 @@ package final class CommandUnderTest {
     fileprivate(set) var interference: String?
     /// The number of its requests before the first step; nil until that has run.
     var requestsBeforeSteps: Int?
+    fileprivate(set) var log = ProgramLog(keepsHistory: false)
     fileprivate var isAwaited = false
 
+    /// Its name in reports.
+    static let name = "the command"
     /// The start of the failure's text if it has exited with an error.
     static let failurePrefix = "the command exited with status"
 
@@ -69,6 +72,10 @@ extension RunningScenario {
     private func observeCommand() {
         testbed.journal.afterNextRequest { [weak self] in self?.begin() }
         testbed.journal.observeReadsWithoutLeader { [weak command] in command?.readsWithoutLeader += 1 }
+    }
+
+    package func recordOutputOfCommand(_ line: String) {
+        command?.log.record(line: line, of: CommandUnderTest.name, at: testbed.now)
     }
 
     func checkFaultsOfCommand() {

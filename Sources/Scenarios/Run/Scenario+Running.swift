@@ -122,8 +122,8 @@ extension Scenario {
     }
 
     /// Validates everything that can be checked without running the scenario.
-    package func check() throws(FakeConsulError) {
-        _ = try resolve(on: makeTestbed(seed: 1), isAlone: programs.isEmpty)
+    package func check(hasCommand: Bool = false) throws(FakeConsulError) {
+        _ = try resolve(on: makeTestbed(seed: 1), isAlone: programs.isEmpty && !hasCommand)
     }
 
     package func makeTestbed(

@@ -21,6 +21,21 @@ package struct ScenarioComparison: Sendable {
     }
 
     private let rows: [(values: [String], runs: [RunMetrics])]
+    /// The JSON report of each row's worst run.
+    private let reports: [String]
+
+    private struct Report: Sendable {
+        /// A failure comes before an inconclusive run, and that before a pass. Among equals, the lowest seed is first.
+        let rank: (verdict: Int, seed: UInt64)
+        let json: String
+
+        init(worseOf run: ScenarioRun, _ other: Report?) {
+            let own = ([!run.verdict.isFailure, run.verdict.isPass].count { $0 }, run.seed)
+            let kept = other.flatMap { $0.rank < own ? $0 : nil }
+            rank = kept?.rank ?? own
+            json = kept?.json ?? run.json
+        }
+    }
 
     private struct Measurement: Sendable, Comparable {
         let value: Double
@@ -98,14 +113,28 @@ package struct ScenarioComparison: Sendable {
         return Int(count)
     }
 
-    /// Runs a scenario with each combination of the values, and with each seed, on all cores.
+    /// How the runs of a comparison are performed.
+    package enum Execution {
+        case parallel(ScenarioRunner)
+        /// One at a time, beside a command. The closure returns nil after an interrupt.
+        case withCommand((Scenario, RunSettings) -> ScenarioRun?)
+
+        fileprivate var hasCommand: Bool {
+            if case .withCommand = self { true } else { false }
+        }
+    }
+
+    /// Runs a scenario with each combination of the values, and with each seed.
     ///
-    /// - Parameter progress: called after each run with the number of completed runs.
+    /// - Parameters:
+    ///   - keepsReports: true to keep the data for `html`.
+    ///   - progress: called after each parallel run with the number of completed runs.
     package init(
         _ scenario: Scenario,
         _ variations: [Variation],
         seeds: ClosedRange<UInt64>,
-        with runner: ScenarioRunner = ScenarioRunner(),
+        _ execution: Execution = .parallel(ScenarioRunner()),
+        keepsReports: Bool = false,
         progress: @escaping @Sendable (Int) -> Void
     ) throws(FakeConsulError) {
         _ = try Self.runCount(variations, seeds: seeds)
@@ -133,20 +162,40 @@ package struct ScenarioComparison: Sendable {
 
         for values in combinations {
             let file = zip(variations, values).reduce(scenario.json) { $1.0.applied($1.1, to: $0) }
-            scenarios.append(try Scenario(file, at: ""))
-            try scenarios.last?.check()
+            var varied = try Scenario(file, at: "")
+            try varied.check(hasCommand: execution.hasCommand)
+            varied.source = scenario.source
+            varied.source.variedFields = zip(variations, values).map { "\($0.name)=\($1)" }
+            scenarios.append(varied)
         }
 
-        let jobs = scenarios.flatMap { scenario in seeds.map { (scenario: scenario, seed: $0) } }
+        let jobs = scenarios.enumerated().flatMap { row, scenario in
+            seeds.map { (row, scenario, RunSettings(seed: $0)) }
+        }
         let columnCount = self.columns.count
-        let memory = scenarios.map(\.minimumMemory).max() ?? 0
-        let runs = try Parallel.map(jobs, bytesEach: memory, progress: progress) { job throws(FakeConsulError) in
-            guard !runner.isCancelled() else { return RunMetrics(interruptedWith: columnCount) }
+        let worst = Locked([Report?](repeating: nil, count: scenarios.count))
+        let measure = { @Sendable (run: ScenarioRun?, row: Int) -> RunMetrics in
+            guard let run else { return RunMetrics(interruptedWith: columnCount) }
 
-            let run = try runner.run(job.scenario, RunSettings(seed: job.seed))
+            if keepsReports {
+                worst { $0[row] = Report(worseOf: run, $0[row]) }
+            }
             return RunMetrics(run, timed: timed.map(\.number), measured: measured.map { ($0.number, $0.unit) })
         }
 
+        let runs: [RunMetrics]
+        switch execution {
+        case .withCommand(let execute):
+            runs = jobs.map { row, scenario, settings in measure(execute(scenario, settings), row) }
+        case .parallel(let runner):
+            let memory = scenarios.map(\.minimumMemory).max() ?? 0
+            runs = try Parallel.map(jobs, bytesEach: memory, progress: progress) { job throws(FakeConsulError) in
+                let (row, scenario, settings) = job
+                return measure(runner.isCancelled() ? nil : try runner.run(scenario, settings), row)
+            }
+        }
+
+        reports = worst { $0.compactMap { $0?.json } }
         let runsPerRow = seeds.count
         rows = combinations.enumerated().map { ($1, Array(runs[$0 * runsPerRow..<($0 + 1) * runsPerRow])) }
     }
@@ -226,6 +275,9 @@ package struct ScenarioComparison: Sendable {
             measured.value.short + "%"
         }
     }
+
+    /// An HTML report with the worst run of each combination.
+    package var html: String { HTMLReport.html("report.html", json: "[" + reports.joined(separator: ",") + "]") }
 
     /// The results in the JUnit XML format, with a test case for each combination.
     package var junit: String {

@@ -50,7 +50,7 @@ package struct Variation: Sendable {
         }
 
         if matches.isEmpty {
-            try scenario.check()
+            try scenario.check(hasCommand: true)
             throw Self.invalidValue(self.values[0], for: components, in: file)
                 ?? Self.unknownField(components, among: fields)
         }
@@ -58,10 +58,10 @@ package struct Variation: Sendable {
         throw FakeConsulError("ambiguous field \(GoQuote.quote(name)); use one of \(Self.list(matches))")
     }
 
-    /// Returns the first error in a scenario file, or nil if it is valid.
+    /// Returns the first error in a scenario file, or nil if it is valid, at least with a command.
     private static func validate(_ file: JSONValue) -> FakeConsulError? {
         do throws(FakeConsulError) {
-            try Scenario(file, at: "").check()
+            try Scenario(file, at: "").check(hasCommand: true)
             return nil
         } catch {
             return error

@@ -14,6 +14,8 @@ final class UserCommandRun {
     private(set) var scenarioRun: ScenarioRun?
     /// The real time for which the command may outlast the scenario before it is terminated; nil for no limit.
     var exitTimeout: Duration?
+    /// True to copy the command's output into the scenario's report. It then writes to pipes, and not to a terminal.
+    var keepsOutput = false
 
     private let command: [String]
     private let process: AgentProcess
@@ -117,7 +119,8 @@ final class UserCommandRun {
         }
 
         isRunning = true
-        launcher.start(command) { [self] status, startError in
+        let record: (String) -> Void = { [weak self] in self?.scenario?.recordOutputOfCommand($0) }
+        launcher.start(command, onLine: keepsOutput ? record : nil) { [self] status, startError in
             isRunning = false
             self.status = status
             wasOverloaded = overload.take()?.measure() ?? false

@@ -71,7 +71,6 @@ struct ScenarioCommand: Sendable {
 
         if call.command != nil {
             try reject(["shard"], with: "a command")
-            try reject(["vary"], with: "a command; declare it in a program block instead")
         } else if scenarios.contains(where: \.startsProcesses) {
             try reject(["record"], with: "programs or run steps")
         }
@@ -82,8 +81,8 @@ struct ScenarioCommand: Sendable {
         guard scenarios.count > 1 else { return }
         try reject(["vary", "record"] + (call.isOn("shrink") ? ["shrink"] : []), with: "several scenarios")
         // A mistake in the last file must not come after a long run.
-        for scenario in scenarios where call.command == nil {
-            try scenario.check()
+        for scenario in scenarios {
+            try scenario.check(hasCommand: call.command != nil)
         }
     }
 
@@ -188,7 +187,7 @@ struct ScenarioCommand: Sendable {
 
     /// Runs the scenario with each value of the `-vary` fields, prints a table of the results, and returns the status.
     private func compare(_ scenario: Scenario) throws -> Int32 {
-        let reports = try ReportFiles(call, json: \ScenarioComparison.json, junit: \.junit)
+        let reports = try ReportFiles(call, json: \ScenarioComparison.json, html: \.html, junit: \.junit)
         let seeds = try call.seeds() ?? seed(of: scenario)...seed(of: scenario)
         let variations = try call.list("vary").map { text in
             if text.hasPrefix("seed=") {
@@ -206,14 +205,37 @@ struct ScenarioCommand: Sendable {
         }
 
         let count = try ScenarioComparison.runCount(variations, seeds: seeds)
-        var comparison = try ProgressReporter.show(Self.progress(total: count, unit: "run")) { reporter in
-            try runtime.handlingSignals {
-                try ScenarioComparison(scenario, variations, seeds: seeds, with: runner, progress: reporter.record)
+        let hasHTML = reports.hasHTML
+        let perform = { @Sendable in
+            try ScenarioComparison(scenario, variations, seeds: seeds, $0, keepsReports: hasHTML, progress: $1)
+        }
+
+        var comparison: ScenarioComparison
+        var commandError: (any Error)?
+        if let command = call.command {
+            let execution = ScenarioComparison.Execution.withCommand { scenario, settings in
+                var run: ScenarioRun?
+                do {
+                    run = commandError == nil ? try execute(scenario, for: command, settings) { run = $0 } : nil
+                } catch {
+                    commandError = error
+                }
+                run.map { show($0.summary) }
+                return run
+            }
+            comparison = try perform(execution) { _ in }
+        } else {
+            comparison = try ProgressReporter.show(Self.progress(total: count, unit: "run")) { reporter in
+                try runtime.handlingSignals { try perform(.parallel(runner), reporter.record) }
             }
         }
 
         comparison.allowsInconclusive = call.allowsInconclusive
         try reports.write(comparison)
+        if let commandError {
+            throw commandError
+        }
+
         let status = comparison.verdict.exitStatus(allowingInconclusive: call.allowsInconclusive)
         if call.isJSON {
             Terminal.print(comparison.json)
@@ -221,11 +243,11 @@ struct ScenarioCommand: Sendable {
         }
 
         if seeds.count > 1 {
-            Terminal.print("Median (worst) of \(seeds.count) seeds:")
+            show("Median (worst) of \(seeds.count) seeds:")
         }
 
-        Terminal.table(comparison.table).forEach(Terminal.print)
-        Terminal.print("Clusters ran with \(comparison.timing).")
+        show(Terminal.table(comparison.table).joined(separator: "\n"))
+        show("Clusters ran with \(comparison.timing).")
         return status
     }
 
@@ -348,6 +370,7 @@ struct ScenarioCommand: Sendable {
         flags.detectsJSON = true
         let run = UserCommandRun(command, in: try AgentCommand.start(flags))
         run.exitTimeout = scenario.convergenceTimeout
+        run.keepsOutput = call.values["report"] != nil
         do {
             try run.run(scenario, settings)
         } catch {

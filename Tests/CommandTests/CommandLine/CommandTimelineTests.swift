@@ -17,6 +17,10 @@ struct CommandTimelineTests {
         return try await BuiltCommand.run(words, in: URL(fileURLWithPath: folder.path))
     }
 
+    private func read(_ name: String) throws -> String {
+        try String(contentsOfFile: folder.path + "/" + name, encoding: .utf8)
+    }
+
     @Test(.enabled(if: hasCurl, "needs curl"))
     func runAndReplay_showWhoLostTheLock_andWhy() async throws {
         let script = """
@@ -64,6 +68,27 @@ struct CommandTimelineTests {
             expect(report, contains: "PUT /v1/kv/own")
             expectNil(report.firstMatch(of: /ends:|healed|orders/)?.output, report)
         }
+    }
+
+    @Test func scenario_copiesTheOutputToItsReports_andKeepsTheStreamsApart() async throws {
+        folder.write(Array("servers = 1".utf8), to: "s.hcl")
+        let outcome = try await run("scenario run s.hcl -report r.xml,r.html", "echo out$?; printf err$? >&2; exit 1")
+        expectEqual(outcome.output, "out0\n")
+        expect(outcome.errors, contains: "err0")
+        for report in try ["r.xml", "r.html"].map(read) {
+            expect(report, contains: "out0")
+            expect(report, contains: "err0")
+        }
+    }
+
+    @Test func vary_runsTheCommandWithEachValue_andReportsEach() async throws {
+        folder.write(Array("servers = 1".utf8), to: "s.hcl")
+        let script = "fake-consul members | grep -q ^s3"
+        let outcome = try await run("scenario run s.hcl -vary servers=1,3 -report r.xml,r.html", script)
+        expectEqual(outcome.status, 2, "\(outcome)")
+        try expect(read("r.xml"), contains: #"tests="2" failures="1""#)
+        try expect(read("r.html"), contains: "s.hcl -vary servers=1 -seed 1 -- sh")
+        try expect(read("r.html"), contains: "s.hcl servers=3")
     }
 
     @Test func scenario_stopsAService_andDoesNotFailIt() async throws {

@@ -12,16 +12,18 @@ package struct ChildProcess {
     /// - Parameter environment: its environment variables, as `NAME=value`.
     package init(_ arguments: [String], environment: [String] = Environment.all) throws(IOError) {
         let path = try Self.find(arguments.first, environment)
-        let ends: (reader: Int32, writer: Int32)
-        do throws(SystemError) {
-            ends = try Sockets.pipe(blocksWriter: true)
-        } catch {
-            throw IOError("pipe: \(error.message)")
-        }
+        let ends = try Self.makePipe()
         defer { closeDescriptor(ends.writer) }
 
         do throws(IOError) {
-            id = try Self.spawn(path, arguments, environment, output: ends.writer, hasOwnGroup: true)
+            id = try Self.spawn(
+                path,
+                arguments,
+                environment,
+                hasEmptyInput: true,
+                outputs: [ends.writer, ends.writer],
+                hasOwnGroup: true
+            )
         } catch {
             closeDescriptor(ends.reader)
             throw error
@@ -35,20 +37,35 @@ package struct ChildProcess {
     /// - Parameters:
     ///   - environment: its environment variables, as `NAME=value`.
     ///   - input: a descriptor that it reads instead of our input.
+    ///   - outputs: the descriptors that replace its stdout and stderr; empty for ours.
     ///   - hasOwnGroup: true to start a new process group, which can't read from our terminal.
     package init(
         inForeground arguments: [String],
         environment: [String],
         input: Int32? = nil,
+        outputs: [Int32] = [],
         hasOwnGroup: Bool = false
     ) throws(IOError) {
         let path = try Self.find(arguments.first, environment)
-        id = try Self.spawn(path, arguments, environment, input: input, output: nil, hasOwnGroup: hasOwnGroup)
+        id = try Self.spawn(path, arguments, environment, input: input, outputs: outputs, hasOwnGroup: hasOwnGroup)
         output = -1
+    }
+
+    /// Returns a pipe for a command's output.
+    package static func makePipe() throws(IOError) -> (reader: Int32, writer: Int32) {
+        do throws(SystemError) {
+            return try Sockets.pipe(blocksWriter: true)
+        } catch {
+            throw IOError("pipe: \(error.message)")
+        }
     }
 
     /// Returns the next chunk of output: empty at EOF, nil if none is available yet.
     package func read(maxBytes count: Int) -> [UInt8]? {
+        Self.read(output, maxBytes: count)
+    }
+
+    package static func read(_ output: Int32, maxBytes count: Int) -> [UInt8]? {
         do throws(SystemError) {
             return try Sockets.bytes(maxBytes: count) { FakeConsulLibC.read(output, $0.baseAddress, $0.count) }
         } catch {
@@ -122,7 +139,8 @@ package struct ChildProcess {
         _ arguments: [String],
         _ environment: [String],
         input: Int32? = nil,
-        output: Int32?,
+        hasEmptyInput: Bool = false,
+        outputs: [Int32],
         hasOwnGroup: Bool
     ) throws(IOError) -> pid_t {
         var actions = Platform.emptySpawnActions
@@ -133,12 +151,12 @@ package struct ChildProcess {
 
         if let input {
             posix_spawn_file_actions_adddup2(&actions, input, 0)
+        } else if hasEmptyInput {
+            posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0)
         }
 
-        if let output {
-            posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0)
-            posix_spawn_file_actions_adddup2(&actions, output, 1)
-            posix_spawn_file_actions_adddup2(&actions, output, 2)
+        for (output, stream) in zip(outputs, [STDOUT_FILENO, STDERR_FILENO]) {
+            posix_spawn_file_actions_adddup2(&actions, output, stream)
         }
 
         if hasOwnGroup {
