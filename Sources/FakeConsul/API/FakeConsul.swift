@@ -42,9 +42,9 @@ public actor FakeConsul {
             let message = "the cluster of simulate has no ports, so use a transport instead of its URL or address"
             loop.perform { run.fail(.check(message, at: "FakeConsul.url")) }
         }
-        return firstAddress
+        return defaultAddress
     }
-    private nonisolated let firstAddress: String
+    private nonisolated let defaultAddress: String
     /// All agents, datacenter by datacenter, servers first.
     public nonisolated var agents: [AgentInfo] { knownAgents { $0 } }
     /// Updated when an agent starts listening.
@@ -75,6 +75,9 @@ public actor FakeConsul {
         _ options: Options,
         _ test: TestContext
     ) throws(IOError) {
+        // Parallel tests start hundreds of clusters at once, each with a dozen sockets.
+        ListenAddress.raiseOpenFileLimit(to: 1 << 16)
+
         var plan = plan
         plan.recording = try RecordingFile.open(configuration.simulation)
         let loop = try EventLoop()
@@ -110,7 +113,7 @@ public actor FakeConsul {
         self.options = options
         self.test = test
         knownAgents = Locked(agents)
-        firstAddress = agents[0].address
+        defaultAddress = agents[plan.defaultAgent].address
         self.configuration = configuration
         schedule = Locked(RunSchedule(seed: plan.seed))
         simAddress = controlAddress

@@ -18,6 +18,8 @@ extension FakeConsul {
         var token: String?
         /// The process that was given this transport, if any.
         var process: ProcessIncarnation?
+        /// True if the helpers' requests count as those of the code under test.
+        var isClient = false
 
         func send(_ request: ClientRequest, at callSite: CallSite?) async throws -> ConsulResponse {
             var request = request
@@ -45,7 +47,7 @@ extension FakeConsul {
         /// True if the caller is the test, and not a task of the code under test.
         var isUsedByTest: Bool {
             let role = consul.loop.isCurrent ? consul.loop.simulation?.scheduler.currentOrigin?.role : nil
-            return role == nil || role == .body || role == .invariant
+            return !isClient && (role == nil || role == .body) || role == .invariant
         }
 
         /// Sends a request for a typed helper. A manual clock advances for as long as the request needs.
@@ -67,7 +69,7 @@ extension FakeConsul {
             let mode = method == "GET" ? separator + "consistent" : ""
             var request = ClientRequest(method, target + mode, headers: [], body: body)
             request.advancesClock = true
-            request.isOwn = true
+            request.isOwn = !isClient
             var response = try await send(request, at: nil)
 
             let deadline = consul.clock.now + Self.retryPeriod
@@ -93,8 +95,12 @@ extension FakeConsul {
 
 /// Access to Consul's API without a socket: raw requests, and typed helpers to set up and inspect data.
 ///
-/// An ``FakeConsul/Agent`` sends its requests to that agent. ``FakeConsul`` itself and a ``FakeConsul/Simulation`` send
-/// each one to the first agent of the first datacenter that is alive.
+/// An ``FakeConsul/Agent`` sends its requests to that agent. ``FakeConsul`` itself prefers the first running client
+/// agent, so that services and sessions survive a leader's crash, and its other helpers ask the leader. Inside
+/// `simulate`, requests go to the first agent that is alive.
+///
+/// Wire rules and the journal ignore your test's helpers, unless you use ``asClient``. Outside `simulate`, a helper's
+/// write is visible at every server that no fault holds back, even to a stale read.
 ///
 /// The helpers never hide an error: nil means that Consul reported that the record doesn't exist. Every failure throws
 /// a ``FakeConsulError``: `errorResponse` with Consul's status and message, `invalidResponse` for a malformed body, or
@@ -113,6 +119,14 @@ public protocol ConsulAPI: Sendable {
 }
 
 extension ConsulAPI {
+    /// A connection whose helpers count as the code under test: wire rules apply to them, the journal lists them, and
+    /// they need a token.
+    public var asClient: FakeConsul.Transport {
+        var transport = transport
+        transport.isClient = true
+        return transport
+    }
+
     /// Returns a connection that sends an ACL token with every request to an agent. An empty one is anonymous.
     ///
     /// ```swift
@@ -161,6 +175,6 @@ extension FakeConsul.Transport: ConsulAPI {
 }
 
 extension FakeConsul: ConsulAPI {
-    /// A connection that sends each request to the first agent of the first datacenter that is alive.
+    /// A connection to a running agent of the first datacenter. ``ConsulAPI`` says which.
     public nonisolated var transport: Transport { Transport(consul: self) }
 }

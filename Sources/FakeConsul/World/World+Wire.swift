@@ -184,6 +184,8 @@ extension World {
         at agent: Int,
         only serial: UInt64? = nil
     ) -> Bool {
+        guard !request.isFromHelper else { return false }
+
         let new = cluster.faults.rules.match(
             request,
             agent: cluster.name(of: agent),

@@ -23,6 +23,10 @@ package final class World {
     var requiredFaults: Set<FaultID> = []
     /// The requests of application processes that are in flight, with the names of these.
     var applicationRequests: [RequestID: String] = [:]
+    /// The writes of test helpers that are in flight.
+    private var helperWrites: Set<RequestID> = []
+    /// True if one of them has ended, and the driver has yet to call `Cluster.awaitFollowers`.
+    var hasUnappliedSetup = false
     /// The schedules whose faults a test numbers and lists.
     var playbacks: [FaultID: SchedulePlayback] = [:]
     /// Called when a trigger has fired, with its request and the agent that has received that.
@@ -296,7 +300,7 @@ package final class World {
             return cluster.effects.append(.drop(id))
         }
 
-        if request.isRouted ? isPortClosedByRule(agent) : refusingAgents.contains(agent) {
+        if request.isRouted ? isPortClosedByRule(agent) : refusingAgents.contains(agent), !request.isFromHelper {
             // Only requests without a socket get here, because the listener is closed.
             recordRefusal(of: request, at: agent)
             return cluster.effects.append(.hangUp(id, .reset, Response()))
@@ -305,6 +309,9 @@ package final class World {
         cluster.journal.recordStart(request, id: id, at: agent, now: cluster.now)
         if agent < Instance.first {
             updateFixtures(for: request, at: agent)
+        }
+        if request.isFromHelper, request.method != .get, !cluster.faults.isPartOfRun {
+            helperWrites.insert(id)
         }
         if let sender = request.sender {
             applicationRequests[id] = sender.process
@@ -479,6 +486,9 @@ package final class World {
             if !applicationRequests.isEmpty, let id = effect.completedRequest {
                 applicationRequests[id] = nil
             }
+            if !helperWrites.isEmpty, let id = effect.completedRequest {
+                helperWrites.remove(id)
+            }
             if !wire.waiting.isEmpty {
                 wire.removeCompleted(after: effect)
             }
@@ -553,6 +563,10 @@ package final class World {
         case .respond(let id, let response):
             if isEmptiedByACLs(response, to: id) {
                 cluster.journal.recordFiltered(id)
+            }
+            if !helperWrites.isEmpty, helperWrites.contains(id) {
+                cluster.announceCommits()
+                hasUnappliedSetup = true
             }
             cluster.journal.recordResponse(id, response, now: cluster.now)
         case .begin(let id, let response):

@@ -19,6 +19,11 @@ package struct WorldPlan {
 extension WorldPlan {
     package var hasInstances: Bool { copy != nil || agents.first?.configuration.simulation.instances.isEmpty == false }
 
+    /// The agent for clients that name none. A client agent is preferred, because it survives the loss of any server.
+    var defaultAgent: Int {
+        agents.firstIndex { !$0.identity.isServer && $0.identity.datacenter == agents[0].identity.datacenter } ?? 0
+    }
+
     /// The real datacenter that the world copies; nil if there is none.
     package var copy: DatacenterCopy? { agents.first?.configuration.simulation.copy }
 

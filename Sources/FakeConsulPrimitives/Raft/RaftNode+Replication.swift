@@ -13,6 +13,13 @@ extension RaftNode {
         }
     }
 
+    /// Sends the commit index now, and not after the commit timeout. Only a leader does anything.
+    package mutating func announceCommit() {
+        if role == .leader, followers.contains(where: { $0.lags(behind: log.lastIndex, committed: commitIndex) }) {
+            replicateToAll()
+        }
+    }
+
     /// Sends a follower the commit index and the entries that it lacks, or a snapshot if those entries were compacted.
     mutating func replicate(to position: Int) {
         let follower = followers[position]

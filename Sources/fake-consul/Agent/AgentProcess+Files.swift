@@ -96,7 +96,7 @@ extension AgentProcess {
             return completion(0, 0, "invalid URL \(target)")
         }
 
-        request.userAgent = Request.helperUserAgent
+        request.userAgent = Request.internalUserAgent
         host.send(request) { response in
             let index = response?.headers[.consulIndex].flatMap { UInt64($0) } ?? 0
             completion(response?.status.code ?? 0, index, response.map { GoText.string($0.body) } ?? "EOF")

@@ -43,7 +43,9 @@ struct Fixtures: Sendable {
             return
         }
 
-        guard request.method == .put, request.userAgent == Request.helperUserAgent else { return }
+        guard request.method == .put, request.isFromHelper || request.userAgent == Request.internalUserAgent else {
+            return
+        }
 
         if let key = Self.key(of: request) {
             add(key: key)

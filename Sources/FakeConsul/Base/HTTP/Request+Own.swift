@@ -1,21 +1,26 @@
 // SPDX-License-Identifier: MIT
 
 extension Request {
-    /// The user agent of test helpers, also in other languages, and of the simulation's own requests.
-    package static let helperUserAgent = "fake-consul-helper"
+    /// The user agent of test helpers, also in other languages.
+    static let helperUserAgent = "fake-consul-helper"
+    /// The user agent of the simulation's own requests, such as those of a scenario's steps.
+    package static let internalUserAgent = "fake-consul-internal"
     /// The user agent recorded for requests that are forwarded through the simulation's API.
     static let forwardedUserAgent = "web UI"
     static let healthCheckUserAgent = "Consul Health Check"
 
+    /// True if a test sets up or inspects data with it. Wire rules ignore such a request, and the journal hides it.
+    var isFromHelper: Bool { userAgent == Self.helperUserAgent }
+
     /// True if the request comes from a test helper, the web UI, a health check or the simulation itself.
     var isOwn: Bool {
-        userAgent == Self.helperUserAgent || userAgent == Self.forwardedUserAgent
+        isFromHelper || userAgent == Self.internalUserAgent || userAgent == Self.forwardedUserAgent
             || userAgent == Self.healthCheckUserAgent
     }
 
     /// Keeps the request out of the journal's checks.
-    mutating func markAsOwn() {
-        userAgent = Self.helperUserAgent
+    mutating func markAsOwn(isFromHelper: Bool = false) {
+        userAgent = isFromHelper ? Self.helperUserAgent : Self.internalUserAgent
         headers[.userAgent] = userAgent
     }
 }

@@ -59,7 +59,7 @@ final class Journal {
     }
 
     func recordStart(_ request: Request, id: RequestID, at agent: Int, now: Instant) {
-        let isHelper = request.userAgent == Request.helperUserAgent
+        let isAnonymous = request.isFromHelper || request.userAgent == Request.internalUserAgent
         let isOwn = request.isOwn
         if !isOwn, request.remoteAddress != Request.inProcessAddress {
             coverage.recordSocketClient(of: agent)
@@ -74,11 +74,12 @@ final class Journal {
                 path: request.rawPath,
                 query: request.rawQuery,
                 client: request.remoteAddress,
-                userAgent: isHelper ? "" : request.userAgent,
+                userAgent: isAnonymous ? "" : request.userAgent,
                 token: fingerprint(of: request.sentToken),
                 requestIndex: request.rawQuery.isEmpty ? 0 : request.query["index"].flatMap { UInt64($0) } ?? 0,
                 process: request.sender?.process,
-                access: isOwn ? nil : describe?(request, agent)
+                access: isOwn ? nil : describe?(request, agent),
+                isFromHelper: request.isFromHelper
             )
         }
 

@@ -30,12 +30,13 @@ struct JournalReader {
         records(match).suffix(max(0, limit)).map(entry)
     }
 
+    /// Unlike the other methods, this includes the requests of test helpers.
     func count(_ match: JournalMatch) -> Int {
-        records(match).count
+        journal.inOrder.count { match.matches($0, agent: name(of: $0.agent)) }
     }
 
     func records(_ match: JournalMatch) -> [JournalRecord] {
-        journal.inOrder.filter { match.matches($0, agent: name(of: $0.agent)) }
+        journal.inOrder.filter { !$0.isFromHelper && match.matches($0, agent: name(of: $0.agent)) }
     }
 
     func name(of agent: Int) -> String {

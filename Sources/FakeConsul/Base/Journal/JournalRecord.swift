@@ -37,6 +37,8 @@ struct JournalRecord {
     var process: String?
     /// Nil for a call to an instance, and unless rules or a search observe the run.
     var access: RequestAccess?
+    /// See `Request.isFromHelper`.
+    var isFromHelper = false
     /// The index that the server had applied when it read the data; zero if there is no `access`, or no such read.
     var readIndex: UInt64 = 0
     var responseIndex: UInt64 = 0

@@ -49,24 +49,31 @@ package enum ListenAddress: Sendable {
         }
     }
 
+    /// Raises the soft limit of open files as far towards a number as the system allows, and returns it.
+    @discardableResult
+    static func raiseOpenFileLimit(to count: Int) -> Int {
+        var limit = rlimit()
+        guard getrlimit(Platform.openFilesResource, &limit) == 0 else { return .max }
+
+        // macOS rejects values above a system-wide maximum, which the hard limit doesn't show.
+        var raised = rlimit(rlim_cur: min(rlim_t(count), limit.rlim_max), rlim_max: limit.rlim_max)
+        while raised.rlim_cur > limit.rlim_cur, setrlimit(Platform.openFilesResource, &raised) != 0 {
+            raised.rlim_cur -= raised.rlim_cur / 8 + 1
+        }
+        return Int(clamping: max(raised.rlim_cur, limit.rlim_cur))
+    }
+
     /// Raises the soft limit of open files if this many would leave little room for connections. Throws if they would
     /// leave so little that the control API could become unreachable.
     private static func reserveDescriptors(_ count: Int) throws(IOError) {
         var limit = rlimit()
-        guard getrlimit(Platform.openFilesResource, &limit) == 0 else { return }
+        guard getrlimit(Platform.openFilesResource, &limit) == 0, limit.rlim_cur < count + 128 else { return }
 
-        // macOS rejects values above a system-wide maximum, which the hard limit doesn't show.
-        for wanted in [count * 2 + 1_024, count + 128] where limit.rlim_cur < count + 128 {
-            var raised = rlimit(rlim_cur: min(rlim_t(wanted), limit.rlim_max), rlim_max: limit.rlim_max)
-            if setrlimit(Platform.openFilesResource, &raised) == 0 {
-                limit = raised
-            }
-        }
-
-        guard limit.rlim_cur < count + 64 else { return }
+        let raised = raiseOpenFileLimit(to: count * 2 + 1_024)
+        guard raised < count + 64 else { return }
 
         throw IOError(
-            "too many open files: each instance needs one, and the limit is \(limit.rlim_cur). "
+            "too many open files: each instance needs one, and the limit is \(raised). "
                 + "Simulate fewer instances, or raise `ulimit -n`",
             code: EMFILE
         )

@@ -54,6 +54,13 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
             settleRequests(at: now)
         }
         performPendingWork()
+
+        if world.hasUnappliedSetup {
+            world.hasUnappliedSetup = false
+            world.cluster.awaitFollowers()
+            clock.catchUp(with: world.cluster.now, at: now)
+            runStandalone(upTo: now)
+        }
     }
 
     /// Moves a paused clock to a time, and then from event to event for as long as the events are internal: they have

@@ -43,7 +43,7 @@ final class ClientExchange {
     /// Sends the request, and returns the closure that closes its connection.
     func start() throws(FakeConsulError) -> () -> Void {
         let network = host.loop.simulation?.network ?? ClientNetwork(on: host, hasLatency: false)
-        let (target, path) = splitTarget()
+        var (target, path) = splitTarget()
         let isForAgent = network.isAgent(target)
         var headers = request.headers
         let tokenHeader = HTTPHeader.consulToken.name
@@ -68,7 +68,7 @@ final class ClientExchange {
             try checkTelemetry(for: parsed)
         }
         if request.isOwn {
-            parsed.markAsOwn()
+            parsed.markAsOwn(isFromHelper: true)
         }
 
         if let run = host.loop.simulation {
@@ -84,7 +84,11 @@ final class ClientExchange {
         host.autoAdvanceCount += request.advancesClock ? 1 : 0
         runHost()
 
-        let routed = RoutedRequest(parsed, on: network) { self.received($0, from: target) }
+        if case .anyAgent = target, host.loop.simulation == nil, let agent = network.preferredAgent(for: parsed) {
+            target = .receiver(agent)
+        }
+
+        let routed = RoutedRequest(parsed, on: network) { [target] in self.received($0, from: target) }
         self.routed = routed
         routed.onArrival = { id in
             self.sent = id
@@ -125,7 +129,8 @@ final class ClientExchange {
         let address = String(rest.prefix { $0 != "/" && $0 != "?" })
         let suffix = rest.dropFirst(address.count)
         let path = suffix.hasPrefix("/") ? String(suffix) : "/" + suffix
-        let agentAddresses = ["localhost:8500", "127.0.0.1:8500"] + host.listeners.addresses(of: request.agent ?? 0)
+        let agentAddresses =
+            ["localhost:8500", "127.0.0.1:8500"] + host.listeners.addresses(of: request.agent ?? host.plan.defaultAgent)
         guard agentAddresses.contains(address) else {
             return (.address(VirtualAddress(address, defaultPort: scheme == "http://" ? 80 : 443).asDestination), path)
         }

@@ -237,6 +237,21 @@ package final class ClientNetwork {
         }?.number
     }
 
+    /// Returns the agent for a plain test's request that names none, so that its result doesn't depend on who leads.
+    func preferredAgent(for request: Request) -> Int? {
+        let datacenter = cluster.agents[0].identity.datacenter
+        let isLocal = request.rawPath.hasPrefix("/v1/agent/") || request.rawPath == "/v1/session/create"
+        if request.isFromHelper, !isLocal, let leader = cluster.runningLeader(of: datacenter) {
+            return leader.number
+        }
+
+        let available = cluster.agents.lazy.filter { [self] in
+            $0.identity.datacenter == datacenter && cluster.links[$0.machine] == .running
+                && isListening($0.number, ignoringRules: request.isFromHelper)
+        }
+        return (available.first { !$0.identity.isServer } ?? available.first)?.number
+    }
+
     private func resolve(_ address: VirtualAddress, from owner: VirtualSocket.Owner, isUDP: Bool) -> Destination {
         let location = address.text
         if let instance = cluster.instances.instance(at: location) {
@@ -264,8 +279,8 @@ package final class ClientNetwork {
         return Destination(kind: .port(address, listener), receiver: machine)
     }
 
-    private func isListening(_ receiver: Int) -> Bool {
-        cluster.links[MachineID(receiver)] != .dead && !world.isPortClosedByRule(receiver)
+    private func isListening(_ receiver: Int, ignoringRules: Bool = false) -> Bool {
+        cluster.links[MachineID(receiver)] != .dead && (ignoringRules || !world.isPortClosedByRule(receiver))
             && !world.stoppedAgents.contains(receiver)
     }
 
@@ -312,7 +327,9 @@ package final class ClientNetwork {
                 guard !connection.isClosed else { return }
 
                 let current = delay > .zero ? resolve(target, from: connection.owner) : destination
-                guard current.link == destination.link, let isOpen = isPortOpen(at: current) else { return retry() }
+                guard current.link == destination.link, let isOpen = isPortOpen(at: current, for: connection) else {
+                    return retry()
+                }
 
                 connection.destination = current
                 if !isOpen {
@@ -324,13 +341,15 @@ package final class ClientNetwork {
     }
 
     /// Returns nil if there is no kernel that could answer.
-    private func isPortOpen(at destination: Destination) -> Bool? {
+    private func isPortOpen(at destination: Destination, for connection: ClientConnection) -> Bool? {
         if let link = destination.link, !cluster.links.hasPower(link.target) {
             return nil
         }
 
         return switch destination.kind {
-        case .http: destination.receiver.map(isListening) ?? false
+        case .http:
+            destination.receiver.map { isListening($0, ignoringRules: connection.request?.isFromHelper == true) }
+                ?? false
         case .dns: destination.receiver.flatMap { dns?.isListening($0) } ?? false
         case .formerLocation: false
         case .formerMachine: nil

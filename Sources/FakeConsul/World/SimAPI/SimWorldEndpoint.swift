@@ -100,7 +100,7 @@ enum SimWorldEndpoint {
         var request = call.request
         request.rawPath = path
         request.path = PercentEncoding.decodePath(Array(path.utf8)) ?? []
-        request.userAgent = Request.forwardedUserAgent
+        request.userAgent = request.isFromHelper ? request.userAgent : Request.forwardedUserAgent
 
         // These are for the simulation.
         for header in [HTTPHeader.simToken, .authorization, .origin] {
