@@ -11,7 +11,7 @@ extension FakeConsul {
         public let consul: FakeConsul
 
         /// The clock for your code to sleep on.
-        public var clock: Clock { consul.clock }
+        public var clock: Clock { consul.ownClock }
         /// A connection that sends each request to the first agent of the first datacenter that is alive.
         public var transport: Transport { consul.transport }
         /// The servers. Each has its own ``Agent/transport``.

@@ -22,7 +22,8 @@ extension FakeConsul {
     /// Advances the clock, whether it is running or manual.
     ///
     /// Everything that falls due happens in order: TTLs expire, blocking queries time out, and clients that sleep on
-    /// ``clock`` wake up. A health check that probes a real service skips most of its runs.
+    /// ``clock`` wake up. The clock stops at each of their deadlines and at each response, so one long advance equals
+    /// many short ones. A health check that probes a real service skips most of its runs.
     ///
     /// ```swift
     /// try await consul.advance(by: .seconds(30))                                          // no client sends any
@@ -38,7 +39,20 @@ extension FakeConsul {
     public func advance(by duration: Duration, heartbeats: Heartbeats = .lapse) async throws {
         _ = try hostOutsideSimulation("advance")
         if duration > .zero {
+            await expectNewClients()
             try await advance(.by(duration), heartbeats, limit: nil)
+        }
+    }
+
+    /// Gives a client the time for its first request, if the test may have just started one.
+    func expectNewClients() async {
+        guard remainingStartWaits > 0 else { return }
+
+        // A task that was created earlier gets its thread first.
+        await Task.detached {}.value
+        if mayHaveNewClient({ exchange(&$0, with: false) }) {
+            remainingStartWaits -= 1
+            host.clock.expectClient()
         }
     }
 
@@ -67,9 +81,9 @@ extension FakeConsul {
     /// Waits for some virtual time. Advances the clock if it wouldn't move by itself.
     func letTimePass(_ duration: Duration) async throws {
         if loop.simulation == nil, host.clock.virtual.isPaused {
-            try await advance(by: duration)
+            try await advance(.by(duration), .lapse, limit: nil)
         } else {
-            try await clock.sleep(until: now + duration)
+            try await ownClock.sleep(until: now + duration)
         }
     }
 
@@ -94,10 +108,15 @@ extension FakeConsul {
     /// The simulation's clock. Pass it to clients that accept a `Clock`, so that they sleep in virtual time.
     ///
     /// ```swift
-    /// let worker = Worker(consul.url, clock: consul.clock)     // renews its session every 5 seconds
-    /// try await consul.advance(by: .seconds(60))               // it wakes up 12 times, and keeps its lock
+    /// Task { try await worker.run(clock: consul.clock) }  // renews its session every 5 seconds
+    /// try await consul.advance(by: .seconds(60))          // it wakes up 12 times, and keeps its lock
     /// ```
-    public nonisolated var clock: Clock { Clock(loop: loop, time: time) }
+    public nonisolated var clock: Clock {
+        mayHaveNewClient { $0 = true }
+        return ownClock
+    }
+
+    nonisolated var ownClock: Clock { Clock(loop: loop, time: time) }
 
     /// A clock that follows a simulation's virtual time.
     ///
@@ -108,8 +127,8 @@ extension FakeConsul {
     /// clock only expires if its request needs that much virtual time. Only `simulate` is exact, though, because
     /// `advance` cannot see what a client is doing:
     ///
-    /// - If the client neither sleeps nor sends a request for 250 ms of real time, or keeps sending requests for about
-    ///   1.5 s, the clock continues without it.
+    /// - If the client neither sleeps nor sends a request for 250 ms of real time, it is assumed to have ended. A loop
+    ///   gets two seconds, and the test prints a warning if the clock has to continue without it.
     /// - A timeout within 10% of the length of the preceding sleep can be mistaken for the loop's next sleep.
     ///
     /// Holding the clock does not keep the simulation running.

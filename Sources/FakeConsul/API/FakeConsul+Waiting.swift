@@ -87,7 +87,7 @@ extension FakeConsul {
         }
 
         while true {
-            let checkedAt = clock.now
+            let checkedAt = ownClock.now
             guard let unmet = try await unmet() else { return }
             try Task.checkCancellation()
 

@@ -29,6 +29,11 @@ public actor FakeConsul {
     /// True if `stop` was called during `simulate`.
     private(set) var isStopPending = false
 
+    /// True if the test has asked for the clock or an address since the last advance.
+    nonisolated let mayHaveNewClient = Locked(false)
+    /// Limits the real time that a test loses if it asks for them before each of many advances.
+    var remainingStartWaits = 2
+
     /// The virtual clock, for other threads.
     let time: Locked<VirtualClock>
 
@@ -42,6 +47,7 @@ public actor FakeConsul {
             let message = "the cluster of simulate has no ports, so use a transport instead of its URL or address"
             loop.perform { run.fail(.check(message, at: "FakeConsul.url")) }
         }
+        mayHaveNewClient { $0 = true }
         return defaultAddress
     }
     private nonisolated let defaultAddress: String

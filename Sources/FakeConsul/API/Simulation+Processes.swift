@@ -16,7 +16,7 @@ extension FakeConsul.Simulation {
         /// The name by which faults select the process, and reports mention it.
         public var name: String { process.name }
         /// The clock for the process to sleep on. It keeps running while the process is frozen.
-        public var clock: FakeConsul.Clock { transport.consul.clock }
+        public var clock: FakeConsul.Clock { transport.consul.ownClock }
 
         /// False while the process is frozen or dead. An incarnation that was killed never runs again, so invariants
         /// can use this to skip the state that it has left behind.

@@ -31,6 +31,10 @@ extension FakeConsul {
             request.sender = (origin?.process ?? process)?.sender
             request.isOwn = role == .invariant || role == .body && request.isOwn
 
+            if !request.isOwn, origin == nil {
+                consul.mayHaveNewClient { $0 = true }
+            }
+
             let line = "\(request.method) \(request.target)"
             return try await consul.loop.suspend(for: line, at: callSite, in: process) { [request] host, resume in
                 if request.isOwn, role == .body {
@@ -72,8 +76,8 @@ extension FakeConsul {
             request.isOwn = !isClient
             var response = try await send(request, at: nil)
 
-            let deadline = consul.clock.now + Self.retryPeriod
-            while method == "GET", response.status >= 500, consul.clock.now < deadline, await hasLeader {
+            let deadline = consul.ownClock.now + Self.retryPeriod
+            while method == "GET", response.status >= 500, consul.ownClock.now < deadline, await hasLeader {
                 try await consul.letTimePass(Self.retryInterval)
                 response = try await send(request, at: nil)
             }

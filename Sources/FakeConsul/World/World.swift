@@ -310,7 +310,7 @@ package final class World {
         if agent < Instance.first {
             updateFixtures(for: request, at: agent)
         }
-        if request.isFromHelper, request.method != .get, !cluster.faults.isPartOfRun {
+        if request.isFromHelper, request.method != .get, !cluster.faults.isPartOfRun, !cluster.isMultiProcess {
             helperWrites.insert(id)
         }
         if let sender = request.sender {

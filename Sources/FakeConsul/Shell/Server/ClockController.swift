@@ -24,7 +24,8 @@ package final class ClockController {
 
     /// A wait in real time for clients that may still be acting at the current virtual time.
     private struct Wait {
-        var ticksLeft: Int
+        /// The ticks since the last request or response.
+        var quietTicks = 0
         var ticksPassed = 0
     }
 
@@ -54,6 +55,10 @@ package final class ClockController {
     private var wait: Wait?
     /// The serial number of the current tick, so that late timers of earlier ticks are ignored.
     private var currentTick = 0
+    /// The time of the latest stop of an advance. After the advance, it is kept until the next input.
+    private var lastStop: Instant?
+    /// The first times at which an advance has continued without a client, and whether that had been looping.
+    private(set) var missedClients: [(at: Instant, isLoop: Bool)] = []
 
     init(_ clock: VirtualClock, on loop: EventLoop, shared: Locked<VirtualClock>? = nil) {
         self.loop = loop
@@ -71,6 +76,7 @@ package final class ClockController {
     }
 
     func resume(rate: Double) {
+        lastStop = nil
         virtual.resume(at: loop.clock.now, rate: rate)
     }
 
@@ -154,9 +160,17 @@ package final class ClockController {
         sleepers.markRunning()
     }
 
-    /// Records that a client's request has arrived.
-    func requestDidBegin(_ id: RequestID) {
-        sleepers.requestDidBegin(id)
+    /// Makes the next advance wait for a client that may be about to start.
+    func expectClient() {
+        sleepers.expectClient()
+    }
+
+    /// Records that a request has arrived.
+    func requestDidBegin(_ request: Request, id: RequestID) {
+        inputDidArrive()
+        guard !request.isOwn else { return }
+
+        sleepers.requestDidBegin(id, isEarlyQuery: !isAdvancing && request.blockingIndex != nil)
         prolongWait()
     }
 
@@ -187,7 +201,21 @@ package final class ClockController {
     /// The number of events after which an advance yields to the event loop, for requests, signals and cancellation.
     private static let eventsPerSlice = 4_096
 
+    /// Enough for a few requests to a healthy cluster.
+    private static let maxOvershoot = Duration.milliseconds(100)
+
     var isAdvancing: Bool { !advances.isEmpty }
+
+    /// The time beyond which a paused clock must not move by itself to complete a request; nil if it may. Otherwise, a
+    /// slow request would carry it past the deadlines of other clients, and past the end of the advance.
+    var overshootLimit: Instant? { lastStop.map { $0 + Self.maxOvershoot } }
+
+    /// Lifts that limit, unless an advance is under way.
+    func inputDidArrive() {
+        if !isAdvancing {
+            lastStop = nil
+        }
+    }
 
     /// Advances the clock. Everything that falls due happens in order. When a sleeping client wakes up, the clock waits
     /// for it to act and go back to sleep.
@@ -219,6 +247,7 @@ package final class ClockController {
         }
         if index == 0 {
             wait = nil
+            lastStop = nil
             continueAdvance()
         }
     }
@@ -252,6 +281,7 @@ package final class ClockController {
                 advances[0].eventsSinceStop = 0
             }
 
+            lastStop = virtual.isPaused ? min(now, target) : nil
             simulation.run()
             if now >= target, sleepers.areSettled {
                 endAdvance(in: simulation, with: .success(()))
@@ -270,9 +300,11 @@ package final class ClockController {
             return advances.removeFirst().completion(.failure(error))
         }
 
+        // Consecutive advances add up exactly, although a request may have moved the clock a little further.
+        let start = max(lastStop ?? now, now - Self.maxOvershoot)
         let target =
             switch advance.goal {
-            case .by(let duration): now + duration
+            case .by(let duration): start + duration
             case .nextEvent(let limit): min(limit, max(now, simulation.nextEvent ?? limit))
             }
 
@@ -304,9 +336,10 @@ package final class ClockController {
             simulation.performEffects()
         }
 
-        // Stop at a response, so that its client can cancel the timeout.
+        // Stop at a response, so that its client can react to it.
+        sleepers.parkNewRequests()
         var eventCount = 0
-        while sleepers.hasRequestsWithTimeouts, eventCount < limit,
+        while sleepers.hasParkedRequests, eventCount < limit,
             let next = simulation.world.cluster.machines.nextDeadline, next <= target
         {
             eventCount += 1
@@ -315,23 +348,35 @@ package final class ClockController {
             guard sleepers.areSettled else { return eventCount }
         }
 
-        return try eventCount + simulation.world.advance(to: target, atMost: limit - eventCount, flush: flush)
+        return try eventCount
+            + simulation.world.advance(
+                to: max(target, simulation.world.cluster.now),
+                atMost: limit - eventCount,
+                flush: flush
+            )
     }
 
     // MARK: Waiting for woken clients
 
-    /// The number of ticks without a request or a response after which the clock stops waiting: 250 ms in total.
-    private static let graceTicks = 50
+    /// The number of ticks without a request or a response after which the clock stops waiting.
+    private var graceTicks: Int {
+        switch sleepers.reasonToWait {
+        case .thread: 2_000
+        case .loop: 400
+        case .unknown: 50
+        case .furtherRequests: 2
+        }
+    }
+
+    private static let maxMissedClients = 100
     /// The number of ticks after which requests no longer prolong a wait, because a client may never stop sending them.
     private static let maxProlongedTicks = 250
-    /// The number of ticks that it waits while a client's task has not been given a thread: 10 s in total.
-    private static let graceTicksForThread = 2000
     private static let tick = Duration.milliseconds(5)
     /// The maximum length of a tick.
     private static let maxTick = Duration.milliseconds(600)
 
     private func waitForSleepers() {
-        wait = Wait(ticksLeft: sleepers.awaitingThread > 0 ? Self.graceTicksForThread : Self.graceTicks)
+        wait = Wait()
         startTick()
     }
 
@@ -355,12 +400,17 @@ package final class ClockController {
     private func endTick(_ tick: Int) {
         guard currentTick == tick, var wait else { return }
 
-        wait.ticksLeft -= 1
+        wait.quietTicks += 1
         wait.ticksPassed += 1
         self.wait = wait
-        guard wait.ticksLeft == 0 else { return startTick() }
+        guard wait.quietTicks >= graceTicks else { return startTick() }
 
         // The clients have exited, are busy with something else, or wait for virtual time.
+        if sleepers.isClientMissing || wait.ticksPassed > Self.maxProlongedTicks && sleepers.reasonToWait == .unknown,
+            missedClients.count < Self.maxMissedClients
+        {
+            missedClients.append((now, isLoop: wait.ticksPassed > Self.maxProlongedTicks))
+        }
         sleepers.giveUpWaiting()
         self.wait = nil
         continueAdvance()
@@ -368,7 +418,7 @@ package final class ClockController {
 
     private func prolongWait() {
         if let current = wait, current.ticksPassed < Self.maxProlongedTicks {
-            wait?.ticksLeft = max(current.ticksLeft, Self.graceTicks)
+            wait?.quietTicks = 0
         }
     }
 

@@ -157,6 +157,7 @@ extension Host {
         let http = HTTPServer(loop: loop, service: self)
         let dns = DNSServer(loop: loop) { [weak self] packet, id, listener, isTCP, client in
             guard let self else { return }
+            clock.inputDidArrive()
             world.report(.dns(packet, id, agent: ownAgent(listener.agent).number, isTCP: isTCP, client: client))
         }
 

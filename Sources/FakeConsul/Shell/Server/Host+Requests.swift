@@ -19,10 +19,11 @@ extension Host: HTTPService {
 
     func received(_ request: Request, id: RequestID, at listener: ListenerID) {
         if listener == .control {
+            clock.inputDidArrive()
             return receivedControl(request, id: id)
         }
         if listener.agent >= Instance.first {
-            clock.requestDidBegin(id)
+            clock.requestDidBegin(request, id: id)
             return world.received(request, id: id, at: listener.agent)
         }
 
@@ -41,7 +42,7 @@ extension Host: HTTPService {
         }
 
         lastTraffic = loop.now
-        clock.requestDidBegin(id)
+        clock.requestDidBegin(request, id: id)
         world.onConnectionUse?(
             world.socketClients[listener.agent],
             request.remoteAddress,
@@ -101,6 +102,7 @@ extension Host {
     @discardableResult
     package func perform(_ operation: ControlOperation) throws(FakeConsulError) -> ControlResult {
         run()
+        clock.inputDidArrive()
         defer { run() }
         return try world.perform(operation)
     }

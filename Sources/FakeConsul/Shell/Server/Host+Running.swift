@@ -131,7 +131,8 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
     /// them. While the clock runs, the cluster may only get slightly ahead of it.
     private func settleRequests(at now: Instant) {
         let isPaused = clock.virtual.isPaused
-        let deadline = clock.virtual.time(at: now) + (isPaused ? Self.maxSettleTime : Cluster.maxClockLead)
+        let limit = clock.virtual.time(at: now) + (isPaused ? Self.maxSettleTime : Cluster.maxClockLead)
+        let deadline = autoAdvanceCount > 0 ? limit : clock.overshootLimit ?? limit
         let includesDelays = autoAdvanceCount > 0 && isPaused
 
         world.cluster.settleRequests(upTo: deadline, includingDelays: includesDelays)

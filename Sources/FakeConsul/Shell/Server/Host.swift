@@ -257,7 +257,7 @@ package final class Host {
             completion(self?.failure == nil ? response : nil)
         }
 
-        clock.requestDidBegin(id)
+        clock.requestDidBegin(request, id: id)
         world.received(request, id: id, at: agent)
         run()
         return id

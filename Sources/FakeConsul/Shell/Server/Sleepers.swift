@@ -5,6 +5,9 @@
 /// A new sleep is either a client that has finished its work, or a timeout for a request that is on its way. The clock
 /// may move on after the first, but must wait in real time after the second. A sleep counts as the first kind if it
 /// repeats a sleep that has just ended. Any other sleep may be a timeout, until the clock has waited for its request.
+///
+/// A client can also wait for a response that needs virtual time. That request is *parked*. Its response wakes the
+/// client like the end of a sleep. Requests don't show which client has sent them, so they are only counted.
 struct Sleepers {
     typealias Wake = ClockController.Wake
 
@@ -30,6 +33,18 @@ struct Sleepers {
         var isFollowedByRequest = false
     }
 
+    /// The reason why the clock waits in real time, which decides for how long.
+    enum Reason {
+        /// A woken client's task has not started running yet.
+        case thread
+        /// A client that is known to run in a loop has not reacted yet.
+        case loop
+        /// A client may still act, or may have ended.
+        case unknown
+        /// Each woken client has a request that waits for virtual time, but it may send several at once.
+        case furtherRequests
+    }
+
     private var queue = EventQueue<Sleeper>() { didSet { next = queue.next } }
     /// The earliest deadline. It is read several times for each event.
     private(set) var next: Instant?
@@ -52,25 +67,45 @@ struct Sleepers {
     private var needlessWaits = 0
 
     /// The pending requests that have arrived since the last wait, oldest first.
-    private var newRequests: [RequestID] = []
-    /// The requests that wait for virtual time, and may have a timeout.
-    private var requestsWithTimeouts: [RequestID] = []
+    private var newRequests: [(id: RequestID, isEarlyQuery: Bool)] = []
+    private var parkedRequests: Set<RequestID> = []
+    /// The ended sleeps whose clients probably wait for one of these.
+    private var parkedSleeps: [Sleep] = []
+    /// The number of responses to parked requests whose clients have not gone back to sleep yet.
+    private var responseCount = 0
+    /// The tasks whose latest sleep has followed another one.
+    private var loopingTasks: Set<Int?> = []
+    /// True if the clients have reacted to the latest responses.
+    private var hasRequestLoops = false
 
     /// After this many needless waits, a sleep only has to repeat either the task or the duration. This keeps loops
     /// with jitter fast, and those that start a task for each sleep.
     private static let maxNeedlessWaits = 3
     /// The limit for each list, because nothing empties them while the clock runs by itself.
     private static let maxTracked = 4_096
-    private static let maxRequestsPerTimeout = 8
 
     /// The number of sleeps and timers.
     var count: Int { queue.count }
     var sleepCount: Int { numbers.count }
 
     /// True if no client is expected to act before the clock moves.
-    var areSettled: Bool { awake.isEmpty && possibleTimeouts.isEmpty && !isClientActive }
+    var areSettled: Bool { awake.isEmpty && possibleTimeouts.isEmpty && !isClientActive && responseCount == 0 }
 
-    var hasRequestsWithTimeouts: Bool { !requestsWithTimeouts.isEmpty && !numbers.isEmpty }
+    var hasParkedRequests: Bool { !parkedRequests.isEmpty }
+
+    /// True if a woken client has neither begun a sleep nor sent a request that waits.
+    var isClientMissing: Bool {
+        let reactions = newRequests.count { !$0.isEarlyQuery } + possibleTimeouts.values.count { $0.predecessor == nil }
+        return awake.values.reduce(responseCount) { $0 + $1.count } > reactions
+    }
+
+    var reasonToWait: Reason {
+        guard awaitingThread == 0 else { return .thread }
+        guard isClientMissing else { return possibleTimeouts.isEmpty && !isClientActive ? .furtherRequests : .unknown }
+
+        let isLoop = responseCount > 0 && hasRequestLoops || awake.keys.contains(where: loopingTasks.contains)
+        return isLoop ? .loop : .unknown
+    }
 
     // MARK: Sleeps
 
@@ -83,6 +118,17 @@ struct Sleepers {
         let id = queue.schedule(at: deadline, Sleeper(wake: wake, sleep: sleep, number: lastNumber))
         numbers[id] = lastNumber
         ids[lastNumber] = id
+
+        if responseCount > 0, let index = parkedSleeps.firstIndex(where: { $0.task == sleep.task }) {
+            responseCount -= 1
+            hasRequestLoops = true
+            markAwake(parkedSleeps.remove(at: index))
+        }
+        if awake[sleep.task] != nil, loopingTasks.count < Self.maxTracked {
+            loopingTasks.insert(sleep.task)
+        } else {
+            loopingTasks.remove(sleep.task)
+        }
 
         if takeAwake(of: sleep.task, lasting: sleep.duration) == nil {
             let predecessor = takeAwake(of: sleep.task, lasting: nil) ?? takeAwakeOfAnyTask(lasting: sleep.duration)
@@ -120,7 +166,7 @@ struct Sleepers {
             awaitingThread += 1
 
             // The timeout of a retry would look like a repetition of this one.
-            if likelyTimeouts.remove(sleeper.number) != nil, !requestsWithTimeouts.isEmpty {
+            if likelyTimeouts.remove(sleeper.number) != nil, hasParkedRequests {
                 isClientActive = true
             } else {
                 markAwake(sleep)
@@ -135,6 +181,11 @@ struct Sleepers {
         needlessWaits = 0
     }
 
+    /// Makes the clock wait for a client that may be about to start.
+    mutating func expectClient() {
+        isClientActive = true
+    }
+
     mutating func markRunning() {
         awaitingThread = max(0, awaitingThread - 1)
     }
@@ -146,12 +197,17 @@ struct Sleepers {
             needlessWaits = partlyRepeated.contains(where: \.isFollowedByRequest) ? 0 : needlessWaits + 1
         }
 
-        let requests = newRequests.takeAll().suffix(possibleTimeouts.count * Self.maxRequestsPerTimeout)
-        requestsWithTimeouts = (requestsWithTimeouts + requests).suffix(Self.maxTracked)
-        if !requests.isEmpty {
-            likelyTimeouts.formUnion(possibleTimeouts.keys)
+        if responseCount > 0 {
+            hasRequestLoops = !isClientMissing
         }
+        if !newRequests.isEmpty {
+            likelyTimeouts.formUnion(possibleTimeouts.keys)
+            parkedSleeps += awake.flatMap { task, durations in durations.map { Sleep(task: task, duration: $0) } }
+        }
+        parkNewRequests()
+        parkedSleeps = parkedSleeps.suffix(parkedRequests.count)
 
+        responseCount = 0
         possibleTimeouts = [:]
         awake = [:]
         awaitingThread = 0
@@ -160,12 +216,24 @@ struct Sleepers {
 
     // MARK: Requests
 
-    mutating func requestDidBegin(_ id: RequestID) {
+    /// Call it before the clock moves.
+    mutating func parkNewRequests() {
+        for request in newRequests.takeAll() where parkedRequests.count < Self.maxTracked {
+            parkedRequests.insert(request.id)
+        }
+    }
+
+    /// - Parameter isEarlyQuery: true for a blocking query outside an advance. It counts as parked at once, because the
+    ///   test may change the data and then advance the clock.
+    mutating func requestDidBegin(_ id: RequestID, isEarlyQuery: Bool) {
+        if isEarlyQuery, responseCount > 0 {
+            responseCount -= 1
+        }
         if newRequests.count == Self.maxTracked {
             newRequests.removeFirst(Self.maxTracked / 2)
         }
 
-        newRequests.append(id)
+        newRequests.append((id, isEarlyQuery))
         if !possibleTimeouts.isEmpty {
             possibleTimeouts[lastNumber]?.isFollowedByRequest = true
         }
@@ -173,16 +241,14 @@ struct Sleepers {
 
     /// Returns false if the request is not one of the tracked ones.
     mutating func requestDidEnd(_ id: RequestID, hasResponse: Bool) -> Bool {
-        if let index = newRequests.lastIndex(of: id) {
-            newRequests.remove(at: index)
-            return true
+        let new = newRequests.lastIndex { $0.id == id }.map { newRequests.remove(at: $0) }
+        let wasParked = new?.isEarlyQuery ?? (parkedRequests.remove(id) != nil)
+        if wasParked, hasResponse {
+            responseCount += 1
+        } else if wasParked {
+            isClientActive = true
         }
-
-        guard let index = requestsWithTimeouts.lastIndex(of: id) else { return false }
-
-        requestsWithTimeouts.remove(at: index)
-        isClientActive = isClientActive || hasResponse && !numbers.isEmpty
-        return true
+        return new != nil || wasParked
     }
 
     // MARK: Woken clients

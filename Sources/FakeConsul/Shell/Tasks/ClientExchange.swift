@@ -90,9 +90,9 @@ final class ClientExchange {
 
         let routed = RoutedRequest(parsed, on: network) { [target] in self.received($0, from: target) }
         self.routed = routed
-        routed.onArrival = { id in
+        routed.onArrival = { [parsed] id in
             self.sent = id
-            self.host.clock.requestDidBegin(id)
+            self.host.clock.requestDidBegin(parsed, id: id)
         }
 
         routed.start(to: target)
