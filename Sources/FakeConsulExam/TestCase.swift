@@ -345,7 +345,7 @@ extension TestCase {
         func wire(_ action: WireAction, at paths: [String]? = nil, after: Int = 0, count: Int? = nil) throws -> Fault {
             try require(!usage.accesses.isEmpty, "sends no HTTP requests")
             let match = RequestMatch(path: paths.map { .anyOf($0.map { PathPattern($0) }) }, agent: usage.agent)
-            return .wire(WireRule("", match, action, after: after, count: count, includesInFlight: true))
+            return .wire(WireRule(match, action, after: after, count: count, includesInFlight: true))
         }
 
         func lookupFailure(of service: ProgramUsage.Service, at endpoints: [String], count: Int) throws -> Fault {
@@ -407,7 +407,7 @@ extension TestCase {
         }
 
         func refusal() throws -> Fault {
-            .wire(WireRule("", RequestMatch(agent: try calledService().instances[0]), .refuse))
+            .wire(WireRule(RequestMatch(agent: try calledService().instances[0]), .refuse))
         }
     }
 }

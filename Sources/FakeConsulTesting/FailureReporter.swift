@@ -62,7 +62,10 @@ struct FailureReporter: Sendable {
         }
 
         if let error, !Self.isControlFlow(error) {
-            Issue.record(error, hint(for: error), sourceLocation: place ?? test.sourceLocation)
+            let line = (error as? FakeConsulError)?.location.map {
+                SourceLocation(fileID: $0.fileID, filePath: $0.filePath, line: $0.line, column: 1)
+            }
+            Issue.record(error, hint(for: error), sourceLocation: place ?? line ?? test.sourceLocation)
             return
         }
 

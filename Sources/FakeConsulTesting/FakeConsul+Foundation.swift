@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-
-#if canImport(FoundationEssentials)
-import FoundationEssentials
-#else
 import Foundation
-#endif
 
 extension ConsulResponse {
     /// The body.
@@ -15,7 +10,7 @@ extension ConsulResponse {
     /// Decodes the JSON body of a successful response.
     ///
     /// ```swift
-    /// let peers = try await consul.send("GET", "/v1/status/peers").decode([String].self)
+    /// let peers = try await consul.call("GET", "/v1/status/peers").decode([String].self)
     /// ```
     ///
     /// - Throws: `FakeConsulError` with the code `errorResponse` if the status is not 2xx, which includes 404, or
@@ -37,6 +32,40 @@ extension ConsulResponse {
 }
 
 extension ConsulAPI {
+    /// Calls any endpoint with a value as its JSON body. Otherwise the same as the `call` that takes a text.
+    @discardableResult @_disfavoredOverload
+    public func call(
+        _ method: String,
+        _ target: String,
+        json: some Encodable,
+        headers: [String: String] = [:]
+    ) async throws -> ConsulResponse {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        return try await call(
+            method,
+            target,
+            json: String(decoding: encoder.encode(json), as: UTF8.self),
+            headers: headers
+        )
+    }
+
+    /// Calls any endpoint with a dictionary as its JSON body. Otherwise the same as the `call` that takes a text.
+    @discardableResult
+    public nonisolated(nonsending) func call(
+        _ method: String,
+        _ target: String,
+        json: [String: Any],
+        headers: [String: String] = [:]
+    ) async throws -> ConsulResponse {
+        guard JSONSerialization.isValidJSONObject(json) else {
+            throw FakeConsulError("must consist of strings, numbers, Booleans, arrays and dictionaries", field: "json")
+        }
+
+        let data = try JSONSerialization.data(withJSONObject: json, options: [.sortedKeys, .withoutEscapingSlashes])
+        return try await call(method, target, json: String(decoding: data, as: UTF8.self), headers: headers)
+    }
+
     /// Sends a request whose body is `Data`. Otherwise the same as the `send` that takes bytes.
     @discardableResult
     public func send(
@@ -82,19 +111,10 @@ extension FakeConsul.KV.Pair {
 }
 
 extension FakeConsul {
-    /// The URL of the first agent's HTTP API, `http://127.0.0.1:PORT`.
-    public nonisolated var baseURL: URL {
+    /// The URL for your client, `http://127.0.0.1:PORT`: that of the first client agent, or else the first server.
+    public nonisolated var url: URL {
         // Only the cluster of `simulate` has no address, and reading it there has just failed the run.
-        URL(string: url) ?? URL(filePath: "/")
-    }
-}
-
-extension FakeConsul.AgentInfo {
-    /// The URL of the agent's HTTP API, `http://127.0.0.1:PORT`.
-    ///
-    /// - Throws: `FakeConsulError` if the agent has no port, as inside `simulate`.
-    public var baseURL: URL {
-        get throws(FakeConsulError) { try parseURL(url) }
+        (try? httpURL(of: address)) ?? URL(filePath: "/")
     }
 }
 
@@ -102,8 +122,15 @@ extension FakeConsul.Agent {
     /// The URL of the agent's HTTP API, `http://127.0.0.1:PORT`.
     ///
     /// - Throws: `FakeConsulError` if the agent has no port, as inside `simulate`.
-    public var baseURL: URL {
-        get throws(FakeConsulError) { try info.baseURL }
+    public var url: URL {
+        get throws(FakeConsulError) {
+            guard !address.isEmpty else {
+                throw FakeConsulError(
+                    "\(name) has no port: use its transport, or outside simulate, call listen(at: \"\(name)\")"
+                )
+            }
+            return try httpURL(of: address)
+        }
     }
 }
 
@@ -111,12 +138,35 @@ extension InstanceState {
     /// The URL of the instance, such as `http://127.64.0.2:7380`.
     ///
     /// - Throws: `FakeConsulError` if `address` is not a valid host and port.
-    public var baseURL: URL {
-        get throws(FakeConsulError) { try parseURL(url) }
+    public var url: URL {
+        get throws(FakeConsulError) { try httpURL(of: address) }
     }
 }
 
-private func parseURL(_ text: String) throws(FakeConsulError) -> URL {
-    guard let url = URL(string: text) else { throw FakeConsulError("invalid URL \(text)") }
+private func httpURL(of address: String) throws(FakeConsulError) -> URL {
+    guard let url = URL(string: "http://" + address) else { throw FakeConsulError("invalid address \(address)") }
     return url
+}
+
+extension JournalEntry {
+    /// Decodes the request's JSON body.
+    ///
+    /// - Throws: `FakeConsulError` if the journal has not kept the body, or that is not valid JSON of this type.
+    public func decode<Value: Decodable>(
+        _ type: Value.Type,
+        using decoder: JSONDecoder = JSONDecoder()
+    ) throws(FakeConsulError) -> Value {
+        guard let body else { throw FakeConsulError("the journal has not kept the body of \(method) \(path)") }
+
+        do {
+            return try decoder.decode(type, from: Data(body))
+        } catch {
+            throw FakeConsulError("cannot decode the body of \(method) \(path) as \(type): \(error)")
+        }
+    }
+}
+
+extension FakeConsulError: LocalizedError {
+    /// The same text as `description`.
+    public var errorDescription: String? { description }
 }

@@ -32,7 +32,7 @@ extension Trait where Self == FakeConsulTrait {
     ///   - regressions: schedules to run first. Copy each from `FAKE_CONSUL_SCHEDULE` in a report. Requires `seeds`.
     ///   - parallel: false to start each seed only when the previous one has ended. Use it if the seeds share state.
     public static func fakeConsul(
-        _ options: FakeConsul.Options = FakeConsul.Options(),
+        _ options: FakeConsul.Options,
         seeds: ClosedRange<Int>? = nil,
         regressions: [String] = [],
         parallel: Bool = true
@@ -40,20 +40,35 @@ extension Trait where Self == FakeConsulTrait {
         FakeConsulTrait(options: options, seeds: seeds, regressions: regressions, isParallel: parallel)
     }
 
-    /// Starts a cluster with this many servers and client agents for each test, and otherwise default options.
+    /// Starts a cluster with these `FakeConsul.Options` for each test. The default is a single agent.
     public static func fakeConsul(
-        servers: Int,
+        servers: Int? = nil,
         clients: Int? = nil,
+        datacenters: KeyValuePairs<String, FakeConsul.Datacenter> = [:],
+        instances: KeyValuePairs<String, Int> = [:],
+        acl: FakeConsul.ACLMode = .disabled,
+        configuration: String = "",
+        seedData: String? = nil,
+        seed: UInt64? = nil,
+        consulVersion: ConsulRelease? = nil,
+        clock: FakeConsul.ClockMode = .running(),
         seeds: ClosedRange<Int>? = nil,
         regressions: [String] = [],
         parallel: Bool = true
     ) -> Self {
-        fakeConsul(
-            FakeConsul.Options(servers: servers, clients: clients),
-            seeds: seeds,
-            regressions: regressions,
-            parallel: parallel
+        let options = FakeConsul.Options(
+            servers: servers,
+            clients: clients,
+            datacenters: datacenters,
+            instances: instances,
+            acl: acl,
+            configuration: configuration,
+            seedData: seedData,
+            seed: seed,
+            consulVersion: consulVersion,
+            clock: clock
         )
+        return fakeConsul(options, seeds: seeds, regressions: regressions, parallel: parallel)
     }
 }
 

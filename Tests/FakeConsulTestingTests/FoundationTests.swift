@@ -45,18 +45,18 @@ struct FoundationTests {
     @Test func send_takesTheURLsOfAgentsAndInstances() async throws {
         let consul = try FakeConsul.current
         let agent = try consul.agent("c1")
-        try await agent.send("PUT", agent.baseURL.appendingPathComponent("v1/kv/a b"), body: Data("x".utf8))
+        try await agent.send("PUT", agent.url.appendingPathComponent("v1/kv/a b"), body: Data("x".utf8))
 
-        let url = try require(URL(string: "/v1/kv/a%20b?raw#part", relativeTo: consul.baseURL))
+        let url = try require(URL(string: "/v1/kv/a%20b?raw#part", relativeTo: consul.url))
         try await expectEqual(consul.send("GET", url).text, "x")
-        try await expectEqual(consul.send("GET", consul.instances[0].baseURL).status, 200)
+        try await expectEqual(consul.send("GET", consul.instances[0].url).status, 200)
         await expectEqual(consul.instances[0].process, .running)
     }
 
-    @Test func baseURL_throws_whenTheAgentHasNoPort() async throws {
+    @Test func url_throws_whenTheAgentHasNoPort() async throws {
         try await withFakeConsul { consul in
             _ = try await consul.simulate(allowsInconclusive: true) { sim in
-                #expect(throws: FakeConsulError.self) { try sim.servers[0].baseURL }
+                #expect(throws: FakeConsulError.self) { try sim.servers[0].url }
             }
         }
     }

@@ -32,7 +32,7 @@ struct Version: Sendable {
         let kinds = [("key", "write"), ("session", "write"), ("service", "write"), ("node", "read")]
         let rules = kinds.map { #"\#($0)_prefix "" { policy = "\#($1)" }"# }.joined(separator: "\n")
         return Version(name: name, cluster: restricted, runs: runs) { sim in
-            try await Consul.$token.withValue(sim.consul.token(for: rules)) { try await test(sim) }
+            try await Consul.$token.withValue(sim.consul.createToken(rules: rules)) { try await test(sim) }
         }
     }
 

@@ -28,7 +28,7 @@ func transportReadsAKey() async throws {
     let consul = try FakeConsul.current
     try await consul.kv.put("config/color", "blue")
 
-    let get = urlSessionTransport(agent: consul.baseURL)  // your code
+    let get = urlSessionTransport(agent: consul.url)  // your code
     let response = try await get("/v1/kv/config/color?raw")
 
     #expect(response.status == 200)

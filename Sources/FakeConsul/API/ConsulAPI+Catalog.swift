@@ -123,7 +123,7 @@ extension FakeConsul {
 
         /// Adds or updates an external node, and optionally a service on it.
         ///
-        /// The service's check keeps its status until you register the service again with another ``Service/health``.
+        /// The service's check keeps its status until you change that with ``ConsulAPI/setCheck(_:_:output:)``.
         public func register(_ node: Node, service: Service? = nil) async throws {
             var body: [String: JSONValue] = [
                 "Node": node.name.document, "Address": node.address.document, "NodeMeta": node.meta.document,

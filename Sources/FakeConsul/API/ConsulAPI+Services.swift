@@ -33,7 +33,7 @@ extension FakeConsul {
             _ name: String,
             id: String = "",
             address: String = "",
-            port: Int = 0,
+            port: Int = 8080,
             tags: [String] = [],
             meta: [String: String] = [:],
             health: CheckStatus? = .passing
@@ -84,12 +84,18 @@ extension ConsulAPI {
         try await owner(ofService: id).updateAgent("/v1/agent/service/deregister/" + PercentEncoding.encodePath(id))
     }
 
-    /// Sets the status of a TTL check on the agent that has it. Checks created by `register` have a TTL of ten years.
+    /// Sets the status and the output of any check, on the agent that has it or for an external node.
+    ///
+    /// A TTL check takes it as a heartbeat. Those from `register` have a TTL of ten years. Any other check ignores its
+    /// probes from now on, until it is registered again or its agent restarts.
     ///
     /// - Throws: Consul's error with the status 404 if the check is unknown, or `invalidArgument` if the receiver
     ///   names no agent and several have the check.
     public func setCheck(_ id: String, _ status: FakeConsul.CheckStatus, output: String = "") async throws {
         let owner = try await transport.toOwner(of: "the check \(GoQuote.quote(id))") { $0.check(id) != nil }
+        if owner.agent == nil, let check = try await transport.externalCheck(id) {
+            return try await transport.update(check, to: status, output: output)
+        }
         try await owner.report(status, ofCheck: id, output: output)
     }
 
@@ -97,7 +103,7 @@ extension ConsulAPI {
     ///
     /// - Throws: Consul's error with the status 404 if the service is unknown, or `invalidArgument` if the receiver
     ///   names no agent and several have the service.
-    public func setMaintenance(_ isEnabled: Bool, service id: String, reason: String = "") async throws {
+    public func setMaintenance(enabled isEnabled: Bool, service id: String, reason: String = "") async throws {
         let path = "/v1/agent/service/maintenance/" + PercentEncoding.encodePath(id)
         try await owner(ofService: id).updateAgent(path + maintenanceQuery(isEnabled, reason))
     }
@@ -105,7 +111,7 @@ extension ConsulAPI {
     /// Turns maintenance mode on or off for the agent's node. It adds a critical check, which affects all its services.
     ///
     /// - Throws: `invalidArgument` if the receiver names no agent and the cluster has several.
-    public func setNodeMaintenance(_ isEnabled: Bool, reason: String = "") async throws {
+    public func setNodeMaintenance(enabled isEnabled: Bool, reason: String = "") async throws {
         let owner = try await transport.toOwner(of: "a node") { _ in true }
         try await owner.updateAgent("/v1/agent/maintenance" + maintenanceQuery(isEnabled, reason))
     }
@@ -120,6 +126,30 @@ extension ConsulAPI {
 }
 
 extension FakeConsul.Transport {
+    /// Returns the catalog's check of a node without an agent.
+    fileprivate func externalCheck(_ id: String) async throws -> JSONValue? {
+        let agents = Set(consul.agentInfos.map(\.node))
+        let checks = try await perform("GET", "/v1/health/state/any").json.elements.filter {
+            $0.text("CheckID") == id && !agents.contains($0.text("Node"))
+        }
+        guard checks.count <= 1 else {
+            throw FakeConsulError("several external nodes have the check \(GoQuote.quote(id)); use catalog.register")
+        }
+        return checks.first
+    }
+
+    fileprivate func update(_ check: JSONValue, to status: FakeConsul.CheckStatus, output: String) async throws {
+        let changed: [(name: String, value: JSONValue)] = [
+            ("Status", .string(status.rawValue)), ("Output", .string(output)),
+        ]
+        let body = JSONValue.object([
+            ("Node", .string(check.text("Node"))),
+            ("SkipNodeUpdate", .bool(true)),
+            ("Check", .object(check.members.filter { !["Status", "Output"].contains($0.name) } + changed)),
+        ])
+        try await request("PUT", "/v1/catalog/register", body).requireTrue()
+    }
+
     fileprivate func report(_ status: FakeConsul.CheckStatus, ofCheck id: String, output: String = "") async throws {
         let body: JSONMembers = ["Status": status.rawValue, "Output": output]
         try await updateAgent("/v1/agent/check/update/" + PercentEncoding.encodePath(id), body.document)

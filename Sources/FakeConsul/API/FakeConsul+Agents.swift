@@ -1,28 +1,19 @@
 // SPDX-License-Identifier: MIT
 
 extension FakeConsul {
-    /// The name and addresses of an agent.
-    public struct AgentInfo: Sendable, Equatable {
-        /// The agent's unique name in the simulation, such as `s1` or `c2`, or `s1.dc2` outside the first datacenter. A
-        /// single agent uses its node name.
-        public let name: String
-        /// The node name in the catalog.
-        public let node: String
-        /// The name of the agent's datacenter.
-        public let datacenter: String
-        /// True for a server, false for a client agent.
-        public let isServer: Bool
-        /// The address of the agent's HTTP API, as `host:port`. Empty if the agent has no port; see ``url``.
-        public let address: String
-        /// The address of the agent's HTTPS API, as `host:port`; nil if the configuration has no `ports.https`.
-        public let httpsAddress: String?
-        /// The address of the agent's DNS server over UDP and TCP, as `host:port`; nil if `ports.dns` is -1.
-        public let dnsAddress: String?
-        /// The agent's first simulated address, as in `/v1/agent/members`. Only a transport can connect to it.
-        public let clusterAddress: String
+    /// The name and addresses of an agent. `Agent` describes them.
+    package struct AgentInfo: Sendable, Equatable {
+        package let name: String
+        let node: String
+        package let datacenter: String
+        package let isServer: Bool
+        package let address: String
+        let httpsAddress: String?
+        package let dnsAddress: String?
+        let clusterAddress: String
 
         init(_ number: Int, of host: Host) {
-            let agent = host.plan.agents[number]
+            let agent = host.plan.agentInfos[number]
             name = agent.name
             node = agent.identity.nodeName
             datacenter = agent.identity.datacenter
@@ -32,24 +23,6 @@ extension FakeConsul {
             dnsAddress = host.listeners.addresses(of: number, for: .dns).first
             clusterAddress = agent.identity.address
         }
-
-        /// The URL of the agent's HTTP API, `http://127.0.0.1:PORT`.
-        ///
-        /// - Throws: ``FakeConsulError`` if the agent has no port: inside `simulate`, or in a large cluster before
-        ///   ``FakeConsul/listen(at:)``.
-        public var url: String {
-            get throws(FakeConsulError) {
-                guard !address.isEmpty else {
-                    throw FakeConsulError(
-                        "\(name) has no port: use its transport, or outside simulate, call listen(at: \"\(name)\")"
-                    )
-                }
-                return "http://" + address
-            }
-        }
-
-        /// The URL of the agent's HTTPS API, `https://127.0.0.1:PORT`; nil if it has none.
-        public var httpsURL: String? { httpsAddress.map { "https://" + $0 } }
     }
 
     /// A handle for sending requests to one agent.
@@ -60,46 +33,64 @@ extension FakeConsul {
     /// let client = try MyConsulClient(s2.url)
     /// ```
     public struct Agent: ConsulAPI {
-        /// The agent's name and addresses.
-        public let info: AgentInfo
+        let info: AgentInfo
         /// A connection to this agent that needs no socket.
         public let transport: Transport
 
-        /// The agent's name, such as `s1`.
+        /// The agent's unique name in the simulation, such as `s1` or `c2`, or `s1.dc2` outside the first datacenter. A
+        /// single agent uses its node name.
         public var name: String { info.name }
-        /// The URL of the agent's HTTP API. See ``AgentInfo/url``.
-        public var url: String {
-            get throws(FakeConsulError) { try info.url }
+        /// The node name in the catalog.
+        public var node: String { info.node }
+        /// The name of the agent's datacenter.
+        public var datacenter: String { info.datacenter }
+        /// True for a server, false for a client agent.
+        public var isServer: Bool { info.isServer }
+        /// The address of the agent's HTTP API, as `host:port`. It is empty if the agent has no port: inside
+        /// `simulate`, or in a large cluster before ``FakeConsul/listen(at:)``. `FakeConsulTesting` adds `url`.
+        public var address: String {
+            transport.consul.mayHaveNewClient { $0 = true }
+            return info.address
         }
-        /// The address of the agent's HTTP API, as `host:port`.
-        public var address: String { info.address }
+        /// The port of that address; 0 if there is none.
+        public var port: Int { FakeConsul.port(of: address) }
+        /// The address of the agent's HTTPS API, as `host:port`; nil if the configuration has no `ports.https`.
+        public var httpsAddress: String? { info.httpsAddress }
+        /// The agent's first simulated address, as in `/v1/agent/members`. Only a transport can connect to it.
+        public var clusterAddress: String { info.clusterAddress }
         /// The address of the agent's DNS server over UDP and TCP, as `host:port`; nil if `ports.dns` is -1.
         public var dnsAddress: String? { info.dnsAddress }
     }
 
-    /// Returns the agent with this name.
+    /// Returns the agent with this name. A single agent is also `s1`.
     ///
     /// - Throws: ``FakeConsulError`` if there is none.
     public nonisolated func agent(_ name: String) throws(FakeConsulError) -> Agent {
         agent(at: try number(ofAgent: name))
     }
 
+    static func port(of address: String) -> Int {
+        HostPort.splitAtLastColon(address).flatMap { Int($0.port) } ?? 0
+    }
+
+    /// All agents, datacenter by datacenter, servers first.
+    public nonisolated var agents: [Agent] { agentInfos.indices.map(agent(at:)) }
     /// The servers of all datacenters.
     public nonisolated var servers: [Agent] { agents(areServers: true) }
     /// The client agents of all datacenters.
     public nonisolated var clients: [Agent] { agents(areServers: false) }
 
     private nonisolated func agents(areServers: Bool) -> [Agent] {
-        agents.enumerated().filter { $0.element.isServer == areServers }.map { agent(at: $0.offset) }
+        agentInfos.enumerated().filter { $0.element.isServer == areServers }.map { agent(at: $0.offset) }
     }
 
     private nonisolated func agent(at number: Int) -> Agent {
-        Agent(info: agents[number], transport: Transport(consul: self, agent: number))
+        Agent(info: agentInfos[number], transport: Transport(consul: self, agent: number))
     }
 
     private nonisolated func number(ofAgent name: String) throws(FakeConsulError) -> Int {
-        let names = agents.map(\.name)
-        guard let number = names.firstIndex(of: name) else {
+        let names = agentInfos.map(\.name)
+        guard let number = names.count == 1 && name == "s1" ? 0 : names.firstIndex(of: name) else {
             let list = names.prefix(20).joined(separator: ", ") + (names.count > 20 ? " and others" : "")
             throw FakeConsulError("unknown agent \(GoQuote.quote(name)); the agents are \(list)")
         }
@@ -134,11 +125,11 @@ extension FakeConsul {
 
     /// The name of the first datacenter's leader, or nil. If two servers claim leadership, as can happen during a
     /// partition, this is the server with the higher term.
-    public var leader: String? { leader(of: agents[0].datacenter) }
+    public var leader: String? { leader(of: agentInfos[0].datacenter) }
 
     /// Returns the name of a datacenter's leader, or nil.
     public func leader(of datacenter: String) -> String? {
-        host.leader(of: datacenter).map { agents[$0.number].name }
+        host.leader(of: datacenter).map { agentInfos[$0.number].name }
     }
 
     /// The simulated service instances, with their addresses, liveness, health in Consul and call counts.

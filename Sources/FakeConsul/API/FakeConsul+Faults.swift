@@ -21,6 +21,7 @@ extension FakeConsul {
         for lifetime: Duration? = nil,
         allowsInconclusive: Bool = false
     ) throws(FakeConsulError) -> FaultHandle {
+        termBeforeFault = leaderTerm ?? termBeforeFault
         let state = try runningHost().perform(.inject(Injection(fault, lifetime: lifetime))).faults[0]
         if case .scale(let name, _, _) = fault {
             for instance in world.cluster.members(of: try world.cluster.group(named: name)) where instance.exists {
@@ -58,7 +59,7 @@ extension FakeConsul {
     /// Adds a wire rule, which delays, modifies or breaks client requests. It is tried after the existing rules.
     ///
     /// ```swift
-    /// try await consul.inject(WireRule("cut", RequestMatch(method: "GET"), .reset(), probability: Ratio(1, in: 9)))
+    /// try await consul.inject(WireRule(.get("/v1/kv/*"), .reset(), probability: 0.1))
     /// ```
     ///
     /// Delays use virtual time: with a manual clock, a delayed response waits for `advance(by:)`. Undoing the rule
@@ -153,7 +154,8 @@ extension FakeConsul {
     /// - Throws: ``FakeConsulError`` if the selector names no running server.
     @discardableResult
     public func forceElection(of candidate: AgentSelector = .follower) throws(FakeConsulError) -> [String] {
-        try runningHost().perform(.elect(candidate)).candidates
+        termBeforeFault = leaderTerm ?? termBeforeFault
+        return try runningHost().perform(.elect(candidate)).candidates
     }
 }
 

@@ -4,19 +4,85 @@ extension FakeConsul {
     /// The journal of the requests that agents have received.
     public nonisolated var journal: RequestJournal { RequestJournal(consul: self) }
 
-    /// The most recent requests that agents have received, with their outcomes. It keeps 10,000 by default.
+    /// Throws unless the matching requests meet an expectation. The error lists the nearest requests.
     ///
     /// ```swift
-    /// let writes = JournalMatch(RequestMatch(method: "PUT", path: "/v1/kv/*"))
-    /// #expect(await consul.journal.verify(writes, .exactly(1)).verdict.isPass)
-    /// #expect(await consul.journal.verify(.all, .atMostPerSecond(5)).verdict.isPass)
+    /// try await consul.verify(.get("/v1/health/service/web"), .exactly(1))
+    /// try await consul.verify(.all, .atMost(3), statuses: 500...599)
+    /// ```
+    ///
+    /// - Throws: ``FakeConsulError`` with the code `verificationFailed`, or `inconclusive` as described at
+    ///   ``RequestJournal/verify(_:_:statuses:since:until:)``.
+    public func verify(
+        _ match: RequestMatch,
+        _ expectation: JournalExpectation,
+        statuses: ClosedRange<Int>? = nil,
+        since: VirtualInstant? = nil,
+        until: VirtualInstant? = nil,
+        fileID: String = #fileID,
+        filePath: String = #filePath,
+        line: Int = #line
+    ) throws(FakeConsulError) {
+        let result = check(JournalMatch(match, statuses: statuses, since: since, until: until), expectation)
+        guard !result.isPass else { return result.warning.map(Self.warn) ?? () }
+
+        let code: FakeConsulError.Code = result.verdict.isFailure ? .verificationFailed : .inconclusive
+        let reason = "\(match.summary): \(result.verdict.reason)" + world.journalReader.nearestRequests(to: match)
+        throw FakeConsulError(code, reason).located(at: .init(fileID: fileID, filePath: filePath, line: line))
+    }
+
+    private func check(_ match: JournalMatch, _ expectation: JournalExpectation) -> JournalVerdict {
+        if host.clock.virtual.isPaused, !world.cluster.faults.isPartOfRun {
+            world.cluster.journal.recordPausedClock()
+        }
+        return world.journalReader.verify(JournalCheck(match, expectation))
+    }
+
+    private func entries(_ match: JournalMatch) -> [JournalEntry] {
+        let contents = world.cluster.journal.contents
+        return world.journalReader.entries(match).map { entry in
+            var entry = entry
+            if let request = contents?[entry.number] {
+                (entry.headers, entry.body) = tokenMask.contents(of: request)
+            }
+            return entry
+        }
+    }
+
+    /// The most recent requests that agents have received, with their outcomes. It keeps 10,000 by default, and omits
+    /// those of your test's helpers.
+    ///
+    /// ```swift
+    /// let request = try await consul.journal.only(.put("/v1/agent/service/register"))
+    /// #expect(request.query["replace-existing-checks"] == "true")
     /// ```
     public struct RequestJournal: Sendable {
         let consul: FakeConsul
 
-        /// Returns the matching entries, oldest first.
-        public func entries(matching match: JournalMatch = .all) async -> [JournalEntry] {
-            await consul.run { $0.world.journalReader.entries(match) }
+        /// Returns the matching entries, oldest first, optionally only those with some statuses or times of arrival.
+        public func entries(
+            matching match: RequestMatch = .all,
+            statuses: ClosedRange<Int>? = nil,
+            since: VirtualInstant? = nil,
+            until: VirtualInstant? = nil
+        ) async -> [JournalEntry] {
+            await consul.entries(JournalMatch(match, statuses: statuses, since: since, until: until))
+        }
+
+        /// Returns the only matching request.
+        ///
+        /// - Throws: ``FakeConsulError`` with the nearest requests if there is none, or more than one.
+        public func only(
+            _ match: RequestMatch,
+            fileID: String = #fileID,
+            filePath: String = #filePath,
+            line: Int = #line
+        ) async throws -> JournalEntry {
+            try await consul.run { consul in
+                try consul.verify(match, .exactly(1), fileID: fileID, filePath: filePath, line: line)
+                let journal = consul.host.world.cluster.journal
+                return consul.entries(JournalMatch(match)).filter { journal.record($0.number)?.isUnderTest == true }[0]
+            }
         }
 
         /// Returns the matching requests, grouped by client, method, status and path (ignoring numbers in the path).
@@ -33,15 +99,13 @@ extension FakeConsul {
         /// matches, or if the journal has dropped requests. To pass an expectation of 0, a client must have sent some
         /// other request, possibly before the journal was cleared.
         public func verify(
-            _ match: JournalMatch,
-            _ expectation: JournalExpectation
+            _ match: RequestMatch,
+            _ expectation: JournalExpectation,
+            statuses: ClosedRange<Int>? = nil,
+            since: VirtualInstant? = nil,
+            until: VirtualInstant? = nil
         ) async -> JournalVerdict {
-            await consul.run { consul in
-                if consul.host.clock.virtual.isPaused, !consul.world.cluster.faults.isPartOfRun {
-                    consul.world.cluster.journal.recordPausedClock()
-                }
-                return consul.world.journalReader.verify(JournalCheck(match, expectation))
-            }
+            await consul.check(JournalMatch(match, statuses: statuses, since: since, until: until), expectation)
         }
 
         /// The number of entries that have been dropped from the journal.

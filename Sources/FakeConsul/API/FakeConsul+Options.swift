@@ -36,6 +36,9 @@ extension FakeConsul {
         /// This can be the file of a production server or client agent. It then sets the size of the cluster, and its
         /// paths, addresses and certificates are replaced, as a line on standard error reports.
         public var configuration: String
+        /// The path of a folder with service definitions, configuration files and the output of `consul kv export`.
+        /// The cluster starts with that data, and ``FakeConsul/reset()`` returns to it.
+        public var seedData: String?
         /// The port of the first agent's HTTP API; 0 for any free port. Each subsequent agent's port is 1,000 higher,
         /// or any free port if that would exceed 65,535.
         public var port: Int
@@ -65,6 +68,7 @@ extension FakeConsul {
             instances: KeyValuePairs<String, Int> = [:],
             acl: ACLMode = .disabled,
             configuration: String = "",
+            seedData: String? = nil,
             port: Int = 0,
             seed: UInt64? = nil,
             consulVersion: ConsulRelease? = nil,
@@ -81,6 +85,7 @@ extension FakeConsul {
             self.instances = instances
             self.acl = acl
             self.configuration = configuration
+            self.seedData = seedData
             self.port = port
             self.seed = seed
             self.consulVersion = consulVersion

@@ -24,27 +24,27 @@ extension FakeConsul {
             host.run()
         }
     }
-}
 
-extension FakeConsul.Simulation {
-    /// Suspends the current task while work runs on a testbed for the simulation's cluster.
+    /// Suspends the current task while work runs on a testbed for the cluster. A manual clock advances meanwhile.
     ///
     /// When the work ends or the task is cancelled, the testbed's timers are cancelled and its connections closed.
     ///
     /// - Parameters:
     ///   - subject: what the task waits for, for error messages.
     ///   - start: starts the work, which calls `done` once. Returns the closure that cleans up after it.
-    package func withTestbed<Value: Sendable>(
+    package nonisolated func withTestbed<Value: Sendable>(
         for subject: String,
         at callSite: CallSite,
         _ start:
             @escaping @Sendable (Testbed, _ done: @escaping (Value) -> Void) throws -> () -> Void
     ) async throws -> Value {
-        try await consul.loop.suspend(for: subject, at: callSite) { host, resume in
+        try await loop.suspend(for: subject, at: callSite) { host, resume in
             let driver = ScopedDriver(host)
             var cleanUp: (() -> Void)?
+            var advance: Int?
 
             func close() {
+                advance.take().map(host.clock.cancelAdvance)
                 cleanUp.take()?()
                 driver.close()
             }
@@ -63,6 +63,13 @@ extension FakeConsul.Simulation {
                     cleanUp = try start(Testbed(driver)) { finish(.success($0)) }
                 } catch {
                     finish(.failure(error))
+                }
+            }
+            if host.loop.simulation == nil, host.clock.virtual.isPaused {
+                advance = host.clock.advance(.by(Field<Duration>.maxDuration), limit: nil) {
+                    if case .failure(let error) = $0 {
+                        resume(.failure(error))
+                    }
                 }
             }
             return close

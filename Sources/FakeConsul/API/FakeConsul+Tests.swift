@@ -18,24 +18,52 @@
 /// - Throws: ``FakeConsulError`` if the simulation cannot start, or with the code `inconclusive` if a fault that acts
 ///   on requests has affected none; or any error that `body` throws.
 public func withFakeConsul<Result>(
-    _ options: FakeConsul.Options = FakeConsul.Options(),
+    _ options: FakeConsul.Options,
     function: String = #function,
     isolation: isolated (any Actor)? = #isolation,
     _ body: (FakeConsul) async throws -> Result
 ) async throws -> Result {
-    try await runTest(on: FakeConsul.start(options, for: TestName(caller: function)), body)
+    try await runTest(on: FakeConsul.start(options, for: TestName(caller: function))) { consul in
+        // Capturing the isolation keeps this closure on the caller's actor.
+        _ = isolation
+        do {
+            return try await body(consul)
+        } catch {
+            consul.hasFailed { $0 = !(error is CancellationError) }
+            throw error
+        }
+    }
 }
 
-/// Runs `body` with a cluster of this many servers and client agents, and otherwise default options.
+/// Runs `body` with a cluster that has these ``FakeConsul/FakeConsul/Options``. The default is a single agent.
 public func withFakeConsul<Result>(
-    servers: Int,
+    servers: Int? = nil,
     clients: Int? = nil,
+    datacenters: KeyValuePairs<String, FakeConsul.Datacenter> = [:],
+    instances: KeyValuePairs<String, Int> = [:],
+    acl: FakeConsul.ACLMode = .disabled,
+    configuration: String = "",
+    seedData: String? = nil,
     seed: UInt64? = nil,
+    consulVersion: ConsulRelease? = nil,
+    clock: FakeConsul.ClockMode = .running(),
     function: String = #function,
     isolation: isolated (any Actor)? = #isolation,
     _ body: (FakeConsul) async throws -> Result
 ) async throws -> Result {
-    try await withFakeConsul(.init(servers: servers, clients: clients, seed: seed), function: function, body)
+    let options = FakeConsul.Options(
+        servers: servers,
+        clients: clients,
+        datacenters: datacenters,
+        instances: instances,
+        acl: acl,
+        configuration: configuration,
+        seedData: seedData,
+        seed: seed,
+        consulVersion: consulVersion,
+        clock: clock
+    )
+    return try await withFakeConsul(options, function: function, body)
 }
 
 /// Runs a test, checks that its faults have had an effect, and stops the simulation in any case.

@@ -45,7 +45,7 @@ extension FakeConsul {
     }
 
     /// Gives a client the time for its first request, if the test may have just started one.
-    func expectNewClients() async {
+    package func expectNewClients() async {
         guard remainingStartWaits > 0 else { return }
 
         // A task that was created earlier gets its thread first.
@@ -90,12 +90,13 @@ extension FakeConsul {
     /// The number of clients that are waiting in blocking queries.
     package var blockedQueries: Int { world.cluster.requests.blockedClientCount }
 
-    /// Restarts the simulation without data or faults, and closes all client connections. The seed, the ports and the
+    /// Restarts the simulation with only its seed data, and closes all client connections. The seed, the ports and the
     /// configuration stay the same.
     ///
     /// - Throws: ``FakeConsulError`` inside `simulate`.
     public func reset() throws(FakeConsulError) {
         try hostOutsideSimulation("reset").reset()
+        termBeforeFault = nil
     }
 
     private func hostOutsideSimulation(_ call: String) throws(FakeConsulError) -> Host {

@@ -6,7 +6,7 @@ extension FakeConsul {
     /// ```swift
     /// try await consul.inject(.crash(.leader))
     /// try await consul.wait(for: .leader)
-    /// try await consul.wait(for: .healthy("web", 2), within: .seconds(30))
+    /// try await consul.wait(for: .healthy("web", count: 2), within: .seconds(30))
     /// ```
     ///
     /// If the clock is manual, this advances it from event to event, no further than needed. Clients get time to act
@@ -14,15 +14,25 @@ extension FakeConsul {
     ///
     /// - Parameters:
     ///   - condition: the condition.
-    ///   - limit: the timeout, in virtual time. Clients get the same amount of real time. The default covers an
+    ///   - limit: the timeout, in virtual time. Busy clients get as much real time. The default covers an
     ///     election, which takes about 10 seconds with Consul's default timing.
+    ///   - fileID: the caller's file, for the error.
+    ///   - filePath: the path of that file.
+    ///   - line: the caller's line.
     /// - Throws: ``FakeConsulError`` with the code `timedOut` and the state that was found instead, or
     ///   `CancellationError`.
-    public func wait(for condition: Condition, within limit: Duration = .seconds(30)) async throws {
+    public func wait(
+        for condition: Condition,
+        within limit: Duration = .seconds(30),
+        fileID: String = #fileID,
+        filePath: String = #filePath,
+        line: Int = #line
+    ) async throws {
         guard condition.minimum > 0 else {
             throw FakeConsulError("at least \(condition.minimum) is always true; to wait for none, use wait(until:)")
         }
-        try await wait(within: limit, cause: condition.cause) { condition.unmet(self) }
+        try await wait(within: limit, cause: condition.cause, at: .init(fileID: fileID, filePath: filePath, line: line))
+        { condition.unmet(self) }
     }
 
     /// Waits until `condition` returns true. A thrown error counts as false.
@@ -36,15 +46,21 @@ extension FakeConsul {
     /// - Parameters:
     ///   - description: describes the condition in the error message.
     ///   - limit: the timeout, in virtual time.
+    ///   - fileID: the caller's file, for the error.
+    ///   - filePath: the path of that file.
+    ///   - line: the caller's line.
     ///   - isolation: the actor that `condition` runs on.
     ///   - condition: the condition.
     public func wait(
         until description: String? = nil,
         within limit: Duration = .seconds(30),
+        fileID: String = #fileID,
+        filePath: String = #filePath,
+        line: Int = #line,
         isolation: isolated (any Actor)? = #isolation,
         _ condition: () async throws -> Bool
     ) async throws {
-        try await wait(within: limit, cause: .either) {
+        try await wait(within: limit, cause: .either, at: .init(fileID: fileID, filePath: filePath, line: line)) {
             var problem = ""
             do {
                 if try await withAutoAdvance(condition) {
@@ -72,12 +88,17 @@ extension FakeConsul {
     private func wait(
         within limit: Duration,
         cause: Condition.Cause,
+        at location: FakeConsulError.Location,
         isolation: isolated (any Actor)? = #isolation,
         _ unmet: () async throws -> UnmetCondition?
     ) async throws {
-        let wait = await Wait(cause: cause, start: now, realStart: loop.clock.now, limit: limit)
+        var wait = await Wait(cause: cause, start: now, realStart: loop.clock.now, limit: limit)
         let simulation = loop.simulation
         try simulation?.checkCurrentTask(waitingFor: "a condition", at: nil)
+        if simulation == nil, cause != .clients {
+            await expectNewClients()
+        }
+
         let task = SimulatedTask.current.get()?.name ?? "a task"
         let gap = simulation?.evidence.openGap("\(task) was still waiting for a condition: await it in the body")
         defer {
@@ -98,10 +119,13 @@ extension FakeConsul {
                         until: wait.start + limit
                     )
                 } else {
-                    try await awaitProgress(wait)
+                    try await awaitProgress(&wait)
                 }
             guard canContinue else {
-                throw FakeConsulError(.timedOut, "\(unmet.missing) \(GoDuration.format(limit)): \(unmet.actual)")
+                let nearest = await run { unmet.request.map($0.host.world.journalReader.nearestRequests) ?? "" }
+                let reason = "\(unmet.missing) \(GoDuration.format(limit)): \(unmet.actual)\(nearest)"
+                let error = FakeConsulError(.timedOut, reason)
+                throw simulation == nil ? error.located(at: location) : error
             }
         }
     }
@@ -111,23 +135,32 @@ extension FakeConsul {
         let start: Instant
         let realStart: Instant
         let limit: Duration
+        /// The checks without any traffic since a manual clock has reached the limit.
+        var idleChecks = 0
     }
+
+    /// About two seconds of real time, and more on a busy machine.
+    private static let maxIdleChecks = 200
 
     /// How long clients must have been idle before a wait advances the manual clock.
     private static let idleThreshold = Duration.milliseconds(50)
 
     /// Advances the clock, or waits for a change that may meet the condition. Returns false on timeout.
-    private func awaitProgress(_ wait: Wait) async throws -> Bool {
+    private func awaitProgress(_ wait: inout Wait) async throws -> Bool {
         let host = try runningHost()
 
         let realNow = loop.clock.now
         let canWaitForTime = wait.cause != .clients && host.now < wait.start + wait.limit
         let canWaitForClients = wait.cause != .time && realNow < wait.realStart + wait.limit
-        guard canWaitForTime || canWaitForClients else { return false }
+        guard canWaitForTime || canWaitForClients && wait.idleChecks < Self.maxIdleChecks else { return false }
 
         let areClientsIdle = realNow - max(host.lastTraffic, wait.realStart) >= Self.idleThreshold
         let shouldAdvance = canWaitForTime && host.clock.virtual.isPaused && (wait.cause == .time || areClientsIdle)
-        await withCheckedContinuation { continuation in
+        if wait.cause == .either, !canWaitForTime, host.clock.virtual.isPaused {
+            wait.idleChecks = areClientsIdle ? wait.idleChecks + 1 : 0
+        }
+
+        await withCheckedContinuation { [wait] continuation in
             if shouldAdvance {
                 host.clock.advance(.nextEvent(limit: wait.start + wait.limit)) { _ in continuation.resume() }
             } else {
@@ -152,7 +185,31 @@ extension FakeConsul {
         let unmet: @Sendable (isolated FakeConsul) -> UnmetCondition?
 
         /// The first datacenter has a leader.
-        public static let leader = Condition(cause: .time) { $0.missingLeader(of: $0.agents[0].datacenter) }
+        public static let leader = Condition(cause: .time) { $0.missingLeader(of: $0.agentInfos[0].datacenter) }
+
+        /// The first datacenter has elected a leader since your latest fault or forced election. Use it after a
+        /// partition or a transfer, where ``leader`` would accept the old one.
+        public static let newLeader = Condition(cause: .time) { consul in
+            consul.termBeforeFault = consul.termBeforeFault ?? consul.leaderTerm
+            guard consul.leaderTerm == consul.termBeforeFault else { return leader.unmet(consul) }
+            return UnmetCondition(missing: "no new leader within", actual: consul.summary)
+        }
+
+        /// The journal has at least `count` matching requests of clients, with or without a response.
+        public static func request(_ match: RequestMatch, count: Int = 1) -> Condition {
+            Condition(cause: .either, minimum: count) { consul in
+                let reader = consul.world.journalReader
+                let found = reader.records(JournalMatch(match)).count(where: \.isUnderTest)
+                var unmet = UnmetCondition(
+                    of: "match for \(match.summary)",
+                    "matches for \(match.summary)",
+                    count,
+                    found: found
+                )
+                unmet?.request = match
+                return unmet
+            }
+        }
 
         /// A datacenter has a leader.
         public static func leader(of datacenter: String) -> Condition {
@@ -160,7 +217,7 @@ extension FakeConsul {
         }
 
         /// At least `count` instances of a service pass all their checks, according to the catalog.
-        public static func healthy(_ service: String, _ count: Int = 1) -> Condition {
+        public static func healthy(_ service: String, count: Int = 1) -> Condition {
             Condition(cause: .either, minimum: count) { $0.missingInstances(of: service, count) }
         }
 
@@ -189,7 +246,11 @@ extension FakeConsul {
         /// The part of the error message before the timeout, such as `no leader within`.
         var missing: String
         var actual: String
+        /// The filter whose nearest requests the error lists.
+        var request: RequestMatch?
     }
+
+    var leaderTerm: Term? { host.leader(of: agentInfos[0].datacenter)?.server?.raft.term }
 
     private func missingLeader(of datacenter: String) -> UnmetCondition? {
         if host.hasReadyLeader(in: datacenter) {
@@ -223,7 +284,7 @@ extension FakeConsul {
     /// index.
     private var catalogStore: StateStore? {
         let cluster = world.cluster
-        let datacenter = agents[0].datacenter
+        let datacenter = agentInfos[0].datacenter
         if let leader = cluster.leader(of: datacenter) {
             return leader.server?.store
         }

@@ -7,7 +7,7 @@
 /// ```swift
 /// let consul = try await FakeConsul.start(.init(clock: .manual))
 /// try await consul.kv.put("config/color", "blue")          // without a socket
-/// let client = MyConsulClient(consul.url)                  // "http://127.0.0.1:49327"
+/// let client = MyConsulClient(consul.address)              // "127.0.0.1:49327"
 /// try await consul.advance(by: .seconds(30))               // TTLs expire, queries time out
 /// await consul.stop()
 /// ```
@@ -34,14 +34,20 @@ public actor FakeConsul {
     /// Limits the real time that a test loses if it asks for them before each of many advances.
     var remainingStartWaits = 2
 
+    /// Gives a secret the same placeholder in all entries of the journal.
+    var tokenMask = TokenMask()
+    /// The term of the first datacenter's leader before the latest fault or forced election.
+    var termBeforeFault: Term?
+
     /// The virtual clock, for other threads.
     let time: Locked<VirtualClock>
 
-    /// The address of the first agent's HTTP API, `http://127.0.0.1:PORT`.
+    /// The port of ``address``.
+    public nonisolated var port: Int { Self.port(of: address) }
+    /// The address for your client, as `host:port`: that of the first client agent's HTTP API, or else the first
+    /// server's. `FakeConsulTesting` adds `url`.
     ///
     /// The cluster of `simulate` has no ports, so reading this inside it fails the run.
-    public nonisolated var url: String { "http://" + address }
-    /// The same address as `host:port`, the format of `CONSUL_HTTP_ADDR`.
     public nonisolated var address: String {
         if let run = loop.simulation {
             let message = "the cluster of simulate has no ports, so use a transport instead of its URL or address"
@@ -51,8 +57,7 @@ public actor FakeConsul {
         return defaultAddress
     }
     private nonisolated let defaultAddress: String
-    /// All agents, datacenter by datacenter, servers first.
-    public nonisolated var agents: [AgentInfo] { knownAgents { $0 } }
+    nonisolated var agentInfos: [AgentInfo] { knownAgents { $0 } }
     /// Updated when an agent starts listening.
     let knownAgents: Locked<[AgentInfo]>
     /// The address of the control API, as `host:port`. Set `CONSUL_SIM_ADDR` to it to control the simulation with
@@ -104,6 +109,9 @@ public actor FakeConsul {
                 try host.openTLS(configuration)
                 agents = try Self.listen(host, configuration.simulation, port: options.port)
                 host.startAuditAndMetrics(configuration)
+                if test.name != nil {
+                    host.world.recordTimeline(listsInProcessClients: true)
+                }
             }
 
             controlAddress = host.listeners.controlAddress
@@ -205,11 +213,13 @@ public actor FakeConsul {
     }
 
     private static func makePlan(_ configuration: AgentConfiguration, seed: UInt64) -> WorldPlan {
-        WorldPlan(
+        var plan = WorldPlan(
             configuration,
             seed: seed,
             nodeIDs: configuration.simulation.isCluster ? nil : [AgentPlan.inProcessNodeID]
         )
+        plan.keepsRequestContents = true
+        return plan
     }
 
     /// Starts a cluster with this many servers and client agents, and otherwise default ``Options``.
@@ -261,20 +271,30 @@ public actor FakeConsul {
             return
         }
 
+        printDiagnostics()
         isStopped = true
         loop.core = nil
         host.close()
         loop.stop()
     }
 
-    /// Returns the secret of an ACL token with these rules, in HCL or JSON. Equal rules share one token.
+    /// Creates an ACL token with these rules, in HCL or JSON, and returns its secret.
     ///
     /// Unlike a token from `PUT /v1/acl/token`, it works at once at every agent, and comes back if the servers lose
     /// their data.
     ///
     /// - Throws: ``FakeConsulError`` if the rules are invalid, or ACLs are disabled.
-    public func token(for rules: String) throws(FakeConsulError) -> String {
-        try runningHost().perform(.addToken(rules: rules)).token
+    public func createToken(rules: String) throws(FakeConsulError) -> String {
+        try runningHost().perform(.addToken(rules: rules, isShared: false)).token
+    }
+
+    /// Deletes the ACL token with this secret. As in Consul, a client agent may go on accepting it for its own
+    /// endpoints until its cache expires, by default for 30 seconds.
+    ///
+    /// - Throws: ``FakeConsulError`` with the status 403 if there is no such token.
+    public func revoke(_ token: String) async throws {
+        let accessor = try await withToken(token).request("GET", "/v1/acl/token/self")["AccessorID"].string()
+        try await transport.request("DELETE", "/v1/acl/token/" + accessor).requireTrue()
     }
 
     /// Returns the host for a call that changes the simulation.
@@ -329,6 +349,7 @@ public actor FakeConsul {
     /// Makes the first agent send compact JSON and stop logging individual requests, as in production. For
     /// `Benchmarks/` only.
     @_spi(Benchmarks) public func useProductionSettings() {
+        world.cluster.journal.contents = nil
         world.cluster.agents[0].configuration.isDevMode = false
         world.cluster.agents[0].configuration.log.levelName = "INFO"
     }

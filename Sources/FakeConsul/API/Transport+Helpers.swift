@@ -7,23 +7,23 @@ extension FakeConsul.Transport {
 
     /// Sends a request whose response is JSON.
     func request(_ method: String, _ target: String, _ body: JSONValue? = nil) async throws -> ResponseValue {
-        try ResponseValue(await call(method, target, body: Array((body?.orderedJSON ?? "").utf8)), of: target)
+        try ResponseValue(await perform(method, target, body: Array((body?.orderedJSON ?? "").utf8)), of: target)
     }
 
     /// Sends a write whose response is a Boolean.
     func write(_ method: String, _ target: String, bytes: [UInt8]) async throws -> ResponseValue {
-        try ResponseValue(await call(method, target, body: bytes), of: target)
+        try ResponseValue(await perform(method, target, body: bytes), of: target)
     }
 
     /// Reads a record. Returns nil if the status is 404.
     func find(_ target: String) async throws -> ResponseValue? {
-        let response = try await call("GET", target, isOptional: true)
+        let response = try await perform("GET", target, isOptional: true)
         return response.status == 404 ? nil : try ResponseValue(response, of: target)
     }
 
     /// Sends a write to an agent's local state, whose response has no body.
     func updateAgent(_ target: String, _ body: JSONValue? = nil) async throws {
-        let response = try await call("PUT", target, body: Array((body?.orderedJSON ?? "").utf8))
+        let response = try await perform("PUT", target, body: Array((body?.orderedJSON ?? "").utf8))
         guard response.body.isEmpty else {
             throw FakeConsulError(.invalidResponse, "invalid response from \(target): expected no body")
         }
@@ -36,7 +36,7 @@ extension FakeConsul.Transport {
     ///   - isFiltered: replaces Consul's header, which it doesn't send to anonymous callers.
     func list(_ target: String, isOptional: Bool = false, isFiltered: @escaping ACLCheck) async throws -> ResponseValue
     {
-        let response = try await call("GET", target, isOptional: isOptional)
+        let response = try await perform("GET", target, isOptional: isOptional)
 
         var isIncomplete = response.header(HTTPHeader.consulResultsFilteredByACLs.name) == "true"
         if !isIncomplete, token != nil || !isUsedByTest {

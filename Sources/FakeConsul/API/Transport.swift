@@ -60,18 +60,21 @@ extension FakeConsul {
         /// not have learned of an election yet.
         ///
         /// - Parameter isOptional: true if the status 404 is a result rather than an error.
-        /// - Throws: `FakeConsulError` for any other status than 200.
+        /// - Throws: `FakeConsulError` for any other status than 2xx.
         @discardableResult
-        func call(
+        func perform(
             _ method: String,
             _ target: String,
+            headers: [(name: String, value: String)] = [],
             body: [UInt8] = [],
             isOptional: Bool = false
         ) async throws -> ConsulResponse {
             // In the default mode, a new leader responds before it has applied the last writes of its predecessor.
             let separator = target.contains("?") ? "&" : "?"
-            let mode = method == "GET" ? separator + "consistent" : ""
-            var request = ClientRequest(method, target + mode, headers: [], body: body)
+            let query = QueryParameters.parse(target.cut(at: "?").map { String($0.1) } ?? "")
+            let hasMode = ["stale", "max_stale", "cached", "consistent"].contains { query.has($0) }
+            let mode = method == "GET" && !hasMode ? separator + "consistent" : ""
+            var request = ClientRequest(method, target + mode, headers: headers, body: body)
             request.advancesClock = true
             request.isOwn = !isClient
             var response = try await send(request, at: nil)
@@ -82,14 +85,14 @@ extension FakeConsul {
                 response = try await send(request, at: nil)
             }
 
-            guard response.status == 200 || isOptional && response.status == 404 else {
+            guard (200..<300).contains(response.status) || isOptional && response.status == 404 else {
                 throw FakeConsulError(.errorResponse, response.text.trimmingASCIISpaces(), status: response.status)
             }
             return response
         }
 
         private var hasLeader: Bool {
-            get async { await consul.leader(of: consul.agents[agent ?? 0].datacenter) != nil }
+            get async { await consul.leader(of: consul.agentInfos[agent ?? 0].datacenter) != nil }
         }
 
         private static let retryPeriod = Duration.seconds(15)
@@ -134,7 +137,7 @@ extension ConsulAPI {
     /// Returns a connection that sends an ACL token with every request to an agent. An empty one is anonymous.
     ///
     /// ```swift
-    /// let token = try await consul.token(for: #"key_prefix "config/" { policy = "write" }"#)
+    /// let token = try await consul.createToken(rules: #"key_prefix "config/" { policy = "write" }"#)
     /// try await consul.withToken(token).kv.put("config/color", "blue")
     /// ```
     public func withToken(_ token: String) -> FakeConsul.Transport {
@@ -143,7 +146,28 @@ extension ConsulAPI {
         return transport
     }
 
-    /// Sends a request, and waits for as long as the response takes. To give up earlier, cancel the task.
+    /// Calls any endpoint of Consul's API as a helper: with all permissions, and unaffected by wire rules.
+    ///
+    /// ```swift
+    /// try await consul.call("POST", "/v1/query", json: #"{"Name": "web", "Service": {"Service": "web"}}"#)
+    /// ```
+    ///
+    /// With `FakeConsulTesting`, the body can also be a dictionary or an `Encodable` value.
+    ///
+    /// - Throws: ``FakeConsulError`` with Consul's status and message unless the status is 2xx.
+    @discardableResult
+    public func call(
+        _ method: String,
+        _ target: String,
+        json: String = "",
+        headers: [String: String] = [:]
+    ) async throws -> ConsulResponse {
+        let fields = headers.sorted { $0.key < $1.key }.map { (name: $0.key, value: $0.value) }
+        return try await transport.perform(method, target, headers: fields, body: Array(json.utf8))
+    }
+
+    /// Sends a request as the code under test, and waits for as long as the response takes. To give up earlier, cancel
+    /// the task. For your test's setup, use ``call(_:_:json:headers:)``.
     ///
     /// - Parameters:
     ///   - method: the HTTP method, such as `GET`.

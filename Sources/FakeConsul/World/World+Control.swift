@@ -18,8 +18,8 @@ package indirect enum ControlOperation: Sendable {
     case addApplication(String, agent: Int, restart: RestartPolicy = .never)
     /// Ends an application process at its own request. The reason is for reports, and may be empty.
     case exitApplication(String, status: Int, reason: String)
-    /// Creates the ACL token for these rules, unless it exists.
-    case addToken(rules: String)
+    /// Creates an ACL token for these rules, unless it can share an existing one.
+    case addToken(rules: String, isShared: Bool = true)
     case clearJournal
     /// Declares that a simulation test uses the world, so that no client has a real socket.
     case beginRun
@@ -116,8 +116,8 @@ extension World {
             try cluster.addApplication(name, at: agent, restart: restart)
         case .exitApplication(let name, let status, let reason):
             try cluster.exitApplication(name, status: status, reason: reason)
-        case .addToken(let rules):
-            result.token = try addToken(for: rules)
+        case .addToken(let rules, let isShared):
+            result.token = try addToken(for: rules, isShared: isShared)
         case .beginRun:
             cluster.faults.isPartOfRun = true
         case .clearJournal:
@@ -128,7 +128,7 @@ extension World {
         return result
     }
 
-    private func addToken(for rules: String) throws(FakeConsulError) -> String {
+    private func addToken(for rules: String, isShared: Bool) throws(FakeConsulError) -> String {
         guard cluster.serverAgents.contains(where: \.requests.acl.isEnabled) else {
             throw FakeConsulError(
                 #"a token needs ACLs: set acl="deny" in Python, ACL: "deny" in Go, or acl: .denyByDefault in Swift"#
@@ -137,7 +137,7 @@ extension World {
         guard cluster.providedTokens.count < ProvidedToken.maxCount else {
             throw FakeConsulError("a simulation can have at most \(ProvidedToken.maxCount) such tokens")
         }
-        return cluster.provideToken(for: rules)
+        return cluster.provideToken(for: rules, isShared: isShared)
     }
 
     // MARK: Faults
@@ -306,7 +306,7 @@ extension ControlOperation: BinaryCodable {
         case .inject(let injection), .injectSchedule(let injection, _): try injection.validate()
         case .elect(let selector): _ = try AgentSelector(selector.description)
         case .addApplication(_, _, let restart): try restart.validate()
-        case .addToken(let rules): try Self.validate(tokenRules: rules, field: "rules")
+        case .addToken(let rules, _): try Self.validate(tokenRules: rules, field: "rules")
         case .undo, .heal, .addInstances, .exitApplication, .clearJournal, .beginRun: break
         }
     }
@@ -335,7 +335,7 @@ extension ControlOperation: BinaryCodable {
             writer.enumCase(8, injection.body, schedule.seed, entries.map(\.at), entries.map(\.injection.body))
         case .exitApplication(let name, let status, let reason): writer.enumCase(9, name, status, reason)
         case .beginRun: writer.enumCase(11)
-        case .addToken(let rules): writer.enumCase(12, rules)
+        case .addToken(let rules, let isShared): writer.enumCase(isShared ? 12 : 13, rules)
         }
     }
 
@@ -388,6 +388,8 @@ extension ControlOperation: BinaryCodable {
             self = .beginRun
         case 12:
             self = .addToken(rules: try reader.value())
+        case 13:
+            self = .addToken(rules: try reader.value(), isShared: false)
         case let kind:
             throw reader.decodingError("unknown operation \(kind)")
         }

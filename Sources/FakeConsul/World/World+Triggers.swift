@@ -158,9 +158,9 @@ extension World {
         switch action {
         case .failResponse where hasNoRPC: return [.reset()]
         case .reject, .lateWrite, .failResponse: return [.rpcError]
-        case .halfOpen: return [.delay(.fixed(Self.halfOpenTimeout)), .reset()]
+        case .halfOpen: return [.delay(Self.halfOpenTimeout), .reset()]
         case .loseResponse: return [.reset()]
-        case .delayResponse: return [.delay(.fixed(duration))]
+        case .delayResponse: return [.delay(duration)]
         case .reload:
             cluster.reloadDefinitions(of: cluster.agents[agent], takingAtLeast: Self.reloadTime)
             cluster.journal.recordFaultEffect(on: requestID, .lostState)

@@ -88,6 +88,7 @@ package final class World {
         wireRandom = cluster.random.fork("wire")
         observeApplications()
 
+        cluster.journal.contents = plan.keepsRequestContents ? RequestLog() : nil
         cluster.instances.useAddresses(plan.instanceAddresses)
         if warmUp == .zero {
             for agent in plan.agents {

@@ -64,3 +64,10 @@ public struct Ratio: Hashable, Sendable {
 
     package var text: String { "\(numerator)/\(denominator)" }
 }
+
+extension Ratio: ExpressibleByFloatLiteral {
+    /// Creates a ratio from a number such as `0.1`. A fault or a wire rule is rejected if that is not from 0 to 1.
+    public init(floatLiteral value: Double) {
+        self = Ratio("\(value)") ?? Ratio(0, in: 0)
+    }
+}

@@ -229,8 +229,8 @@ public struct Expect: Sendable {
     }
 
     /// Expects the matching requests in the journal to meet an expectation.
-    public init(journal match: JournalMatch, _ expectation: JournalExpectation) {
-        self.init(.journal(match, expectation), at: nil, after: "", during: "")
+    public init(journal match: RequestMatch, _ expectation: JournalExpectation, statuses: ClosedRange<Int>? = nil) {
+        self.init(.journal(JournalMatch(match, statuses: statuses), expectation), at: nil, after: "", during: "")
     }
 }
 

@@ -64,12 +64,13 @@ extension Scenario {
         on testbed: Testbed,
         _ settings: RunSettings? = nil,
         for command: CommandUnderTest? = nil,
+        hasOtherClients: Bool = false,
         timing: RunningScenario.Timing = RunningScenario.Timing(),
         finish: @escaping (ScenarioRun) -> Void
     ) throws(FakeConsulError) -> RunningScenario {
         try rejectPrograms()
         return RunningScenario(
-            try resolve(on: testbed, isAlone: command == nil),
+            try resolve(on: testbed, isAlone: command == nil && !hasOtherClients),
             on: testbed,
             for: command.map { .command($0) } ?? .none,
             timing: timing,

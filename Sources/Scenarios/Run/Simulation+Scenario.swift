@@ -2,6 +2,50 @@
 
 import FakeConsul
 
+extension FakeConsul {
+    /// Runs a scenario on this cluster, beside your own clients. A manual clock advances until it has ended.
+    ///
+    /// ```swift
+    /// try await withFakeConsul(scenario.options) { consul in
+    ///     let worker = Task { try await Worker(consul.url, clock: consul.clock).run() }
+    ///     defer { worker.cancel() }
+    ///     try await consul.run(scenario)
+    /// }
+    /// ```
+    ///
+    /// After the last step, the scenario heals all faults, including any that you have injected. Its expectations on
+    /// requests count those of your clients. It can't advance the clock or run commands.
+    ///
+    /// - Throws: `FakeConsulError` with the code `invalidArgument` if the scenario is invalid or doesn't fit the
+    ///   cluster, or with its report and the code `simulationFailed` or `inconclusive`; or `CancellationError`.
+    @discardableResult
+    public func run(
+        _ scenario: Scenario,
+        fileID: StaticString = #fileID,
+        line: UInt = #line
+    ) async throws -> ScenarioRun {
+        guard !isInRun else { throw FakeConsulError("inside simulate, call sim.run instead") }
+        try scenario.checkFits(self)
+        await expectNewClients()
+
+        let result: ScenarioRun = try await withTestbed(for: "a scenario", at: CallSite(fileID, line)) {
+            testbed,
+            done in
+            var scenario = scenario
+            scenario.source.reproduction = "FAKE_CONSUL_SEED=\(testbed.seed)"
+            testbed.journal.excludeSimulatedClients()
+            let running = try scenario.start(on: testbed, hasOtherClients: true, finish: done)
+            return { running.actions.undoAll() }
+        }
+
+        guard result.passed else {
+            let hasFailed = result.verdict.isFailure || result.isAborted
+            throw FakeConsulError(hasFailed ? .simulationFailed : .inconclusive, result.description)
+        }
+        return result
+    }
+}
+
 extension FakeConsul.Simulation {
     /// Runs a scenario on the simulation's cluster, next to your own tasks.
     ///
@@ -36,7 +80,7 @@ extension FakeConsul.Simulation {
         try scenario.checkFits(consul)
 
         let result: (run: ScenarioRun, isPartial: Bool) =
-            try await withTestbed(for: "a scenario", at: CallSite(fileID, line)) { [run] testbed, done in
+            try await consul.withTestbed(for: "a scenario", at: CallSite(fileID, line)) { [run] testbed, done in
                 let resolved = try scenario.withErrorLocations { () throws(FakeConsulError) in
                     let resolved = try ResolvedScenario(scenario)
                     try resolved.check(on: testbed, isAlone: false)
@@ -89,7 +133,7 @@ extension FakeConsul.Simulation {
 }
 
 extension Scenario {
-    /// The options that start the scenario's cluster, for running it inside `simulate`. You can add client agents.
+    /// The options that start the scenario's cluster, for running it in a test. You can add client agents.
     public var options: FakeConsul.Options {
         var options = FakeConsul.Options(configuration: settings, consulVersion: consulVersion)
         options.copyOf = copyOf.isEmpty ? nil : copyOf
@@ -133,7 +177,7 @@ extension Scenario {
         for (position, action, _) in actions {
             switch action {
             case .advance, .run:
-                throw FakeConsulError("\(position): \(action.kindName) is not available inside simulate")
+                throw FakeConsulError("\(position): \(action.kindName) is not available in a Swift test")
             default:
                 break
             }
@@ -142,7 +186,7 @@ extension Scenario {
 
     private typealias Size = (name: String, servers: Int, clients: Int)
 
-    private static func sizes(of agents: [FakeConsul.AgentInfo]) -> [Size] {
+    private static func sizes(of agents: [FakeConsul.Agent]) -> [Size] {
         Dictionary(grouping: agents, by: \.datacenter).sorted { $0.key < $1.key }.map { name, agents in
             let servers = agents.count(where: \.isServer)
             return (name, servers, agents.count - servers)

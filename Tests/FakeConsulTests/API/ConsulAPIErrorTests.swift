@@ -44,7 +44,7 @@ struct ConsulAPIErrorTests {
         ("health.instances", { _ = try await $0.health.instances(of: "consul") }),
         ("health.checks", { _ = try await $0.health.checks() }),
         ("register", { try await $0.register(.init("web")) }),
-        ("setNodeMaintenance", { try await $0.setNodeMaintenance(true) }),
+        ("setNodeMaintenance", { try await $0.setNodeMaintenance(enabled: true) }),
     ]
 
     // MARK: Elections
@@ -77,7 +77,7 @@ struct ConsulAPIErrorTests {
     @Test func everyHelper_throws_whenTheBodyIsMalformed() async throws {
         try await simulate { sim in
             for body in ["null", "[{\"Key\":", "[{}]", "{\"a\":1}", "7", "<html>"] {
-                try await sim.consul.withFault(WireRule("", .all, .respond(status: 200, body: body))) {
+                try await sim.consul.withFault(WireRule(.all, .respond(status: 200, body: body))) {
                     for call in Self.calls {
                         let code = await errorCode { try await call.run(sim.transport) }
                         expectEqual(code, .invalidResponse, "\(call.name) with \(body)")
@@ -89,7 +89,7 @@ struct ConsulAPIErrorTests {
 
     @Test func unconditionalWrites_throw_whenTheResponseIsFalse() async throws {
         try await simulate { sim in
-            try await sim.consul.inject(WireRule("", .all, .respond(status: 200, body: "false")))
+            try await sim.consul.inject(WireRule(.all, .respond(status: 200, body: "false")))
             await expectEqual(errorCode { try await sim.kv.put("a", "b") }, .invalidResponse)
             await expectEqual(errorCode { try await sim.kv.delete("a") }, .invalidResponse)
             await expectEqual(errorCode { try await sim.kv.deleteTree("a") }, .invalidResponse)
@@ -110,7 +110,7 @@ struct ConsulAPIErrorTests {
         try await simulate { sim in
             try await sim.kv.put("a", "b")
             for action in bodies.map({ WireAction.respond(status: 200, body: $0) }) + [.truncateBody()] {
-                try await sim.consul.withFault(WireRule("", .all, action)) {
+                try await sim.consul.withFault(WireRule(.all, action)) {
                     await expectEqual(errorCode { try await sim.kv.get("a") }, .invalidResponse, "\(action)")
                 }
             }
@@ -156,7 +156,7 @@ struct ConsulAPIErrorTests {
                 let target = "/v1/acl/token/00000000-0000-0000-0000-000000000002"
                 expectEqual(try await admin.send("PUT", target, body: body).status, 200)
             } else {
-                client = client.withToken(try await sim.consul.token(for: rules))
+                client = client.withToken(try await sim.consul.createToken(rules: rules))
             }
 
             expectEqual(try await client.kv.keys("app"), ["app/color"])
@@ -186,7 +186,7 @@ struct ConsulAPIErrorTests {
     @Test func list_throws_whenAWireRuleFiltersIt() async throws {
         try await simulate { sim in
             try await sim.kv.put("a", "b")
-            try await sim.consul.inject(WireRule("", .all, .aclFilter))
+            try await sim.consul.inject(WireRule(.all, .aclFilter))
             await expectEqual(errorStatus { try await sim.kv.list() }, 403)
             await expectEqual(errorStatus { try await sim.catalog.nodes() }, 403)
         }
@@ -220,7 +220,7 @@ struct ConsulAPIErrorTests {
 
             try await sim.clients[0].register(.init("web"))
             await expectEqual(errorCode { try await sim.deregister(service: "web") }, .invalidArgument)
-            await expectEqual(errorCode { try await sim.setNodeMaintenance(true) }, .invalidArgument)
+            await expectEqual(errorCode { try await sim.setNodeMaintenance(enabled: true) }, .invalidArgument)
 
             try await sim.clients[0].deregister(service: "web")
             try await sim.deregister(service: "web")

@@ -82,7 +82,7 @@ struct ConsulAPITests {
             expect(try await sim.kv.acquire("lock", session: id))
 
             let session = try require(await sim.sessions.info(id))
-            expectEqual(session.node, agent.info.node)
+            expectEqual(session.node, agent.node)
             expectEqual(session.ttl, .seconds(10))
             expectEqual(session.behavior, .delete)
             expectEqual(session.lockDelay, .zero)
@@ -162,13 +162,13 @@ struct ConsulAPITests {
             try await expectPassing(["b"])
             expectEqual(try await sim.health.checks().filter { $0.serviceID == "a" }.map(\.output), ["slow"])
 
-            try await sim.setMaintenance(true, service: "b", reason: "a & b")
+            try await sim.setMaintenance(enabled: true, service: "b", reason: "a & b")
             try await expectPassing([])
             expectEqual(try await sim.health.checks().filter { $0.status == .critical }.map(\.notes), ["a & b"])
-            try await sim.setMaintenance(false, service: "b")
+            try await sim.setMaintenance(enabled: false, service: "b")
             try await expectPassing(["b"])
 
-            try await sim.setNodeMaintenance(true)
+            try await sim.setNodeMaintenance(enabled: true)
             try await expectPassing([])
             let entries = try await sim.health.instances(of: "web")
             expectEqual(entries.map(\.status), [.critical, .critical])

@@ -45,7 +45,7 @@ struct FakeConsulErrorTests {
         await expectError(.stopped) { try await consul.wait(for: .healthy("web")) }
         await expectError(.stopped) { try await consul.inject(.crash(.leader)) }
         await expectError(.stopped) { try await consul.inject(.aclNotFound) }
-        await expectError(.stopped) { try await consul.inject(WireRule("", .all, .hang)) }
+        await expectError(.stopped) { try await consul.inject(WireRule(.all, .hang)) }
         await expectError(.stopped) { try await consul.healAll() }
         await expectError(.stopped) { try await consul.forceElection() }
         await expectError(.stopped) { try await consul.reset() }
@@ -99,7 +99,7 @@ struct FakeConsulErrorTests {
 
     @Test func endedHandle_leavesALaterFaultAlone() async throws {
         try await withFakeConsul(Self.manual) { consul in
-            let rule = WireRule("same", .all, .respond(status: 503))
+            let rule = WireRule(name: "same", .all, .respond(status: 503))
             let handles = [
                 try await consul.inject(.aclNotFound, for: .seconds(1)),
                 try await consul.inject(rule, for: .seconds(1)),
@@ -144,7 +144,7 @@ struct FakeConsulErrorTests {
             ]
 
             for (action, count) in cases {
-                let rule = try await consul.inject(WireRule("", .all, action))
+                let rule = try await consul.inject(WireRule(.all, action))
                 let error = await expectError(.connectionReset) { try await consul.send("GET", "/v1/kv/a?raw") }
                 expectEqual(error?.reason, "node1 closed the connection after \(count) bytes")
                 await expectError(.connectionReset) { try await consul.kv.get("a") }
@@ -152,12 +152,12 @@ struct FakeConsulErrorTests {
             }
 
             // The length matches the truncated body, so only the JSON is incomplete.
-            try await consul.withFault(WireRule("", .all, .truncateBody(afterBytes: 3))) {
+            try await consul.withFault(WireRule(.all, .truncateBody(afterBytes: 3))) {
                 try await expectEqual(consul.send("GET", "/v1/kv/a?raw").text, "a v")
             }
 
             // An HTTP client reads only as much as the header announces.
-            try await consul.inject(WireRule("", .all, .wrongLength(by: -5)))
+            try await consul.inject(WireRule(.all, .wrongLength(by: -5)))
             try await expectEqual(consul.send("GET", "/v1/kv/a?raw").text, "a ")
         }
     }
@@ -188,19 +188,19 @@ struct FakeConsulErrorTests {
             await expectError(.invalidArgument) { try await consul.inject(.lose(.followers, Ratio(1, in: 0))) }
             await expectError(.invalidArgument) { try await consul.inject(.lag(.followers, by: .entries(.max))) }
             await expectError(.invalidArgument) {
-                try await consul.inject(WireRule("", .all, .hang, probability: Ratio(1, in: 0)))
+                try await consul.inject(WireRule(.all, .hang, probability: Ratio(1, in: 0)))
             }
             await expectError(.invalidArgument) {
-                try await consul.inject(WireRule("", .all, .hang), for: .zero - forever)
+                try await consul.inject(WireRule(.all, .hang), for: .zero - forever)
             }
-            await expectError(.invalidArgument) { try await consul.inject(WireRule("", .all, .garbage(bytes: -1))) }
-            await expectError(.invalidArgument) { try await consul.inject(WireRule("", .all, .garbage(bytes: .max))) }
-            await expectError(.invalidArgument) { try await consul.inject(WireRule("", .all, .wrongLength(by: .max))) }
+            await expectError(.invalidArgument) { try await consul.inject(WireRule(.all, .garbage(bytes: -1))) }
+            await expectError(.invalidArgument) { try await consul.inject(WireRule(.all, .garbage(bytes: .max))) }
+            await expectError(.invalidArgument) { try await consul.inject(WireRule(.all, .wrongLength(by: .max))) }
             await expectError(.invalidArgument) {
-                try await consul.inject(WireRule("", .all, .drip(bytes: 0, every: .zero)))
+                try await consul.inject(WireRule(.all, .drip(bytes: 0, every: .zero)))
             }
             await expectError(.invalidArgument) {
-                try await consul.inject(WireRule("", .all, .delay(.fixed(.zero - forever))))
+                try await consul.inject(WireRule(.all, .delay(.zero - forever)))
             }
             await expectError(.invalidArgument) { try await consul.send("GET", "no path\r\n") }
         }

@@ -109,7 +109,7 @@ struct FakeConsulTimeoutTests {
     func delayedRequest_timesOut_onlyIfTheDelayIsLongerThanItsTimeout(route: Route) async throws {
         for (seconds, status) in [(1, 200), (3, nil)] {
             let found = try await statuses(over: route, count: 1) {
-                try await $0.inject(WireRule("slow", .all, .delay(.fixed(.seconds(seconds)))))
+                try await $0.inject(WireRule(name: "slow", .all, .delay(.seconds(seconds))))
             }
             expectEqual(found, [status])
         }

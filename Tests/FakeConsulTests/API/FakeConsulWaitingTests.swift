@@ -77,7 +77,7 @@ struct FakeConsulWaitingTests {
             try await consul.wait(for: .healthy("web"), within: .unlimited)
             try await client.value
             try await consul.register(.init("web", id: "web-2", health: .critical))
-            let wait = { try await consul.wait(for: .healthy("web", 2), within: .milliseconds(100)) }
+            let wait = { try await consul.wait(for: .healthy("web", count: 2), within: .milliseconds(100)) }
             let text =
                 "fewer than 2 healthy instances of web within 100ms: web on node1: passing;"
                 + " web-2 on node1: service:web-2 critical"

@@ -150,7 +150,7 @@ struct SimulationEvidenceTests {
             await expect(consul.journal.verify(.all, .atMostPerSecond(2)).description, contains: "the clock was paused")
 
             try await consul.journal.clear()
-            let verdict = await consul.journal.verify(JournalMatch(RequestMatch(path: "/v1/kv/*")), .exactly(0))
+            let verdict = await consul.journal.verify(RequestMatch(path: "/v1/kv/*"), .exactly(0))
             expectEqual(verdict.description, "PASS: 3 earlier requests, 0 matching")
         }
     }
@@ -162,14 +162,14 @@ struct SimulationEvidenceTests {
 
     @Test func wait_rejectsAConditionThatIsAlwaysTrue() async throws {
         try await withFakeConsul { consul in
-            await expectEqual(errorCode { try await consul.wait(for: .healthy("web", 0)) }, .invalidArgument)
+            await expectEqual(errorCode { try await consul.wait(for: .healthy("web", count: 0)) }, .invalidArgument)
         }
     }
 
     @Test(arguments: [
-        Fault.wire(WireRule("", RequestMatch(path: "/v1/kv"), .reset())),
+        Fault.wire(WireRule(RequestMatch(path: "/v1/kv"), .reset())),
         .fail(.txnConflict), .fail(.dnsFails), .fail(.datacenterCut),
-        .wire(WireRule("", .all, .respondEarly())),
+        .wire(WireRule(.all, .respondEarly())),
     ])
     func scopedFault_isInconclusive_whenItIsNeverApplied(fault: Fault) async throws {
         try await withFakeConsul { consul in

@@ -37,7 +37,7 @@ struct SimulationReportTests {
     @Test func write_isShownAsApplied_onlyIfItChangedData() async throws {
         let report = try await report { sim in
             try await sim.consul.inject(
-                .wire(WireRule("lost", RequestMatch(method: "PUT"), .reset(afterBytes: 1), count: 2))
+                .wire(WireRule(name: "lost", RequestMatch(method: "PUT"), .reset(afterBytes: 1), count: 2))
             )
             for value in ["first", "second", "third"] {
                 _ = try? await sim.send("PUT", "/v1/kv/a?cas=0", body: Array(value.utf8))
@@ -138,7 +138,7 @@ struct SimulationReportTests {
     @Test(arguments: [
         ("/v1/catalog/service/web?cached", Fault.partition([["c1"]])),
         ("/v1/health/service/web?cached", .partition([["c1"]])),
-        ("/v1/health/service/web", .wire(WireRule("old", RequestMatch(method: "GET"), .staleResponse))),
+        ("/v1/health/service/web", .wire(WireRule(name: "old", RequestMatch(method: "GET"), .staleResponse))),
     ])
     func oldDataOfAnAgent_isStale(target: String, fault: Fault) async throws {
         let report = try await report { sim in
@@ -174,7 +174,7 @@ struct SimulationReportTests {
             try await sim.kv.put("a", "1")
             try await sim.send("GET", "/v1/kv/a")
             try await sim.consul.inject(
-                .wire(WireRule("back", RequestMatch(method: "GET"), .indexBack(by: 2), count: 1))
+                .wire(WireRule(name: "back", RequestMatch(method: "GET"), .indexBack(by: 2), count: 1))
             )
             try await sim.send("GET", "/v1/kv/a?stale")
             sim.spawn { try await sim.clients[0].send("GET", "/v1/kv/a?index=999&wait=5s") }
@@ -190,7 +190,9 @@ struct SimulationReportTests {
     @Test func longError_keepsItsReason() async throws {
         let report = try await report { sim in
             let body = String(repeating: "rpc error making call: ", count: 20) + "the reason"
-            try await sim.consul.inject(.wire(WireRule("long", RequestMatch(), .respond(status: 500, body: body))))
+            try await sim.consul.inject(
+                .wire(WireRule(name: "long", RequestMatch(), .respond(status: 500, body: body)))
+            )
             try await sim.send("GET", "/v1/kv/a")
         }
 
@@ -202,7 +204,7 @@ struct SimulationReportTests {
             _ = try await sim.kv.acquire("a", session: sim.clients[1].sessions.create())
             for round in 1...60 {
                 try await sim.consul.inject(
-                    .wire(WireRule("r", RequestMatch(), .respond(status: 500 + round))),
+                    .wire(WireRule(name: "r", RequestMatch(), .respond(status: 500 + round))),
                     for: .seconds(1)
                 )
                 try await sim.clock.sleep(for: .seconds(2))
@@ -242,7 +244,7 @@ struct SimulationReportTests {
 
     @Test func secrets_areHidden_inFaultsAndValues() async throws {
         let report = try await report { sim in
-            try await sim.consul.inject(.wire(WireRule("r", RequestMatch(token: "hunter2-rule"), .hang)))
+            try await sim.consul.inject(.wire(WireRule(name: "r", RequestMatch(token: "hunter2-rule"), .hang)))
             try await sim.kv.put("a", "hunter2-sent")
             try await sim.kv.put("b", String(repeating: " ", count: 32) + "hunter2-sent")
             try await sim.send("GET", "/v1/kv/a?token=hunter2-sent")

@@ -148,7 +148,7 @@ struct DataVariationTests {
             try await FakeConsul.simulate(.init(clients: 1)) { sim in
                 let agent = sim.clients[0]
                 _ = try await agent.send("PUT", "/v1/agent/service/register", body: Array(#"{"Name":"own"}"#.utf8))
-                try await agent.setNodeMaintenance(true)
+                try await agent.setNodeMaintenance(enabled: true)
                 try await sim.consul.inject(.fail(.agentReplaced), for: .seconds(1))
                 try await sim.clock.sleep(for: .seconds(20))
 

@@ -21,7 +21,7 @@ extension RecordedWorld {
         .restart("s1"),
         .lose("s1", Ratio(1, in: 10)),
         .gray("s1", .stall(.seconds(3))),
-        .wire(WireRule("", RequestMatch(path: "/v1/kv/*"), .delay(.fixed(.milliseconds(300))))),
+        .wire(WireRule(RequestMatch(path: "/v1/kv/*"), .delay(.milliseconds(300)))),
         .fail(.indexGoesBack),
     ]
 

@@ -33,7 +33,7 @@ struct WorldLifetimeTests {
             // A recursor never responds, a rule delays a response, and a frozen agent holds a request and a query.
             let question = try Self.question("example.com")
             expectNil(world.sendDNS(question))
-            try world.add(WireRule("", RequestMatch(path: "/v1/kv/*"), .delay(.fixed(.seconds(9)))), for: .seconds(9))
+            try world.add(WireRule(RequestMatch(path: "/v1/kv/*"), .delay(.seconds(9))), for: .seconds(9))
             _ = world.submit("GET", "/v1/kv/delayed", at: server.name)
             try world.inject(.pause(.named(client.name)))
             _ = world.submit("GET", "/v1/agent/self", at: client.name)

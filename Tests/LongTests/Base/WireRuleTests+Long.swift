@@ -13,7 +13,7 @@ extension WireRuleTests {
         for action in Self.actions {
             var json = JSONWriter()
             WireRule(
-                "r",
+                name: "r",
                 RequestMatch(path: "/v1/*"),
                 action,
                 probability: Ratio(1, in: 3),

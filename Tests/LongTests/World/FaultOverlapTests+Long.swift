@@ -21,7 +21,8 @@ extension FaultOverlapTests {
     private static func otherFaults(of target: AgentSelector) -> [Fault] {
         [
             .partition([[target]]), .slow(target, latency: .seconds(1)), .gray(target, .stall(nil)), .fillDisk(target),
-            .transferLeadership(), .wire(WireRule("same", .all, .refuse)), .wire(WireRule("same", .all, .hang)),
+            .transferLeadership(), .wire(WireRule(name: "same", .all, .refuse)),
+            .wire(WireRule(name: "same", .all, .hang)),
         ] + FailureMode.all.map { Fault.fail($0) }
     }
 

@@ -38,7 +38,7 @@ struct ScenarioFileTests {
         Step(.heal("everything"))
         Expect("leader elected", within: .seconds(10))
         Expect(never: "holders of jobs > 1", after: "loss")
-        Expect(journal: JournalMatch(RequestMatch(path: "/v1/kv/*")), .atLeast(10))
+        Expect(journal: RequestMatch(path: "/v1/kv/*"), .atLeast(10))
     }
 
     @Test func scenario_isTheSameInSwiftAndAsAFile() throws {

@@ -26,7 +26,7 @@ struct FaultModelTests {
     private static let subjects = [
         Subject(fault: .gray(.clients, .error("boom")), summary: "gray clients (c1), error boom", status: 500),
         Subject(fault: .fail(.aclNotFound), summary: "fail acl-not-found", status: 403),
-        Subject(fault: .wire(WireRule("", .all, .htmlPage())), summary: "wire html page", status: 502),
+        Subject(fault: .wire(WireRule(.all, .htmlPage())), summary: "wire html page", status: 502),
     ]
 
     private enum Event {

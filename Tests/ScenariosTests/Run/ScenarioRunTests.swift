@@ -189,7 +189,7 @@ struct ScenarioRunTests {
     }
 
     @Test func report_hasABarForEachFault() throws {
-        let rule = WireRule("", RequestMatch(path: "/v1/kv/*"), .delay(.fixed(.seconds(1))))
+        let rule = WireRule(RequestMatch(path: "/v1/kv/*"), .delay(.seconds(1)))
         let run = try Scenario("All kinds of faults.") {
             Load("orders", .writers(2, keys: "a/"))
             Step(at: .seconds(2), .fault(.wire(rule)), for: .seconds(3))
@@ -244,7 +244,7 @@ struct ScenarioRunTests {
     @Test func lostWrite_isFound() throws {
         // The responses acknowledge writes that never happened.
         let lie = WireRule(
-            "lie",
+            name: "lie",
             RequestMatch(method: "PUT", path: "/v1/kv/*"),
             .respond(status: 200, body: "true"),
             probability: Ratio(1, in: 10)

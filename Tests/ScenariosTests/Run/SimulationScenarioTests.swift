@@ -9,7 +9,7 @@ struct SimulationScenarioTests {
     private static let faults = Scenario("Faults of every kind.", servers: 3, clients: 2) {
         Given(.put("color", value: "blue"))
         Step(at: .seconds(5), .fault(.pause("c2")), for: .seconds(10))
-        Step(.fault(.wire(WireRule("", RequestMatch(method: "DELETE"), .reset()))), for: .seconds(10))
+        Step(.fault(.wire(WireRule(RequestMatch(method: "DELETE"), .reset()))), for: .seconds(10))
         Step(.fault(.fail(.indexGoesBack)), for: .seconds(10))
         Step(.fault(.crash("c1")), for: .seconds(10))
         Expect(always: "leader elected")

@@ -172,7 +172,7 @@ struct FaultGenerator {
         case .error where oneIn(3):
             return trigger(.reject, on: pick(.read, .write, .release, .renewal))
         case .error:
-            return .wire(WireRule("", pickRequests(), pickError(), count: pick(1, 2, 5), includesInFlight: oneIn(2)))
+            return .wire(WireRule(pickRequests(), pickError(), count: pick(1, 2, 5), includesInFlight: oneIn(2)))
         case .lostResponse:
             return trigger(pick(.loseResponse, .failResponse), on: pickWrite())
         case .slowResponse:
@@ -186,7 +186,7 @@ struct FaultGenerator {
         case .earlyResponse:
             let queries = RequestMatch(method: "GET", query: [.present("index")])
             let action: WireAction = pick(.respondEarly(), .indexBack(by: pick(1, 1_000)))
-            return .wire(WireRule("", queries, action, count: pick(1, 3, 30), includesInFlight: true))
+            return .wire(WireRule(queries, action, count: pick(1, 3, 30), includesInFlight: true))
         case .halfOpen:
             return trigger(.halfOpen, on: .read)
         case .reload:
@@ -239,7 +239,7 @@ struct FaultGenerator {
         let time = period.lowerBound + duration(in: length / 10..<max(length * 3 / 4, .nanoseconds(1)))
         let lifetime = duration(in: FaultSchedule.Timing.short)
         if kinds.contains(.error), !oneIn(4) {
-            let rule = WireRule("", RequestMatch(), pickError(), count: pick(1, 2, 3), includesInFlight: true)
+            let rule = WireRule(RequestMatch(), pickError(), count: pick(1, 2, 3), includesInFlight: true)
             return .init(at: time, Injection(.wire(rule), lifetime: .seconds(30)))
         }
 
@@ -384,7 +384,7 @@ extension Fault {
 
     /// Returns a fault of the kind `overload`.
     static func overload(_ requests: RequestMatch, _ action: WireAction) -> Fault {
-        .wire(WireRule("", requests, action, count: maxOverloadedRequests, includesInFlight: true))
+        .wire(WireRule(requests, action, count: maxOverloadedRequests, includesInFlight: true))
     }
 
     /// Returns the faults of the kind `instance`.

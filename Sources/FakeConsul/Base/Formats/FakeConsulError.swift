@@ -16,7 +16,7 @@ public struct FakeConsulError: Error, Hashable, Sendable, CustomStringConvertibl
     public struct Code: Hashable, Sendable, CustomStringConvertible {
         private enum Kind: String {
             case invalidArgument, startFailed, stopped, connectionRefused, connectionReset, errorResponse
-            case invalidResponse, timedOut, simulationFailed, outsideSimulation, inconclusive
+            case invalidResponse, timedOut, simulationFailed, outsideSimulation, inconclusive, verificationFailed
         }
 
         private let kind: Kind
@@ -40,6 +40,8 @@ public struct FakeConsulError: Error, Hashable, Sendable, CustomStringConvertibl
         /// The code inside `simulate` violated an invariant, threw an error or got stuck. See
         /// ``FakeConsulError/report``.
         public static let simulationFailed = Code(kind: .simulationFailed)
+        /// The requests in the journal don't meet an expectation.
+        public static let verificationFailed = Code(kind: .verificationFailed)
         /// Nothing failed, but the test lacks evidence, for example because a wire rule was never applied.
         public static let inconclusive = Code(kind: .inconclusive)
         /// Code inside `simulate` ran outside the simulation's executor, so the run can't be repeated.
@@ -61,6 +63,21 @@ public struct FakeConsulError: Error, Hashable, Sendable, CustomStringConvertibl
     /// that was inconclusive; otherwise nil.
     public let report: SimulationReport?
 
+    /// The line of the test that has failed, for the test framework.
+    package private(set) var location: Location?
+
+    package struct Location: Hashable, Sendable {
+        package let fileID: String
+        package let filePath: String
+        package let line: Int
+    }
+
+    func located(at location: Location) -> Self {
+        var error = self
+        error.location = location
+        return error
+    }
+
     /// Creates an error for an invalid argument.
     package init(_ reason: String, field: String = "") {
         code = .invalidArgument
@@ -78,8 +95,11 @@ public struct FakeConsulError: Error, Hashable, Sendable, CustomStringConvertibl
         self.report = report
     }
 
-    /// The reason, preceded by the field or the status code if there is one.
+    /// The reason, preceded by the field, the status code or the test's line if there is one.
     public var description: String {
+        if let location {
+            return "\(location.fileID.split(separator: "/").last ?? ""):\(location.line): \(reason)"
+        }
         if let status {
             return "status \(status): \(reason)"
         }

@@ -35,7 +35,7 @@ package enum SpellingSuggestion {
     }
 
     /// Returns the edit distance: the number of insertions, deletions, substitutions and adjacent transpositions.
-    private static func distance(_ a: [UInt8], _ b: [UInt8]) -> Int {
+    static func distance(_ a: [UInt8], _ b: [UInt8]) -> Int {
         var rows = [Array(0...b.count)]
         for i in a.indices {
             var row = [i + 1]

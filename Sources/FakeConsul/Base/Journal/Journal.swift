@@ -28,6 +28,8 @@ final class Journal {
     var testsSimulatedClients = true
     /// Nil unless a timeline is being recorded.
     var details: DetailLog?
+    /// Nil unless a Swift test can read it.
+    var contents: RequestLog?
     /// Nil unless a timeline or the rules need it.
     private(set) var proposals: ProposalLog?
     /// Returns the meaning of a request. It is nil unless rules or a search need that.
@@ -84,6 +86,9 @@ final class Journal {
         }
 
         addDetails(of: request, id: id)
+        if contents != nil, !isOwn, !request.isSimulated, let number = open[id] {
+            contents?.add(request, number: number)
+        }
         if let proposals, request.method != .get, let record = open(id) {
             proposals.requests.set(record, for: id)
         }

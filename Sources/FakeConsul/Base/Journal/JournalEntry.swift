@@ -19,7 +19,18 @@ public struct JournalEntry: Sendable, Hashable {
     /// The path as the client sent it, not percent-decoded, without a token. For a DNS query, the name.
     public let path: String
     /// The query as the client sent it, without the token. For a DNS query, the record type: `type=SRV`.
-    public let query: String
+    package let rawQuery: String
+    /// The decoded query parameters, each with its first value, and without the token's. `?stale` has an empty value.
+    public var query: [String: String] {
+        Dictionary(QueryParameters.parse(rawQuery).pairs.map { ($0.name, $0.value) }) { first, _ in first }
+    }
+    /// The headers, by their names in lowercase. Secrets are replaced, and repeated headers are joined with commas.
+    public internal(set) var headers: [String: String] = [:]
+    /// The body, with its secrets replaced. It is nil for a DNS query, a snapshot and malformed JSON.
+    /// The journal keeps the headers and bodies of the newest requests, up to 32 MiB in all.
+    public internal(set) var body: [UInt8]?
+    /// The body as a string. Invalid UTF-8 is replaced.
+    public var text: String? { body.map { String(decoding: $0, as: UTF8.self) } }
     /// The request's consistency mode and blocking parameters.
     package let options: Options
     /// A fingerprint that distinguishes tokens without revealing them; nil if the request had no token.
@@ -94,7 +105,7 @@ public struct JournalEntry: Sendable, Hashable {
         process = record.process
         method = record.method.name
         path = Redaction.path(record.path)
-        query = Redaction.query(record.query)
+        rawQuery = Redaction.query(record.query)
         options = Options(QueryParameters.parse(record.query))
         token = record.token.isNone ? nil : record.token.text
         heldFor = record.heldFor
@@ -115,6 +126,20 @@ public struct JournalEntry: Sendable, Hashable {
     }
 }
 
+extension JournalEntry: CustomStringConvertible {
+    /// Returns the value of a header, or nil. The name is case-insensitive.
+    public func header(_ name: String) -> String? {
+        headers[name.lowercased()]
+    }
+
+    /// The request and its outcome: `GET /v1/kv/a?raw at c1: 500, No cluster leader`.
+    public var description: String {
+        let target = rawQuery.isEmpty ? path : path + "?" + rawQuery
+        let outcome = [status.map(String.init) ?? dnsStatus ?? "no response", explanation].filter { !$0.isEmpty }
+        return "\(method) \(target.shortened(to: 200)) at \(agent): \(outcome.joined(separator: ", "))"
+    }
+}
+
 extension JournalEntry: JSONWritable {
     func write(to json: inout JSONWriter) {
         json.object { json in
@@ -125,7 +150,7 @@ extension JournalEntry: JSONWritable {
             json.member("user_agent", userAgent)
             json.member("method", method)
             json.member("path", path)
-            json.member("query", query)
+            json.member("query", rawQuery)
             json.member("consistency", options.consistency)
             json.member("cached", options.isCached)
 

@@ -17,7 +17,9 @@ public enum JournalExpectation: Hashable, Sendable {
 /// The result of a check of the journal.
 public struct JournalVerdict: Sendable, Hashable, CustomStringConvertible, JSONWritable {
     /// The result with its evidence or its reason, such as `3 requests, expected at most 1`.
-    public let verdict: Verdict
+    package let verdict: Verdict
+    /// True if the requests meet the expectation, and there is evidence for that.
+    public var isPass: Bool { verdict.isPass }
     /// The number of matching requests, without those of test helpers and of the simulation itself.
     public let count: Int
     /// The first 100 requests that violate the expectation. If there are too few requests, all of them are listed.

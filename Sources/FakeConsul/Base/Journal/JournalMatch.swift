@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// A filter for the journal. An entry must meet all conditions.
-public struct JournalMatch: Hashable, Sendable {
+package struct JournalMatch: Hashable, Sendable {
     /// The conditions for the request itself.
     package var request: RequestMatch
     /// The allowed statuses; nil to match any response, and requests without one.
@@ -16,7 +16,7 @@ public struct JournalMatch: Hashable, Sendable {
     package var rule: String?
 
     /// Creates a filter. A condition that is nil matches every entry.
-    public init(
+    package init(
         _ request: RequestMatch = .all,
         statuses: ClosedRange<Int>? = nil,
         dnsStatus: String? = nil,
@@ -33,7 +33,7 @@ public struct JournalMatch: Hashable, Sendable {
     }
 
     /// A filter that matches every entry.
-    public static let all = JournalMatch()
+    package static let all = JournalMatch()
 
     func matches(_ record: JournalRecord, agent: String) -> Bool {
         if let since, record.at < since {

@@ -241,3 +241,43 @@ extension JournalExpectation {
         }
     }
 }
+
+extension JournalReader {
+    private static let maxNearestRequests = 5
+
+    /// Returns the lines for an error message with the requests that match, or else differ least from the filter.
+    func nearestRequests(to match: RequestMatch) -> String {
+        let matching = clientRecords(JournalMatch(match))
+        let candidates = matching.isEmpty ? clientRecords(.all) : matching
+        let texts = candidates.reversed().map { entry($0).description }
+        let counts = Dictionary(texts.map { ($0, 1) }, uniquingKeysWith: +)
+
+        let wanted = Array(match.summary.utf8.prefix(100))
+        let ranked = texts.unique.prefix(200).map { text in
+            let start = text.split { " ?".contains($0) }.prefix(2).joined(separator: " ").utf8.prefix(100)
+            return (text, distance: matching.isEmpty ? SpellingSuggestion.distance(wanted, Array(start)) : 0)
+        }
+        let lines = ranked.sorted { $0.distance < $1.distance }.prefix(Self.maxNearestRequests).map { text, _ in
+            "\n  " + text + (counts[text] == 1 ? "" : " (\(counts[text] ?? 0) times)")
+        }
+
+        guard !lines.isEmpty else { return "\nThe journal has no request of a client." }
+        return "\nThe \(matching.isEmpty ? "nearest" : "latest matching") requests:" + lines.joined()
+    }
+}
+
+extension RequestMatch {
+    /// The filter in a message, without its token: `GET /v1/kv/* with stale at c1`.
+    var summary: String {
+        let conditions = query.map { condition in
+            switch condition.rule {
+            case .present: "with " + condition.name
+            case .absent: "without " + condition.name
+            case .equal(let value): "with " + Redaction.query("\(condition.name)=\(value)")
+            }
+        }
+        let target = path.map { JSONWriter.document($0.write).text } ?? "requests"
+        let others = [agent.map { "at " + $0 }, client.map { "from " + $0 }, token.map { _ in "with that token" }]
+        return ([method ?? "all", target] + conditions + others.compactMap { $0 }).joined(separator: " ")
+    }
+}

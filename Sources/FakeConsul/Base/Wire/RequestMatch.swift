@@ -42,6 +42,21 @@ public struct RequestMatch: Hashable, Sendable {
     /// A filter that matches every request.
     public static let all = RequestMatch()
 
+    /// Matches `GET` requests for a path, in which `*` stands for any text.
+    public static func get(_ path: String, query: [QueryCondition] = []) -> RequestMatch {
+        RequestMatch(method: "GET", path: PathPattern(path), query: query)
+    }
+
+    /// Matches `PUT` requests for a path, in which `*` stands for any text.
+    public static func put(_ path: String, query: [QueryCondition] = []) -> RequestMatch {
+        RequestMatch(method: "PUT", path: PathPattern(path), query: query)
+    }
+
+    /// Matches `DELETE` requests for a path, in which `*` stands for any text.
+    public static func delete(_ path: String, query: [QueryCondition] = []) -> RequestMatch {
+        RequestMatch(method: "DELETE", path: PathPattern(path), query: query)
+    }
+
     func matches(_ context: RequestContext) -> Bool {
         if let method, !method.equalsIgnoringASCIICase(context.method) {
             return false

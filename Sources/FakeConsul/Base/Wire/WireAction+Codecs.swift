@@ -12,9 +12,9 @@ extension WireAction: CodecRepresentable {
             "delay",
             "Delays the response",
             .duration("fixed", in: delays, "A constant delay."),
-            make: { .delay(.fixed($0)) }
+            make: { .delay($0) }
         ) {
-            if case .delay(.fixed(let delay)) = $0 {
+            if case .delay(let time) = $0, case .fixed(let delay) = time.kind {
                 delay
             } else {
                 nil
@@ -30,7 +30,7 @@ extension WireAction: CodecRepresentable {
                 return .delay(.uniform(from..<to))
             }
         ) {
-            if case .delay(.uniform(let range)) = $0 {
+            if case .delay(let time) = $0, case .uniform(let range) = time.kind {
                 (range.lowerBound, range.upperBound)
             } else {
                 nil
@@ -43,7 +43,7 @@ extension WireAction: CodecRepresentable {
             .duration("deviation", in: delays, "Its standard deviation."),
             make: { .delay(.normal(mean: $0, deviation: $1)) }
         ) {
-            if case .delay(.normal(let mean, let deviation)) = $0 {
+            if case .delay(let time) = $0, case .normal(let mean, let deviation) = time.kind {
                 (mean, deviation)
             } else {
                 nil

@@ -4,7 +4,7 @@
 ///
 /// A rule may combine several actions if they do not conflict, such as a delay and an error.
 public enum WireAction: Hashable, Sendable {
-    /// Delays the response.
+    /// Delays the response by a random time.
     case delay(WireDelay)
     /// Sends the body slowly, a number of bytes at a time.
     case drip(bytes: Int, every: Duration)
@@ -239,17 +239,35 @@ extension WireHeader {
     }
 }
 
-/// A delay in virtual time.
-public enum WireDelay: Hashable, Sendable {
-    /// Always the same delay.
-    case fixed(Duration)
-    /// A random delay from the range.
-    case uniform(Range<Duration>)
-    /// A random delay with a normal distribution, but never below zero.
-    case normal(mean: Duration, deviation: Duration)
+extension WireAction {
+    /// Delays the response by a fixed virtual time.
+    public static func delay(_ duration: Duration) -> WireAction {
+        .delay(WireDelay(kind: .fixed(duration)))
+    }
+}
+
+/// A random delay in virtual time.
+public struct WireDelay: Hashable, Sendable {
+    enum Kind: Hashable {
+        case fixed(Duration)
+        case uniform(Range<Duration>)
+        case normal(mean: Duration, deviation: Duration)
+    }
+
+    let kind: Kind
+
+    /// A delay from the range.
+    public static func uniform(_ range: Range<Duration>) -> WireDelay {
+        WireDelay(kind: .uniform(range))
+    }
+
+    /// A delay with a normal distribution, but never below zero.
+    public static func normal(mean: Duration, deviation: Duration) -> WireDelay {
+        WireDelay(kind: .normal(mean: mean, deviation: deviation))
+    }
 
     func sample(from random: inout SeededRandom) -> Duration {
-        switch self {
+        switch kind {
         case .fixed(let duration):
             return max(.zero, duration)
         case .uniform(let range):

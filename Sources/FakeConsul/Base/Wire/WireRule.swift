@@ -6,33 +6,34 @@
 /// breaks the connection.
 ///
 /// ```swift
-/// let slow = WireRule("slow-kv", RequestMatch(path: "/v1/kv/*"), .delay(.fixed(.seconds(2))), count: 3)
+/// let slow = WireRule(.get("/v1/kv/*"), .delay(.seconds(2)), count: 3)
 /// try await consul.inject(slow)
 /// ```
 public struct WireRule: Hashable, Sendable {
-    /// The rule's name in the journal. If it is empty, the journal shows the ID of its fault.
     package var name: String
-    /// The requests that the rule matches.
     package var match: RequestMatch
-    /// The rule's effects: at least one, without conflicts.
     package var actions: [WireAction]
-    /// The fraction of matching requests to which the rule applies.
     package var probability: Ratio
-    /// The number of matching requests to let through first.
     package var after: Int
-    /// The maximum number of requests to which the rule applies; nil for no limit.
     package var count: Int?
-    /// True if Consul still executes requests whose responses are replaced or lost.
-    ///
-    /// For example, this decides whether a write takes effect if its connection is reset before the response.
     package var executesRequest: Bool
-    /// True if the rule also applies to requests that are in flight when it is added, such as blocking queries. By
-    /// default, it only applies to new requests.
     package var includesInFlight: Bool
 
     /// Creates a rule. It is validated when you inject it.
+    ///
+    /// - Parameters:
+    ///   - name: the rule's name in the journal. If it is empty, the journal shows the ID of its fault.
+    ///   - match: the requests that the rule matches. Those of your test's helpers never do.
+    ///   - actions: the rule's effects: at least one, without conflicts.
+    ///   - probability: the fraction of matching requests to which the rule applies, such as `0.1`.
+    ///   - after: the number of matching requests to let through first.
+    ///   - count: the maximum number of requests to which the rule applies; nil for no limit.
+    ///   - executesRequest: true if Consul still executes requests whose responses are replaced or lost, so that a
+    ///     write takes effect although its connection is reset.
+    ///   - includesInFlight: true if the rule also applies to the requests that are in flight when it is added, such as
+    ///     blocking queries.
     public init(
-        _ name: String = "",
+        name: String = "",
         _ match: RequestMatch = .all,
         _ actions: WireAction...,
         probability: Ratio = .always,
@@ -77,7 +78,7 @@ extension WireRule {
 
     init(_ object: StrictObject) throws(FakeConsulError) {
         var object = object
-        self.init(try object.text("name", upTo: 128) ?? "")
+        self.init(name: try object.text("name", upTo: 128) ?? "")
 
         if let value = object.take("match") {
             match = try RequestMatch(json: value, at: object.field("match"))

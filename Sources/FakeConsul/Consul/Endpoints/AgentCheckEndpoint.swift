@@ -103,10 +103,15 @@ enum AgentCheckEndpoint: Endpoint {
         call.declare(.updateCheck(id: call.tailText, isCritical: status == .critical))
         try call.rejectNamespaces()
         let id = call.tailText
+        let isFromHelper = call.request.isFromHelper
         return .changingLocal(as: call.token) { (view, authorizer) throws(ConsulError) in
             try view.agent.local.state.vet(updatingCheck: id, by: authorizer)
             return .update { (local, now) throws(ConsulError) in
-                try local.updateTTL(check: id, status: status, output: output, at: now)
+                if isFromHelper {
+                    try local.force(check: id, status: status, output: output, at: now)
+                } else {
+                    try local.updateTTL(check: id, status: status, output: output, at: now)
+                }
             }
         }
     }

@@ -99,6 +99,16 @@ extension LocalAgent {
         )
     }
 
+    /// Sets any kind of check for a test, and syncs its output at once. Only a TTL check can change by itself again.
+    mutating func force(check id: String, status: HealthStatus, output: String, at now: Instant) throws(ConsulError) {
+        if runners[id, .ttl] == nil {
+            state.pin(check: id, status: status, output: output, at: now)
+        } else {
+            try updateTTL(check: id, status: status, output: output, at: now)
+        }
+        state.deferredSyncDue(check: id)
+    }
+
     // MARK: Running
 
     /// Starts a check. It replaces a running check with the same ID and kind.

@@ -33,6 +33,8 @@ struct LocalState: Sendable {
         /// The time at which the check became critical; nil if it is not.
         var criticalSince: Instant?
         var hasDeferredSync = false
+        /// True if a test has set the status, which then ignores probes until the check is registered again.
+        var isPinned = false
     }
 
     var checkSettings = AgentConfiguration.Checks(updateInterval: .zero)
@@ -189,9 +191,15 @@ struct LocalState: Sendable {
         return nil
     }
 
+    mutating func pin(check id: String, status: HealthStatus, output: String, at now: Instant) {
+        checks[id]?.isPinned = false
+        update(check: id, status: status, output: output, at: now)
+        checks[id]?.isPinned = true
+    }
+
     /// Sets the status and output of a check. If only the output changes, it is synced later.
     mutating func update(check id: String, status: HealthStatus, output: String, at now: Instant) {
-        guard var entry = checks[id], !entry.isDeleted, var check = entry.check else { return }
+        guard var entry = checks[id], !entry.isDeleted, !entry.isPinned, var check = entry.check else { return }
 
         let output = checkSettings.discardOutput ? "" : output
         entry.criticalSince = status == .critical ? entry.criticalSince ?? now : nil

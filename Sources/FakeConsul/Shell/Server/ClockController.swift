@@ -283,7 +283,7 @@ package final class ClockController {
 
             lastStop = virtual.isPaused ? min(now, target) : nil
             simulation.run()
-            if now >= target, sleepers.areSettled {
+            if advances.first?.id == advance.id, now >= target, sleepers.areSettled {
                 endAdvance(in: simulation, with: .success(()))
             }
         }

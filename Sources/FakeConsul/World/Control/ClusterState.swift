@@ -133,9 +133,6 @@ public struct InstanceState: Hashable, Sendable, JSONConvertible, JSONWritable {
     /// A description of suspicious calls, such as `212 calls after its death, for 9s`; empty if there are none.
     package var diagnostic: String
 
-    /// The URL of the instance, `http://127.64.0.2:7380`.
-    public var url: String { "http://" + address }
-
     var document: JSONValue {
         .object(merging: [
             "name": name,

@@ -1,12 +1,39 @@
 // SPDX-License-Identifier: MIT
 
-/// Replaces the secrets of ACL tokens in a recording. Each secret always gets the same placeholder.
+/// Replaces the secrets of ACL tokens in a recording or a journal. Each secret always gets the same placeholder.
 ///
 /// Secrets that the simulation generated from its seed are kept, because a replay generates them again and requests use
 /// them.
 struct TokenMask {
     private var placeholders: [String: String] = [:]
     var isGenerated: (String) -> Bool = { _ in false }
+
+    /// The further fields to hide, in lowercase and without separators. A replay would need them.
+    private var otherSecrets: Set<String> = []
+
+    private static let credentials: Set = [
+        "authorization", "proxyauthorization", "cookie", "bearertoken", "privatekey", "password", "serviceaccountjwt",
+        "oidcclientsecret",
+    ]
+
+    /// Returns the headers and the body of a request, without secrets of any kind.
+    mutating func contents(of request: Request) -> (headers: [String: String], body: [UInt8]?) {
+        otherSecrets = Self.credentials.union(request.rawPath == "/v1/operator/keyring" ? ["key"] : [])
+        let headers = request.headers.fields.map { field in
+            let scheme = ["Bearer ", "Basic "].first(where: field.value.hasPrefix) ?? ""
+            let secret = namesSecret(field.name.name) ? String(field.value.dropFirst(scheme.count)) : nil
+            return (field.name.name.lowercased(), secret.map { scheme + placeholder(for: $0) } ?? field.value)
+        }
+
+        let isData = request.body.isEmpty || Self.hasClientData(request) || !request.rawPath.hasPrefix("/v1/")
+        let isSafe = request.rawPath != "/v1/snapshot" && (isData || JSONValue.reading(request.body) != nil)
+        let body = Self.hasClientData(request) ? request.body : masked(request.body)
+        return (Dictionary(headers) { $0 + ", " + $1 }, isSafe ? body : nil)
+    }
+
+    private static func hasClientData(_ request: Request) -> Bool {
+        ["/v1/kv/", "/v1/snapshot", "/v1/event/"].contains { request.path.starts(with: $0.utf8) }
+    }
 
     /// Returns the secrets in a document, such as a configuration or a fault.
     static func secrets(in document: JSONValue) -> [String] {
@@ -150,8 +177,7 @@ struct TokenMask {
             request.path = Array(path.utf8)
         }
 
-        // These bodies are the clients' own data.
-        if !["/v1/kv/", "/v1/snapshot", "/v1/event/"].contains(where: { request.path.starts(with: $0.utf8) }) {
+        if !Self.hasClientData(request) {
             if request.declaredLength == request.body.count {
                 request.declaredLength = nil
             }
@@ -178,7 +204,7 @@ struct TokenMask {
         case .object(let members):
             .object(
                 members.map {
-                    ($0.name, masked($0.value, isSecret: isSecret || Self.namesSecret($0.name)))
+                    ($0.name, masked($0.value, isSecret: isSecret || namesSecret($0.name)))
                 }
             )
         default:
@@ -188,12 +214,12 @@ struct TokenMask {
 
     /// Returns true if a field holds tokens: `Token`, `SecretID`, `X-Consul-Token`, `acl.tokens`, `acl_master_token`. A
     /// login's bearer token is signed, so a placeholder would be rejected.
-    private static func namesSecret(_ name: String) -> Bool {
+    private func namesSecret(_ name: String) -> Bool {
         let plain = String(
             decoding: name.utf8.filter { !"_-".utf8.contains($0) }.map(\.lowercasedASCII),
             as: UTF8.self
         )
-        return ["tokens", "secretid", "bootstrapsecret"].contains(plain)
+        return ["tokens", "secretid", "bootstrapsecret"].contains(plain) || otherSecrets.contains(plain)
             || plain.hasSuffix("token") && plain != "bearertoken"
     }
 }

@@ -234,6 +234,6 @@ extension RequestClass {
     }
 
     fileprivate func rule(_ action: WireAction, at agent: String? = nil) -> Fault {
-        .wire(WireRule("", match(at: agent), action, count: 1, includesInFlight: isBlocking))
+        .wire(WireRule(match(at: agent), action, count: 1, includesInFlight: isBlocking))
     }
 }

@@ -36,7 +36,7 @@ struct ExposureTests {
         Row(fault: .fail(.indexGoesBack), request: "GET /v1/health/service/web", delay: 1, isAffected: true),
         Row(fault: .fail(.indexZero), request: "GET /v1/kv/a", isAffected: true),
         Row(fault: .fail(.rpcLimit), request: "GET /v1/kvv/a", isAffected: false),
-        Row(fault: .wire(WireRule("", .all, .respondEarly())), request: "GET /v1/kv/a", isAffected: false),
+        Row(fault: .wire(WireRule(.all, .respondEarly())), request: "GET /v1/kv/a", isAffected: false),
     ]
 
     @Test(arguments: rows)
@@ -80,7 +80,7 @@ struct ExposureTests {
     @Test(arguments: ["/v1/kv/missing", "/v1/health/service/missing"])
     func resetInBody_alsoFailsAShorterResponse(target: String) throws {
         let testbed = try EmbeddedTestbed(simulation: .null, configuration: "", seed: 1)
-        try testbed.perform(.inject(Injection(.wire(WireRule("", .all, .reset(afterBytes: 10))))))
+        try testbed.perform(.inject(Injection(.wire(WireRule(.all, .reset(afterBytes: 10))))))
         testbed.send("GET", target, by: "app", to: 0, within: .seconds(1)) { _ in }
         testbed.advance(by: .seconds(1))
 
@@ -90,7 +90,7 @@ struct ExposureTests {
 
     @Test func wireRule_endsInDiagrams_afterItsLastRequest() throws {
         let testbed = try EmbeddedTestbed(simulation: .null, configuration: "", seed: 1)
-        var rule = WireRule("", .all, .respondEarly())
+        var rule = WireRule(.all, .respondEarly())
         rule.count = 2
         try testbed.perform(.inject(Injection(.wire(rule))))
 

@@ -133,7 +133,7 @@ struct JournalEvidenceTests {
 
             let reads = JournalMatch(RequestMatch(path: "/v1/kv/*"))
             await expect(sim.consul.journal.verify(reads, .atMostPerSecond(5)).description, hasPrefix: "FAIL: 20 ")
-            await expect(sim.consul.journal.verify(reads, .atMostPerSecond(20)).verdict.isPass)
+            await expect(sim.consul.journal.verify(reads, .atMostPerSecond(20)).isPass)
         }
         expect(report.verdict.isPass)
     }

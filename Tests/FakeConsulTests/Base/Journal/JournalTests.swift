@@ -144,7 +144,7 @@ struct JournalTests {
 
     @Test func rule_isRecorded() throws {
         let world = try world()
-        try world.add(WireRule("boom", RequestMatch(path: "/v1/kv/b"), .reset()))
+        try world.add(WireRule(name: "boom", RequestMatch(path: "/v1/kv/b"), .reset()))
         _ = world.submit("GET", "/v1/kv/b")
         let entry = try require(entries(world, JournalMatch(rule: "boom")).first)
         expectNil(entry.status)

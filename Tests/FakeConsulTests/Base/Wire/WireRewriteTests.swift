@@ -29,7 +29,7 @@ struct WireRewriteTests {
         var response = response
         var request = TestWorld.request(method, target)
         request.headers.add(.acceptEncoding, encoding)
-        let plan = try? WirePlan(WireRule("", .all, action))
+        let plan = try? WirePlan(WireRule(.all, action))
         WireRewrite.apply(plan?.rewrites ?? [], to: &response, for: request)
         return response
     }

@@ -43,7 +43,7 @@ struct WireRuleTests {
         expectEqual(
             read,
             WireRule(
-                "slow",
+                name: "slow",
                 match,
                 .delay(.normal(mean: .seconds(1), deviation: .milliseconds(200))),
                 .emptyList,
@@ -57,7 +57,7 @@ struct WireRuleTests {
     }
 
     static let actions: [WireAction] = [
-        .delay(.fixed(.seconds(2))),
+        .delay(.seconds(2)),
         .delay(.uniform(.seconds(1)..<(.seconds(2)))),
         .delay(.normal(mean: .seconds(1), deviation: .milliseconds(5))),
         .drip(bytes: 3, every: .milliseconds(10)),
@@ -88,7 +88,7 @@ struct WireRuleTests {
 
     @Test(arguments: actions)
     func action_roundTrips(_ action: WireAction) throws {
-        let written = WireRule("r", .all, action)
+        let written = WireRule(name: "r", .all, action)
         var json = JSONWriter()
         written.write(to: &json)
         try expectEqual(WireRule(json: json.bytes), written)
@@ -101,7 +101,7 @@ struct WireRuleTests {
     @Test(arguments: [Ratio(1, in: 3), Ratio("0.125")!, .never])
     func probability_roundTrips(_ ratio: Ratio) throws {
         var json = JSONWriter()
-        WireRule("r", .all, .hang, probability: ratio).write(to: &json)
+        WireRule(name: "r", .all, .hang, probability: ratio).write(to: &json)
         let read = try WireRule(json: json.bytes).probability
         expectEqual(read.numerator * ratio.denominator, ratio.numerator * read.denominator)
     }

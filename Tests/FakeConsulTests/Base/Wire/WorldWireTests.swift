@@ -16,7 +16,7 @@ struct WorldWireTests {
 
     @Test func delay_postponesTheResponse_inVirtualTime() throws {
         let world = try world()
-        try world.add(WireRule("", RequestMatch(path: "/v1/kv/*"), .delay(.fixed(.seconds(2)))))
+        try world.add(WireRule(RequestMatch(path: "/v1/kv/*"), .delay(.seconds(2))))
         let start = world.now
         let id = world.submit("GET", "/v1/kv/a?raw")
         expect(world.isWaiting(id))
@@ -32,7 +32,7 @@ struct WorldWireTests {
         let world = try world()
         let index = try require(world.index("/v1/catalog/nodes"))
         let start = world.now
-        let rule = try world.add(WireRule("", .all, .aclFilter))
+        let rule = try world.add(WireRule(.all, .aclFilter))
         let id = world.submit("GET", "/v1/catalog/nodes?index=\(index)&wait=16s")
         world.advance(by: .seconds(10))
         world.undo(rule)
@@ -48,7 +48,7 @@ struct WorldWireTests {
         _ = world.send("PUT", "/v1/agent/service/register", body: Array(#"{"Name": "billing"}"#.utf8))
         expect(world.send("GET", "/v1/agent/services").text, contains: "billing")
 
-        let rule = try world.add(WireRule("", .all, .aclFilter))
+        let rule = try world.add(WireRule(.all, .aclFilter))
         expectEqual(world.send("GET", "/v1/agent/services").text, "{}")
 
         world.undo(rule)
@@ -57,7 +57,7 @@ struct WorldWireTests {
 
     @Test func drip_sendsTheBodyPieceByPiece() throws {
         let world = try world()
-        try world.add(WireRule("", RequestMatch(path: "/v1/kv/*"), .drip(bytes: 2, every: .seconds(1))))
+        try world.add(WireRule(RequestMatch(path: "/v1/kv/*"), .drip(bytes: 2, every: .seconds(1))))
         let start = world.now
         let id = world.submit("GET", "/v1/kv/a?raw")
         let (response, at) = try require(world.takeResponse(to: id, within: .seconds(5)))
@@ -67,13 +67,13 @@ struct WorldWireTests {
         expectEqual(at, start + .seconds(1))
     }
 
-    @Test(arguments: [WireAction.delay(.fixed(.seconds(1))), .rateLimit(perSecond: 1000), .indexZero, .staleResponse])
+    @Test(arguments: [WireAction.delay(.seconds(1)), .rateLimit(perSecond: 1000), .indexZero, .staleResponse])
     func ruleThatLetsARequestThrough_doesNotHideALaterOne(_ action: WireAction) throws {
         let world = try world()
         let index = try require(world.index("/v1/kv/a"))
-        try world.add(WireRule("", .all, action))
+        try world.add(WireRule(.all, action))
         let waiting = world.submit("GET", "/v1/kv/a?index=\(index)")
-        try world.add(WireRule("", .all, .aclNotFound, includesInFlight: true))
+        try world.add(WireRule(.all, .aclNotFound, includesInFlight: true))
 
         for id in [waiting, world.submit("GET", "/v1/kv/a")] {
             expectEqual(world.takeResponse(to: id, within: .seconds(2))?.response.status, .forbidden)
@@ -83,16 +83,16 @@ struct WorldWireTests {
     @Test func waitingRequest_keepsItsOtherRules_whenOneEnds() throws {
         let world = try world()
         let index = try require(world.index("/v1/kv/a"))
-        try world.add(WireRule("", .all, .delay(.fixed(.seconds(60)))), for: .seconds(1))
-        try world.add(WireRule("", .all, .indexZero))
+        try world.add(WireRule(.all, .delay(.seconds(60))), for: .seconds(1))
+        try world.add(WireRule(.all, .indexZero))
         let id = world.submit("GET", "/v1/kv/a?index=\(index)&wait=5s")
         expectEqual(world.takeResponse(to: id, within: .seconds(6))?.response.headers[.consulIndex], "0")
     }
 
     @Test func firstRuleThatResponds_applies() throws {
         let world = try world()
-        try world.add(WireRule("put", RequestMatch(method: "PUT"), .respond(status: 503)))
-        let all = try world.add(WireRule("all", .all, .respond(status: 500, body: "No cluster leader")))
+        try world.add(WireRule(name: "put", RequestMatch(method: "PUT"), .respond(status: 503)))
+        let all = try world.add(WireRule(name: "all", .all, .respond(status: 500, body: "No cluster leader")))
         expectEqual(world.send("PUT", "/v1/kv/b").status, .serviceUnavailable)
 
         let refused = world.send("GET", "/v1/kv/b")
@@ -107,13 +107,13 @@ struct WorldWireTests {
 
     @Test func afterCountAndLifetime_boundARule() throws {
         let world = try world()
-        try world.add(WireRule("", .all, .respond(status: 500), after: 2, count: 1))
+        try world.add(WireRule(.all, .respond(status: 500), after: 2, count: 1))
         expectEqual(
             (0..<5).map { _ in world.send("GET", "/v1/kv/a").status.code },
             [200, 200, 500, 200, 200]
         )
 
-        try world.add(WireRule("", .all, .respond(status: 500)), for: .seconds(30))
+        try world.add(WireRule(.all, .respond(status: 500)), for: .seconds(30))
         expectEqual(world.send("GET", "/v1/kv/a").status.code, 500)
 
         world.advance(by: .seconds(31))
@@ -124,7 +124,7 @@ struct WorldWireTests {
     @Test func probability_isThatOfTheSeed() throws {
         func statuses() throws -> [Int] {
             let world = try world()
-            try world.add(WireRule("", .all, .respond(status: 500), probability: Ratio(1, in: 4)))
+            try world.add(WireRule(.all, .respond(status: 500), probability: Ratio(1, in: 4)))
             return (0..<200).map { _ in world.send("GET", "/v1/kv/a").status.code }
         }
 
@@ -138,7 +138,6 @@ struct WorldWireTests {
         for carriesOut in [false, true] {
             let id = try world.add(
                 WireRule(
-                    "",
                     RequestMatch(method: "PUT"),
                     .reset(),
                     executesRequest: carriesOut
@@ -155,7 +154,7 @@ struct WorldWireTests {
 
     @Test func hungRequest_isReset_whenTheRuleGoes() throws {
         let world = try world()
-        let rule = try world.add(WireRule("", .all, .hang))
+        let rule = try world.add(WireRule(.all, .hang))
         let id = world.submit("GET", "/v1/kv/a")
         world.advance(by: .seconds(3600))
         expectNil(world.hangUps[id])
@@ -167,7 +166,7 @@ struct WorldWireTests {
 
     @Test func refuse_closesTheAgentsListeners_whileItLives() throws {
         let world = try world()
-        try world.add(WireRule("", RequestMatch(agent: "node1"), .refuse), for: .seconds(5))
+        try world.add(WireRule(RequestMatch(agent: "node1"), .refuse), for: .seconds(5))
         expectEqual(world.closedListeners[0], true)
 
         let refused = world.submit("GET", "/v1/kv/a")
@@ -177,13 +176,13 @@ struct WorldWireTests {
         expectEqual(world.closedListeners[0], false)
         expectEqual(world.send("GET", "/v1/kv/a").status, .ok)
         #expect(throws: FakeConsulError("unknown agent \"another\"; the agents are node1")) {
-            try world.add(WireRule("", RequestMatch(agent: "another"), .refuse))
+            try world.add(WireRule(RequestMatch(agent: "another"), .refuse))
         }
     }
 
     @Test func rateLimit_rejectsExcessRequests_withConsulsMessage() throws {
         let world = try world()
-        try world.add(WireRule("", .all, .rateLimit(perSecond: 2)))
+        try world.add(WireRule(.all, .rateLimit(perSecond: 2)))
         let statuses = (0..<3).map { _ in world.send("GET", "/v1/kv/a").status.code }
         expectEqual(statuses, [200, 200, 429])
 
@@ -194,7 +193,7 @@ struct WorldWireTests {
 
     @Test func staleResponse_repeatsTheFirst() throws {
         let world = try world()
-        try world.add(WireRule("", RequestMatch(path: "/v1/kv/*"), .staleResponse))
+        try world.add(WireRule(RequestMatch(path: "/v1/kv/*"), .staleResponse))
         let first = world.send("GET", "/v1/kv/a")
         _ = world.text("PUT", "/v1/kv/a", "two")
         let index = first.headers[.consulIndex] ?? ""
@@ -205,7 +204,7 @@ struct WorldWireTests {
     @Test func blockingQuery_returnsEarly_unchanged() throws {
         let world = try world()
         let index = try require(world.index("/v1/kv/a"))
-        try world.add(WireRule("", RequestMatch(query: [.present("index")]), .respondEarly()))
+        try world.add(WireRule(RequestMatch(query: [.present("index")]), .respondEarly()))
         let start = world.now
         let id = world.submit("GET", "/v1/kv/a?index=\(index)&wait=5m&raw")
         let (response, at) = try require(world.takeResponse(to: id, within: .seconds(1)))
@@ -219,7 +218,7 @@ struct WorldWireTests {
         let world = try world()
         _ = world.text("PUT", "/v1/agent/service/register", #"{"Name":"web"}"#)
         let hash = try require(world.send("GET", "/v1/agent/service/web").headers[.consulContentHash])
-        try world.add(WireRule("", .all, .respondEarly(after: .seconds(1))))
+        try world.add(WireRule(.all, .respondEarly(after: .seconds(1))))
         let id = world.submit("GET", "/v1/agent/service/web?hash=\(hash)")
         let (response, _) = try require(world.takeResponse(to: id, within: .seconds(2)))
         expectEqual(response.headers[.consulContentHash], hash)
@@ -229,7 +228,7 @@ struct WorldWireTests {
     func invalidatedToken_endsTheQuery(_ death: WireInvalidTokenResponse, _ status: Int, _ body: String) throws {
         let world = try world()
         let index = try require(world.index("/v1/kv/a"))
-        try world.add(WireRule("", RequestMatch(token: "t1"), .invalidateToken(after: .seconds(3), death)))
+        try world.add(WireRule(RequestMatch(token: "t1"), .invalidateToken(after: .seconds(3), death)))
         let start = world.now
         let id = world.submit("GET", "/v1/kv/a?index=\(index)", headers: [("X-Consul-Token", "t1")])
         let (response, at) = try require(world.takeResponse(to: id, within: .seconds(5)))
@@ -242,7 +241,7 @@ struct WorldWireTests {
     @Test func index_goesBack_inABlockingQuery() throws {
         let world = try world()
         let index = try require(world.index("/v1/kv/a"))
-        try world.add(WireRule("", RequestMatch(query: [.present("index")]), .indexBack(by: 3), count: 1))
+        try world.add(WireRule(RequestMatch(query: [.present("index")]), .indexBack(by: 3), count: 1))
         expectEqual(world.send("GET", "/v1/kv/a?index=\(index)").headers[.consulIndex], String(index - 3))
     }
 
@@ -253,7 +252,7 @@ struct WorldWireTests {
         (.reset(), 0, 0, ""),
         (.staleResponse, 3, 200, "two"),
         (.respondEarly(after: .seconds(2)), 2, 200, "one"),
-        (.delay(.fixed(.seconds(4))), 7, 200, "two"),
+        (.delay(.seconds(4)), 7, 200, "two"),
         (.truncateBody(afterBytes: 1), 3, 200, "t"),
         (.aclFilter, 0, 403, "Permission denied"),
         (.hang, 10, 0, ""),
@@ -271,11 +270,11 @@ struct WorldWireTests {
         let ids = ["me", "other"].map {
             world.submit("GET", "/v1/kv/a?raw&index=\(index)&wait=60s&who=\($0)")
         }
-        let plain = try world.add(WireRule("default", match, action))
+        let plain = try world.add(WireRule(name: "default", match, action))
         expect(ids.allSatisfy(world.isWaiting))
 
         world.undo(plain)
-        let rule = try world.add(WireRule("", match, action, includesInFlight: true))
+        let rule = try world.add(WireRule(match, action, includesInFlight: true))
         world.advance(by: .seconds(3))
         _ = world.text("PUT", "/v1/kv/a", "two")
         world.advance(by: .seconds(7))
@@ -293,7 +292,7 @@ struct WorldWireTests {
         let world = try world()
         let index = try require(world.index("/v1/kv/a"))
         for action in [WireAction.truncateBody(), .aclFilter, .respondEarly(after: .seconds(50))] {
-            let rule = try world.add(WireRule("", .all, action))
+            let rule = try world.add(WireRule(.all, action))
             let id = world.submit("GET", "/v1/kv/?recurse&index=\(index + 10)&wait=60s")
             expect(world.isWaiting(id))
 
@@ -310,16 +309,15 @@ struct WorldWireTests {
     @Test func client_thatHangsUp_leavesNothingBehind() throws {
         let world = try world()
         let index = try require(world.index("/v1/kv/a"))
-        try world.add(WireRule("", RequestMatch(query: [.present("hang")]), .hang, executesRequest: true))
+        try world.add(WireRule(RequestMatch(query: [.present("hang")]), .hang, executesRequest: true))
         try world.add(
             WireRule(
-                "",
                 RequestMatch(query: [.present("drip")]),
                 .drip(bytes: 1, every: .seconds(9))
             )
         )
 
-        try world.add(WireRule("", .all, .delay(.fixed(.seconds(9)))))
+        try world.add(WireRule(.all, .delay(.seconds(9))))
         let waits = ["?hang&index=\(index)", "?drip", "?raw", "?index=\(index)"]
         let ids = waits.map { world.submit("GET", "/v1/kv/a" + $0) }
         for id in ids {
@@ -336,9 +334,9 @@ struct WorldWireTests {
 
     @Test func wrongRule_leavesTheWorldAsItWas() throws {
         let world = try world()
-        #expect(throws: FakeConsulError.self) { try world.add(WireRule("x", .all)) }
+        #expect(throws: FakeConsulError.self) { try world.add(WireRule(name: "x", .all)) }
 
-        try expectEqual(world.add(WireRule("x", .all, .hang)).description, "f1")
+        try expectEqual(world.add(WireRule(name: "x", .all, .hang)).description, "f1")
         expectEqual(world.cluster.faults.rules.entries.count, 1)
     }
 }

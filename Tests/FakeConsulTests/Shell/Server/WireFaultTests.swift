@@ -15,7 +15,7 @@ struct WireFaultTests {
     ) async throws -> (FakeConsul, TestClient) {
         let consul = try await FakeConsul.start(.init(seed: 1))
         try await consul.kv.put("a", "a value")
-        var rule = WireRule("fault", match)
+        var rule = WireRule(name: "fault", match)
         rule.actions = actions
         try await consul.inject(rule)
         return (consul, try client(of: consul))
@@ -32,7 +32,7 @@ struct WireFaultTests {
     private func response(_ actions: WireAction...) async throws -> String {
         let consul = try await FakeConsul.start(.init(seed: 1))
         try await consul.kv.put("a", "a value")
-        var rule = WireRule("fault")
+        var rule = WireRule(name: "fault")
         rule.actions = actions
         try await consul.inject(rule)
         let client = try client(of: consul)
@@ -56,7 +56,7 @@ struct WireFaultTests {
 
     @Test func garbage_isNoHTTP() async throws {
         let consul = try await FakeConsul.start(.init(seed: 1))
-        try await consul.inject(WireRule("", .all, .garbage(bytes: 40)))
+        try await consul.inject(WireRule(.all, .garbage(bytes: 40)))
         let client = try client(of: consul)
         try client.send(get("/v1/kv/a"))
         let text = client.readToEnd()
@@ -75,7 +75,7 @@ struct WireFaultTests {
 
     @Test func hang_isSilent_untilTheRuleGoes() async throws {
         let consul = try await FakeConsul.start(.init(seed: 1))
-        let rule = try await consul.inject(WireRule("fault", .all, .hang))
+        let rule = try await consul.inject(WireRule(name: "fault", .all, .hang))
         let client = try client(of: consul)
         try client.send(get("/v1/kv/a"))
 
@@ -143,7 +143,6 @@ struct WireFaultTests {
 
         try await consul.withFault(
             WireRule(
-                "",
                 RequestMatch(path: "/v1/status/leader"),
                 .reset(afterBytes: 4)
             )
@@ -173,10 +172,10 @@ struct WireFaultTests {
         try expect(read("", "Accept-Encoding: gzip\r\n"), contains: "Content-Length: ")
         try expect(!read("?raw", "Accept-Encoding: gzip\r\n").contains("Content-Length: 5000"))
 
-        try await consul.withFault(WireRule("", .all, .reset(afterBytes: 1))) {
+        try await consul.withFault(WireRule(.all, .reset(afterBytes: 1))) {
             try expect(read(), hasSuffix: "\r\n[")
         }
-        try await consul.withFault(WireRule("", .all, .drip(bytes: 10_000, every: .seconds(1)))) {
+        try await consul.withFault(WireRule(.all, .drip(bytes: 10_000, every: .seconds(1)))) {
             try expect(read(), hasSuffix: "\r\n0\r\n\r\n")
             try await expectEqual(consul.kv.get("a")?.value.count, value.count)
         }

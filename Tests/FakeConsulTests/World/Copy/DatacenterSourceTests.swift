@@ -195,7 +195,7 @@ struct DatacenterSourceTests {
 
     @Test(.live) func swiftAPI_startsACopy() async throws {
         try await withFakeConsul(.init(copyOf: snapshot, clock: .manual)) { consul in
-            expectEqual(consul.servers.map(\.info.name), ["server-1", "server-2", "server-3"])
+            expectEqual(consul.servers.map(\.name), ["server-1", "server-2", "server-3"])
             expectEqual(await consul.instances.count, 15)
         }
     }

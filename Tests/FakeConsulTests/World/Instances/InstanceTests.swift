@@ -281,11 +281,11 @@ struct InstanceTests {
 
     @Test func wireRules_hitInstancesThatTheyName() throws {
         let world = try Self.world()
-        let all = try world.add(WireRule("", .all, .respond(status: 404)))
+        let all = try world.add(WireRule(.all, .respond(status: 404)))
         expectEqual(world.call("web-1")?.status, .ok)
 
         world.undo(all)
-        try world.add(WireRule("", RequestMatch(agent: "web"), .respond(status: 404)))
+        try world.add(WireRule(RequestMatch(agent: "web"), .respond(status: 404)))
         expectEqual(world.call("web-1")?.status, .notFound)
         expectEqual(world.send("GET", "/v1/status/leader", at: "c1")?.status, 200)
     }

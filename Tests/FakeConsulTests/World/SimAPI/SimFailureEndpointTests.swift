@@ -47,7 +47,7 @@ struct SimFailureEndpointTests {
     @Test func heal_endsFailuresAndRemovesRules_too() throws {
         let world = try TestWorld()
         expectEqual(world.text("POST", "/sim/v1/faults", #"{"kind":"fail","name":"connection-refused"}"#).status, 200)
-        try world.add(WireRule("", .all, .hang))
+        try world.add(WireRule(.all, .hang))
         expectEqual(world.text("DELETE", "/sim/v1/faults").status, 200)
         expect(world.cluster.faultStates.isEmpty)
         expect(world.world.isWireIdle)

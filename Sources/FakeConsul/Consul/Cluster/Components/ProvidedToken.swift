@@ -9,8 +9,9 @@ struct ProvidedToken {
 
     static let maxCount = 1_000
 
-    init(rules: String, _ streams: RandomStreams, at now: Instant) {
-        var random = streams.fork("token for " + rules)
+    /// - Parameter generation: the number of earlier tokens with the same rules.
+    init(rules: String, generation: Int = 0, _ streams: RandomStreams, at now: Instant) {
+        var random = streams.fork((generation == 0 ? "token for " : "token \(generation) for ") + rules)
         let id = random.uuid()
         var policy = ACLPolicy(id: id, name: "test-" + id)
         policy.rules = rules

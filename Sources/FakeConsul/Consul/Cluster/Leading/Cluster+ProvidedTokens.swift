@@ -5,9 +5,9 @@ extension Cluster {
     /// The longest time for which a request waits until all servers know its new token.
     private static let maxTokenWait = Duration.seconds(3)
 
-    /// Returns the secret of the token for these rules. The leader creates it now, or else the next one does.
-    func provideToken(for rules: String) -> String {
-        let provided = ProvidedToken(rules: rules, random, at: now)
+    /// Returns the secret of a token for these rules. The leader creates it now, or else the next one does.
+    func provideToken(for rules: String, isShared: Bool) -> String {
+        let provided = nextToken(for: rules, isShared: isShared)
         providedTokens[provided.secret] = provided
         for agent in serverAgents where links[agent.machine] != .dead {
             runAfter(.zero, at: agent) { cluster in
@@ -17,6 +17,20 @@ extension Cluster {
             }
         }
         return provided.secret
+    }
+
+    /// A deleted secret must not become valid again, or a client that never reloads its token would pass.
+    private func nextToken(for rules: String, isShared: Bool) -> ProvidedToken {
+        let acl = newestStore(of: agents[0].primaryDatacenter)?.acl
+        var generation = 0
+        while true {
+            let token = ProvidedToken(rules: rules, generation: generation, random, at: now)
+            let isDeleted = acl?.policy(withID: token.policy.id) != nil && acl?.token(secret: token.secret) == nil
+            if providedTokens[token.secret] == nil || isShared && !isDeleted {
+                return token
+            }
+            generation += 1
+        }
     }
 
     /// Creates the tokens that a new leader has never had, or has lost with all its data. A token that the test has
