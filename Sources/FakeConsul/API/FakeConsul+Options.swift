@@ -155,6 +155,7 @@ extension FakeConsul.Options {
         simulation["clients"] = clients.map { .int($0) }
         simulation["datacenters"] = datacenters.isEmpty ? nil : .value(.object(datacenterSizes))
         simulation["from"] = copyOf.map { .string($0) }
+        simulation["seed_data"] = seedData.map { .string($0) }
         simulation["instance_counts"] = instances.isEmpty ? nil : .string(instanceCounts)
         simulation["consul_version"] = consulVersion.map { .string($0.description) }
         let defaultPolicy = acl == .denyByDefault ? "deny" : "allow"
@@ -169,6 +170,7 @@ extension FakeConsul.Options {
                 defaults: [defaults],
                 simulation: simulation,
                 readDatacenter: DatacenterSource.readPrintingNotes,
+                readSeedData: ConfigurationLoader.seedData,
                 onSite: { ConfigurationLoader.printOnce($0.summary) }
             )
         } catch {

@@ -99,7 +99,7 @@ public actor FakeConsul {
         time = host.clock.shared
 
         do throws(IOError) {
-            if let error = host.world.copyError {
+            if let error = host.world.startError {
                 throw IOError(error)
             }
 

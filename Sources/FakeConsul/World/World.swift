@@ -40,8 +40,8 @@ package final class World {
     var timeline: TimelineRecorder?
     /// The time at which the world was ready for its first client.
     package var readyAt: Instant
-    /// The reason why a copy's catalog was not that of its source at that time; nil if it was, or if there is no copy.
-    package private(set) var copyError: String?
+    /// The reason why the catalog was not that of a copy's source or of the seed data at that time, if any.
+    package private(set) var startError: String?
     /// Receives every input before it takes effect.
     private(set) var recorder: Recorder?
     /// Replicates an input to all processes that share this world. Nil if there is only one process.
@@ -120,7 +120,10 @@ package final class World {
             cluster.agents[0].server?.expiryGauge.restart(at: now)
         }
 
-        copyError = plan.copy.flatMap(cluster.difference)
+        startError = plan.copy.flatMap(cluster.difference)
+        if let seedData = plan.agents.first?.configuration.simulation.seedData {
+            startError = startError ?? cluster.agents.compactMap(\.local.definitionError).first.map(seedData.locate)
+        }
         history.begin(cluster)
         recorder = plan.recording.map { Recorder(plan, $0, of: cluster) }
     }

@@ -285,10 +285,13 @@ package struct ClusterPlan {
             own.becomeClient()
         }
 
+        if member.number > 0 {
+            own.services = role?.services ?? []
+            own.nodeChecks = role?.nodeChecks ?? []
+        }
+        placeSeedDefinitions(of: common, in: &own, at: member)
         guard member.number > 0 else { return own }
 
-        own.services = role?.services ?? []
-        own.nodeChecks = role?.nodeChecks ?? []
         own.watches = []
         own.addresses.move(to: Self.address(of: member.number, first: common.addresses.advertiseLAN))
         own.ports.http = Self.port(own.ports.http, of: member.number)
@@ -305,6 +308,26 @@ package struct ClusterPlan {
         }
 
         return own
+    }
+
+    /// Gives the seed data's services and checks to the first client agent, where they survive the loss of any server.
+    private func placeSeedDefinitions(
+        of common: AgentConfiguration,
+        in own: inout AgentConfiguration,
+        at member: Member
+    ) {
+        let (services, checks) = (common.simulation.seedServiceCount, common.simulation.seedCheckCount)
+        guard services > 0 || checks > 0, common.simulation.roles.isEmpty,
+            let host = members.first(where: { !$0.isServer && $0.datacenter == members[0].datacenter })
+        else { return }
+
+        if member.number == 0 {
+            own.services = Array(own.services.dropFirst(services))
+            own.nodeChecks = Array(own.nodeChecks.dropFirst(checks))
+        } else if member.number == host.number {
+            own.services = Array(common.services.prefix(services))
+            own.nodeChecks = Array(common.nodeChecks.prefix(checks))
+        }
     }
 
     /// Returns a member's port, given that of the first agent: 1,000 higher for each agent. Returns 0, for any free

@@ -68,15 +68,19 @@ extension Scenario {
 
         self.source = source
         _ = try withErrorLocations { () throws(FakeConsulError) in try ResolvedScenario(self) }
+        if !seedData.isEmpty, !seedData.hasPrefix("/") {
+            seedData = (Files.realPath(of: folderOfFile) ?? folderOfFile) + "/" + seedData
+        }
         if startsProcesses {
             directory = try withErrorLocations(absoluteDirectory)
         }
     }
 
+    private var folderOfFile: String { source.name.isEmpty ? "." : Files.directory(of: source.name) }
+
     /// With an absolute path, a shrunk scenario works wherever it is saved.
     private func absoluteDirectory() throws(FakeConsulError) -> String {
-        let base = source.name.isEmpty ? "." : Files.directory(of: source.name)
-        let path = directory.hasPrefix("/") ? directory : base + "/" + directory
+        let path = directory.hasPrefix("/") ? directory : folderOfFile + "/" + directory
         guard Files.isDirectory(path), let resolved = Files.realPath(of: path) else {
             throw FakeConsulError("\(path) is not a folder", field: "directory")
         }

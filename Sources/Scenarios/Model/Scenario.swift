@@ -35,6 +35,8 @@ public struct Scenario: Sendable {
     public var consulVersion: ConsulRelease?
     /// Settings of the agents, as in Consul's configuration files, in HCL or JSON.
     public var configuration: String
+    /// The path of a folder with the data to start from, as in `FakeConsul.Options.seedData`; empty for none.
+    public var seedData = ""
     /// The simulated service instances of a scenario file, as in the configuration's `simulation` stanza.
     package var instances = JSONValue.null
     /// The ACL token of the steps, and of loads without their own.
@@ -112,6 +114,7 @@ extension Scenario: CodecRepresentable {
                 )
             ),
             .configuration("config", "Settings of the agents, as in Consul's configuration files."),
+            Field<String>.text("seed_data", else: "", "A folder with the data to start from, relative to the file."),
             .value(
                 "instances",
                 else: .null,
@@ -141,6 +144,7 @@ extension Scenario: CodecRepresentable {
                 copyOf,
                 release,
                 config,
+                seedData,
                 instances,
                 token,
                 duration,
@@ -166,6 +170,7 @@ extension Scenario: CodecRepresentable {
 
                 scenario.seed = seed
                 scenario.copyOf = copyOf
+                scenario.seedData = seedData
 
                 if instances != .null, !config.isEmpty, JSONValue.reading(Array(config.utf8)) == nil {
                     throw FakeConsulError("must be a block if the scenario has instances", field: "config")
@@ -196,6 +201,7 @@ extension Scenario: CodecRepresentable {
                 $0.copyOf,
                 $0.consulVersion,
                 $0.configuration,
+                $0.seedData,
                 $0.instances,
                 $0.token,
                 $0.duration,

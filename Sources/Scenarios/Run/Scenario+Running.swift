@@ -105,7 +105,7 @@ extension Scenario {
     }
 
     private func resolve(on testbed: Testbed, isAlone: Bool) throws(FakeConsulError) -> ResolvedScenario {
-        if let error = testbed.state.copyError {
+        if let error = testbed.state.startError {
             throw FakeConsulError(error)
         }
 
@@ -178,6 +178,9 @@ extension Scenario {
 
         if !copyOf.isEmpty {
             members.append(("from", .string(copyOf)))
+        }
+        if !seedData.isEmpty {
+            members.append(("seed_data", .string(seedData)))
         }
         if let consulVersion {
             members.append(("consul_version", .string(consulVersion.description)))

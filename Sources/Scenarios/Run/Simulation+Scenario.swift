@@ -137,6 +137,7 @@ extension Scenario {
     public var options: FakeConsul.Options {
         var options = FakeConsul.Options(configuration: settings, consulVersion: consulVersion)
         options.copyOf = copyOf.isEmpty ? nil : copyOf
+        options.seedData = seedData.isEmpty ? nil : seedData
         if !datacenters.isEmpty {
             options.datacenters = Self.sizes(in: datacenters).map { name, servers, clients in
                 (name: name, size: FakeConsul.Datacenter(servers: servers, clients: clients))
@@ -169,6 +170,9 @@ extension Scenario {
 
         if let consulVersion, consulVersion != consul.options.consulVersion ?? .defaultRelease {
             throw mismatch("consul_version", "the cluster doesn't simulate Consul \(consulVersion)")
+        }
+        if !seedData.isEmpty, Files.realPath(of: seedData) != consul.options.seedData.flatMap(Files.realPath) {
+            throw mismatch("seed_data", "the cluster has different seed data")
         }
         if !settings.isEmpty, settings != consul.options.configuration {
             throw mismatch("config", "the cluster has a different configuration")

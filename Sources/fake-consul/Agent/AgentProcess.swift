@@ -64,7 +64,7 @@ final class AgentProcess {
             throw FakeConsulError(.startFailed, error.message)
         }
 
-        if let error = host.world.copyError {
+        if let error = host.world.startError {
             throw FakeConsulError(.startFailed, error)
         }
 

@@ -115,6 +115,9 @@ struct ClusterOptions {
 
         var scenario = scenario
         scenario.copyOf = source ?? scenario.copyOf
+        if let path = settings["simulation"]?["seed_data"]?.text {
+            scenario.seedData = Files.realPath(of: path) ?? path
+        }
         scenario.consulVersion = release ?? scenario.consulVersion ?? Self.releaseOfEnvironment
         scenario.servers = servers ?? scenario.servers
         scenario.clients = clients ?? scenario.clients
@@ -177,7 +180,7 @@ struct ClusterOptions {
 
     /// Removes the settings that a scenario keeps outside its configuration.
     private static func withoutScenarioFields(_ settings: JSONValue) -> JSONValue {
-        let fields = ["seed", "from", "consul_version", "servers", "clients", "datacenters"]
+        let fields = ["seed", "seed_data", "from", "consul_version", "servers", "clients", "datacenters"]
         let simulation = (settings["simulation"]?.members ?? []).filter { !fields.contains($0.name) }
         var members = settings.members.filter { $0.name != "simulation" }
         if !simulation.isEmpty {

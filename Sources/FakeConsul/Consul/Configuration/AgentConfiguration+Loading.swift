@@ -30,6 +30,28 @@ extension AgentConfiguration {
             return try load(inputs)
         }
 
+        guard let path = tree.table("simulation").string("seed_data"), !path.isEmpty else {
+            return try load(tree, configuredRelease, inputs, report)
+        }
+
+        let seedData = try inputs.environment.readSeedData(path)
+        let seeded = try seedData.settings(under: tree, release, report)
+        do {
+            var loaded = try load(seeded, configuredRelease, inputs, report)
+            loaded.configuration.simulation.seedData = seedData
+            return loaded
+        } catch {
+            throw FormatError(seedData.locate(error.message))
+        }
+    }
+
+    private static func load(
+        _ tree: ConfigurationTree,
+        _ configuredRelease: ConsulRelease?,
+        _ inputs: Inputs,
+        _ report: ConfigurationReport
+    ) throws(FormatError) -> (configuration: AgentConfiguration, warnings: [String]) {
+        let release = configuredRelease ?? inputs.copy?.release ?? .defaultRelease
         var configuration: AgentConfiguration
         if tree.table("simulation").has("agent_settings") {
             var inputs = inputs
@@ -346,6 +368,9 @@ struct ConfigurationEnvironment: Sendable {
     /// Reads the datacenter that `simulation.from` names.
     var readDatacenter: DatacenterCopy.Reader = { (_) throws(FormatError) in
         throw FormatError("simulation.from is not available here")
+    }
+    var readSeedData: SeedData.Reader = { (_) throws(FormatError) in
+        throw FormatError("simulation.seed_data is not available here")
     }
 
     enum PathStatus: Sendable, Equatable {

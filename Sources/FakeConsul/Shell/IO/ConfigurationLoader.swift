@@ -98,8 +98,40 @@ package enum ConfigurationLoader {
             introToken: Environment["CONSUL_INTRO_TOKEN"] ?? "",
             openFileLimit: openFileLimit,
             status: status,
-            readDatacenter: DatacenterSource.read
+            readDatacenter: DatacenterSource.read,
+            readSeedData: seedData
         )
+    }
+
+    private static let maxSeedDepth = 4
+    private static let maxSeedFiles = 10_000
+    private static let maxSeedSize = 64 << 20
+
+    /// Reads a file, or the `.hcl` and `.json` files of a folder and its subfolders, in the order of their names.
+    @Sendable static func seedData(at root: String) throws(FormatError) -> SeedData {
+        var files: [ConfigurationSource] = []
+        var pending = [(path: root, depth: 0)]
+        var size = 0
+        while let (path, depth) = pending.popLast() {
+            if status(path) == .directory {
+                try reject(if: depth > maxSeedDepth, "seed data: \(path) is nested too deeply")
+                let prefix = path.hasSuffix("/") ? path : path + "/"
+                pending += try names(in: path).filter { !$0.hasPrefix(".") }.reversed().map { (prefix + $0, depth + 1) }
+            } else if let format = ConfigurationFormat(fileName: path), status(path) == .file {
+                files.append(ConfigurationSource(name: path, format: format, text: try read(path, limit: maxSeedSize)))
+                size += files.last?.text.count ?? 0
+            }
+
+            try reject(
+                if: size > maxSeedSize || files.count + pending.count > maxSeedFiles,
+                "seed data: \(root) has more than \(maxSeedFiles) files, or more than \(maxSeedSize >> 20) MiB"
+            )
+        }
+
+        let absolute = root.hasPrefix("/") ? root : (Files.realPath(of: ".") ?? ".") + "/" + root
+        try reject(if: status(root) == .absent, "seed data: \(absolute) does not exist")
+        try reject(if: files.isEmpty, "seed data: \(absolute) has no .hcl or .json file")
+        return SeedData(files: files)
     }
 
     /// Reads the configuration file at a path. For a directory, reads all its configuration files, sorted by name.
@@ -139,9 +171,9 @@ package enum ConfigurationLoader {
         return found
     }
 
-    private static func read(_ path: String) throws(FormatError) -> [UInt8] {
+    private static func read(_ path: String, limit: Int = .max) throws(FormatError) -> [UInt8] {
         do throws(IOError) {
-            return try Files.read(path) ?? []
+            return try Files.read(path, limit: limit) ?? []
         } catch {
             throw FormatError("config: failed to read \(path): \(error.message)")
         }

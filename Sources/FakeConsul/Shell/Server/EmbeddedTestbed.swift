@@ -39,15 +39,23 @@ package final class EmbeddedTestbed: Testbed {
         var settings: [String: ConfigurationTree.Value] = [:]
         if case .object(let members) = simulation {
             for (name, value) in members {
-                settings[name] = (name == "from" ? nil : Int(value.text)).map { .int($0) } ?? .string(value.text)
+                settings[name] =
+                    (["from", "seed_data"].contains(name) ? nil : Int(value.text)).map { .int($0) }
+                    ?? .string(value.text)
             }
         }
 
+        func load(_ text: String) throws(FormatError) -> AgentConfiguration {
+            // A caller that may not read a copy's source may read no files at all.
+            let reader: SeedData.Reader? = readDatacenter.map { _ in ConfigurationLoader.seedData }
+            return try .development(text, simulation: settings, readDatacenter: readDatacenter, readSeedData: reader)
+        }
+
         do throws(FormatError) {
-            return try .development(configuration, simulation: settings, readDatacenter: readDatacenter)
+            return try load(configuration)
         } catch {
-            let bare = try? AgentConfiguration.development("", simulation: settings, readDatacenter: readDatacenter)
-            let shapeField = settings["from"] == nil ? "datacenters" : "from"
+            let bare = try? load("")
+            let shapeField = ["from", "seed_data"].first { settings[$0] != nil } ?? "datacenters"
             throw FakeConsulError(error.message, field: bare == nil ? shapeField : "config")
         }
     }

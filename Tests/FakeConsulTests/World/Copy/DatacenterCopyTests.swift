@@ -202,10 +202,10 @@ struct DatacenterCopyTests {
     }
 
     @Test func settings_thatKeepAgentsFromRegistering_areAnError() throws {
-        expectNil(TestWorld(try Self.plan()).world.copyError)
+        expectNil(TestWorld(try Self.plan()).world.startError)
 
         let world = TestWorld(try Self.plan(nil, #"primary_datacenter = "elsewhere""#))
-        expect(world.world.copyError ?? "", hasSuffix: "the agent server-1 could not register its node")
+        expect(world.world.startError ?? "", hasSuffix: "the agent server-1 could not register its node")
     }
 
     @Test func unavailablePort_isReplacedInTheCatalog() throws {

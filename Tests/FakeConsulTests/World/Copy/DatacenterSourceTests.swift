@@ -61,7 +61,7 @@ struct DatacenterSourceTests {
     @Test func failedServer_ofATopology_staysInTheRaftGroup() throws {
         let copy = try DatacenterCopy(file: Self.topologyWithFailedServer)
         let world = TestWorld(try DatacenterCopyTests.plan(copy))
-        expectEqual(world.world.copyError, nil)
+        expectEqual(world.world.startError, nil)
 
         world.advance(by: .seconds(300))
         expectEqual(try world.json("GET", "/v1/status/peers", at: "a").elements.count, 3)
@@ -70,7 +70,7 @@ struct DatacenterSourceTests {
     @Test func failedServer_thatAutopilotRemoves_doesNotPreventTheStart() throws {
         let copy = try DatacenterCopy(file: Self.topologyWithFailedServer)
         let world = TestWorld(try DatacenterCopyTests.plan(copy, "autopilot { cleanup_dead_servers = true }"))
-        expectEqual(world.world.copyError, nil)
+        expectEqual(world.world.startError, nil)
         expectEqual(try world.json("GET", "/v1/status/peers", at: "a").elements.count, 2)
     }
 

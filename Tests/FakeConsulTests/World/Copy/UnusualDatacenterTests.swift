@@ -31,7 +31,7 @@ struct UnusualDatacenterTests {
     @Test(arguments: sources)
     func copy_hasEveryRecord_andOnlyTheRaftPeerAsAServer(source: String) throws {
         let world = TestWorld(try DatacenterCopyTests.plan(copy(from: source)))
-        expectEqual(world.world.copyError, nil)
+        expectEqual(world.world.startError, nil)
         world.advance(by: .seconds(200))
 
         func nodes(_ path: String) throws -> [String] {

@@ -60,6 +60,8 @@ package final class Cluster {
     let simulationToken: String
     /// By secret.
     var providedTokens = SortedMap<ProvidedToken>()
+    /// True once the first datacenter has had a leader, which has written the keys of the seed data.
+    var isSeeded = false
     /// Reads a file in an agent's data directory. Nil if the simulation has no data directories.
     var readDataFile: ((_ agent: Int, _ name: String) -> [UInt8]?)?
     /// The metrics that agents expose to Prometheus; nil for all.

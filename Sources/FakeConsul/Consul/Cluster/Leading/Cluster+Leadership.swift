@@ -119,6 +119,7 @@ extension Cluster {
 
         agent.metrics.measure(.leaderBarrier, since: leadership.since, at: now)
         agent.aclCache.tokens.entries.removeAll()
+        writeSeedKeys(on: agent, server)
         leadership.begin()
         guard !leadership.hasEnded else { return }
 
@@ -129,6 +130,19 @@ extension Cluster {
             AgentLog.Line("agent.server", "successfully established leadership", ["duration": duration]),
             of: agent
         )
+    }
+
+    /// Only a new cluster gets them: not one with data from an earlier process, or one that a fault has wiped.
+    private func writeSeedKeys(on agent: Agent, _ server: Server) {
+        guard !isSeeded, agent.identity.datacenter == agents[0].identity.datacenter else { return }
+
+        isSeeded = true
+        let settings = agents[0].configuration.simulation
+        guard server.store.autopilot == nil || settings.copy != nil else { return }
+
+        for pair in settings.seedKeys {
+            propose(.kv(.set, pair), on: agent) { _, _ in }
+        }
     }
 
     /// The time for which a leader that can't establish its leadership keeps it. Real servers pass it on about 30 times

@@ -25,6 +25,13 @@ extension AgentConfiguration {
         var keepsTokens = false
         /// True if the copy may be served beyond loopback, and to any `Host` name.
         var allowsRemote = false
+        /// The files of `seed_data`, for error messages.
+        var seedData: SeedData?
+        /// The keys that the first leader writes.
+        var seedKeys: [KVPair] = []
+        /// The numbers of leading services and checks that are from the seed data.
+        var seedServiceCount = 0
+        var seedCheckCount = 0
         /// The simulated service instances.
         package var instances: [InstanceSettings] = []
         package var startsCold = false
@@ -95,7 +102,15 @@ extension AgentConfiguration {
             .bool("cold_start", \.startsCold),
             .bool("paused", \.startsPaused),
             .custom("seed", .uint, \.seed) { $1.seed = $0.tree.int("seed").map { UInt64(clamping: $0) } },
+            // `SeedData` sets these three.
+            .uint("seed_services", \.seedServiceCount),
+            .uint("seed_checks", \.seedCheckCount),
+            .custom("seed_keys", .string, \.seedKeys) { stanza, simulation in
+                let entries = JSONValue.reading(Array((stanza.tree.string("seed_keys") ?? "").utf8))?.elements ?? []
+                simulation.seedKeys = entries.compactMap { try? KVPair(exported: $0) }
+            },
             // `load` needs these before all others.
+            .custom("seed_data", .string, \.seedData),
             .custom("consul_version", .string, \.release),
             .custom("servers", .int, \.shape),
             .custom("clients", .int, \.shape),

@@ -138,6 +138,7 @@ extension AgentConfiguration {
         defaults: [String] = [],
         simulation: [String: ConfigurationTree.Value] = [:],
         readDatacenter: DatacenterCopy.Reader? = nil,
+        readSeedData: SeedData.Reader? = nil,
         onSite: ((Site) -> Void)? = nil
     ) throws(FormatError) -> AgentConfiguration {
         func source(_ name: String, _ text: String) -> ConfigurationSource {
@@ -147,6 +148,7 @@ extension AgentConfiguration {
         let files = defaults.filter { !$0.isEmpty }.map { source("options", $0) } + [source("configuration", text)]
         var context = ConfigurationEnvironment(hostName: "node1", interfaces: NetworkInterfaces(addresses: []))
         context.readDatacenter = readDatacenter ?? context.readDatacenter
+        context.readSeedData = readSeedData ?? context.readSeedData
         let flags = AgentFlags.development(simulation: simulation)
         var inputs = Inputs(flags: flags, files: files, environment: context)
         if let onSite, let site = try inputs.translateSite(after: files.count - 1) {

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: MIT
 
-import FakeConsul
-
 /// An HCL, JSON or YAML document with the source position of each value, so errors can report line and column.
 ///
 /// An HCL block becomes an object, and its label becomes the member `name`.
@@ -65,7 +63,7 @@ private struct Parser {
     init(_ text: [UInt8], lists: Set<String>) {
         self.lists = lists
         let first = text.first { ![0x20, 0x09, 0x0a, 0x0d].contains($0) }
-        scanner = HCLScanner(text, isJSON: first == UInt8(ascii: "{"))
+        scanner = HCLScanner(text, isJSON: first == UInt8(ascii: "{") || first == UInt8(ascii: "["))
         token = HCLToken(kind: .comment)
     }
 
