@@ -87,9 +87,25 @@ enum CommandLineTool {
             )
             return 1
         case .unknown:
-            Terminal.printError(usage(of: commands))
+            let topLevel = commands.filter { !$0.name.contains(" ") }
+            Terminal.printError(unknownCommand(in: arguments, of: "fake-consul", topLevel) ?? usage(of: commands))
             return 127
         }
+    }
+
+    /// The words that other tools have for the commands of `sim`.
+    private static let synonyms = [
+        "kill": "crash", "stop": "leave", "freeze": "pause", "delay": "slow", "latency": "slow", "isolate": "partition",
+    ]
+
+    /// Returns one line about an unknown command, with a suggestion; nil if the arguments name none.
+    static func unknownCommand(in arguments: [String], of parent: String, _ commands: [Subcommand]) -> String? {
+        guard let word = arguments.first(where: { !$0.isEmpty && !$0.hasPrefix("-") && $0 != "help" }) else {
+            return nil
+        }
+
+        let hint = SpellingSuggestion.hint(for: synonyms[word] ?? word, among: commands.map(\.lastName))
+        return "\(parent): unknown command \(GoQuote.quote(word))" + (hint ?? ". `\(parent) -help` lists the commands")
     }
 
     /// Prints a flag error with the message of Go's `flag` package, and returns the exit status.

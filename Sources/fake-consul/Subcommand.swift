@@ -140,9 +140,10 @@ struct Subcommand: Sendable {
                 """
         }
 
-        return Subcommand(name, CommandHelp(of: name).summary, flags: [], usage: usage()) { _ in
-            // Without a subcommand it fails, like Consul's own command groups.
-            Terminal.printError(usage())
+        return Subcommand(name, CommandHelp(of: name).summary, flags: [], usage: usage()) { arguments in
+            // Consul's own groups print their help for an unknown subcommand too.
+            let unknown = CommandLineTool.unknownCommand(in: arguments, of: "\(program) \(name)", subcommands())
+            Terminal.printError(program == "fake-consul" ? unknown ?? usage() : usage())
             return 1
         }
     }

@@ -147,9 +147,24 @@ extension World {
         playing schedule: FaultSchedule? = nil
     ) throws(FakeConsulError) -> FaultState {
         // A rejected fault doesn't use up an ID.
-        let state = try start(injection, as: FaultID(cluster.faults.lastNumber + 1), playing: schedule)
+        let effective = try delayOfClients(for: injection) ?? injection
+        let state = try start(effective, as: FaultID(cluster.faults.lastNumber + 1), playing: schedule)
         cluster.faults.lastNumber += 1
         return state
+    }
+
+    /// Returns the wire rule that stands for `slow` at a single agent, whose only links are those to its clients.
+    private func delayOfClients(for injection: Injection) throws(FakeConsulError) -> Injection? {
+        guard cluster.agents.count == 1, !cluster.faults.isPartOfRun,
+            case .slow(let selector, nil, let latency, let jitter) = injection.fault
+        else { return nil }
+
+        var resolver = SelectorResolver(at: cluster.directory, random: SeededRandom(seed: 0))
+        guard try resolver.agents(selector) == [0] else { return nil }
+
+        let delay: WireAction = jitter > .zero ? .delay(.uniform(latency..<latency + jitter)) : .delay(latency)
+        let rule = WireRule(name: "slow", RequestMatch(agent: cluster.name(of: 0)), delay)
+        return Injection(.wire(rule), lifetime: injection.lifetime)
     }
 
     /// Starts a fault of any kind, and schedules the end of its lifetime.

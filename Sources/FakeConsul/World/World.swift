@@ -100,6 +100,9 @@ package final class World {
         }
 
         cluster.begin(plan.agents.first?.configuration.simulation.instances ?? [])
+        for (agent, plan) in zip(cluster.agents, plan.agents) where plan.isRestarted {
+            cluster.removeEarlierInstances(at: agent)
+        }
         cluster.advance(to: now)
 
         if warmUp > .zero {

@@ -110,10 +110,12 @@ extension Host {
         guard var lines = plan.copy?.summary else { return "" }
 
         lines += copyWarnings
-        if plan.agents[0].configuration.usesSimulationToken {
-            lines.append("ACLs are enabled. For full access: export CONSUL_HTTP_TOKEN=\(FakeConsul.managementToken)")
-        }
         return "==> Copy of " + lines.joined(separator: "\n    ") + "\n"
+    }
+
+    private var tokenLines: String {
+        guard plan.agents[0].configuration.usesSimulationToken else { return "" }
+        return "==> ACLs are enabled. For full access, set:\nexport CONSUL_HTTP_TOKEN=\(FakeConsul.managementToken)\n"
     }
 
     /// The line that shows the `raft_multiplier`. Empty for a single client agent, which holds no elections.
@@ -135,7 +137,7 @@ extension Host {
                 + "To use `fake-consul sim` with this one, set:"
             : "To use `fake-consul sim` from another shell, set:"
 
-        return timingLine + instanceLines + copyLines + """
+        return timingLine + instanceLines + copyLines + tokenLines + """
             ==>\u{20}
             ==> Web UI (inspect the cluster, inject faults): http://\(listeners.controlAddress)
             ==> \(shell)

@@ -72,7 +72,8 @@ final class AgentProcess {
             try listen()
             try host.startReplication(configuration, timeouts: replicationTimeouts)
         } catch {
-            throw FakeConsulError(.startFailed, "Failed to start listeners: \(error.message)")
+            let hint = error.code == EADDRINUSE ? "\nTo choose free ports, pass -http-port 0." : ""
+            throw FakeConsulError(.startFailed, "Failed to start listeners: \(error.message)\(hint)")
         }
 
         host.startAuditAndMetrics(configuration)
@@ -193,7 +194,11 @@ final class AgentProcess {
         // The agent of a copy takes its name and ID from the source, not from this configuration.
         let isPlainAgent = cluster.isSingleAgent && configuration.simulation.copy == nil
         let banner = isPlainAgent ? configuration.banner(ending: host.bannerFooter) : host.banner(seed: seed)
-        _ = try? Files.write(STDOUT_FILENO, Array((banner + "\n").utf8), "stdout")
+        // Consul prints its banner first. Ours has ports and a token that the startup log must not push off the screen.
+        let isBannerLast = !isPlainAgent || configuration.usesSimulationToken
+        if !isBannerLast {
+            Terminal.print(banner)
+        }
 
         if let errorMessage = startBackgroundWork() {
             log.skipPending()
@@ -204,10 +209,35 @@ final class AgentProcess {
         }
 
         loop.add(log)
+        log.flush()
+        if isBannerLast {
+            Terminal.print(banner)
+        }
+        dataDirectoryHint.map(ConfigurationLoader.printOnce)
+
         let handled = [SIGINT, SIGTERM, SIGHUP, SIGUSR1, SIGUSR2]
         let signals = SignalSource(handled, on: loop) { [weak self] in self?.received($0) }
         whenReady { $0.announceReady() }
         return run(until: signals)
+    }
+
+    /// Advice for a user who may expect the data directory to keep a cluster's data, although it won't.
+    private var dataDirectoryHint: String? {
+        let path = configuration.identity.dataDirectory
+        guard !path.isEmpty else { return nil }
+
+        let cure = "To keep data, run: fake-consul agent -data-dir \(ScenarioRun.quoted(path)) -sim-servers 1"
+        if configuration.isDevMode {
+            return "as in Consul, -dev keeps no data in -data-dir. " + cure
+        }
+        if cluster.isSingleAgent, !host.plan.agents[0].identity.isServer, configuration.join.lan.isEmpty {
+            return "this is a client agent, which has no leader until it joins a server. " + cure
+        }
+
+        // A cluster has a folder for each agent.
+        guard Files.isDirectory(path + (cluster.isSingleAgent ? "/s1" : "/raft")) else { return nil }
+        let owner = cluster.isSingleAgent ? "a cluster" : "a single agent"
+        return "\(path) also has the data of \(owner), which is not loaded. To move it, use snapshot save and restore"
     }
 
     /// Starts the random faults of `agent`, whose clients are like a command that never exits.

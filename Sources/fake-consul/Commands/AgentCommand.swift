@@ -17,7 +17,13 @@ extension Subcommand {
 enum AgentCommand {
     fileprivate static let help = CommandHelp(of: "agent")
     static let flags = FlagSet(help.flags)
-    fileprivate static let usage = help.usage(of: "fake-consul agent", [("Command Options", help.flags)])
+    fileprivate static let usage = help.usage(
+        of: "fake-consul agent",
+        [
+            ("Simulation Options", help.flags.filter { $0.name.hasPrefix(CommonFlags.prefix) }),
+            ("Command Options", help.flags.filter { !$0.name.hasPrefix(CommonFlags.prefix) }),
+        ]
+    )
 
     /// Returns the message for invalid flags, or the help text if the user requested it.
     static func explanation(of error: FlagSet.ParseError) -> String {

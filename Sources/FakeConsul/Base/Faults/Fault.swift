@@ -47,7 +47,8 @@ public enum Fault: Hashable, Sendable {
     /// Blocks the packets from the agents of `from` to those of `to`, but none in the other direction. The options are
     /// those of a partition.
     case oneWay(from: [AgentSelector], to: [AgentSelector], only: BlockedTraffic? = nil, reject: Bool = false)
-    /// Adds latency between the selected agents and all others, or only those of `to`, in both directions.
+    /// Adds latency between the selected agents and all others, or only those of `to`, in both directions. A single
+    /// agent delays each HTTP response by that time instead.
     case slow(AgentSelector, to: AgentSelector? = nil, latency: Duration, jitter: Duration = .zero)
     /// Drops a fraction of the messages between the selected agents and all others, or only those of `to`.
     case lose(AgentSelector, to: AgentSelector? = nil, Ratio)

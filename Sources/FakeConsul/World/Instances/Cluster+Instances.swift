@@ -15,6 +15,18 @@ extension Cluster {
         }
     }
 
+    /// Deregisters the instances that only an earlier process has had, because no process of theirs exists any more.
+    func removeEarlierInstances(at agent: Agent) {
+        let current = Set(instances.all.filter { $0.agent == agent.number }.map(\.serviceID))
+        for (id, _) in agent.local.state.services.pairs where !current.contains(id) {
+            guard let service = agent.local.state.service(id), Int(id.trimmingPrefix(service.name + "-")) != nil,
+                InstanceAddressRange.isReserved(service.address)
+            else { continue }
+
+            withLocal(of: agent) { $0.remove(service: id) }
+        }
+    }
+
     /// Returns the agents that register a datacenter's instances in turn: its client agents, or else its first server.
     ///
     /// - Parameter datacenter: empty for the first one.

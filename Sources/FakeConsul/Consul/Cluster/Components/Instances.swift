@@ -321,6 +321,12 @@ struct InstanceAddressRange: Equatable, Sendable {
     /// The number of these ports that stay free for the new instances of deployments.
     private static let sparePorts = 100
 
+    /// Returns true for an address in 127.64.0.0/10, from which simulations take their blocks.
+    static func isReserved(_ address: String) -> Bool {
+        let bytes = address.split(separator: ".").compactMap { UInt8($0) }
+        return bytes.count == 4 && bytes[0] == 127 && (64..<128).contains(bytes[1])
+    }
+
     /// False if no simulation can have these addresses, which can happen in a corrupt recording.
     var isValid: Bool {
         block <= UInt64(UInt32.max) - UInt64(Self.size)
