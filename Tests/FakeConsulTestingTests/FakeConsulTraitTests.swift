@@ -160,12 +160,33 @@ struct FakeConsulTraitFailureTests {
         expect(result.lastComment, contains: "FAKE_CONSUL_SEED=1")
     }
 
+    @Test func failedVerification_isReportedAtItsLine_withTheNearestRequests() async throws {
+        let line = #line + 4
+        let result = try await run(seeds: 1...1) { consul in
+            try await consul.send("GET", "/v1/health/service/wbe")
+            try await consul.send("GET", "/v1/kv/a")
+            try await consul.verify(.get("/v1/health/service/web"), .exactly(1))
+        }
+
+        expectEqual(result.failures.map(\.sourceLocation?.line), [line])
+        let message = try require(result.failures.first?.error).localizedDescription
+        expect(message, contains: "0 requests, expected exactly 1\nThe nearest requests:\n  GET /v1/health/service/wbe")
+    }
+
+    @Test func failedWait_isReportedAtItsLine() async throws {
+        let line = #line + 2
+        let result = try await run(seeds: 1...1) { consul in
+            try await consul.wait(for: .request(.all), within: .milliseconds(1))
+        }
+        expectEqual(result.failures.map(\.sourceLocation?.line), [line])
+    }
+
     @Test func failedJournalVerdict_isPrintedWithoutItsRequests() async throws {
         let result = try await run(seeds: 1...1) { consul in
             try await consul.send("GET", "/v1/kv/planted")
             let check = await consul.journal.verify(.all, .atMost(0))
             #expect(check.violations.isEmpty)
-            #expect(check.verdict.isPass)
+            #expect(check.isPass)
         }
 
         expectEqual(result.failures.map { "\($0)".contains("/v1/kv/planted") }, [true, false])

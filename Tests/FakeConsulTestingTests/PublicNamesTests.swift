@@ -14,6 +14,7 @@ struct PublicNamesTests {
     @Test func topLevelNames_referToOurTypes() {
         let types: [Any.Type] = [
             Action.self,
+            (any AgentSelecting).self,
             AgentSelector.self,
             ClientKind.self,
             Clients.self,
@@ -33,7 +34,6 @@ struct PublicNamesTests {
             InstanceState.self,
             JournalEntry.self,
             JournalExpectation.self,
-            JournalMatch.self,
             JournalVerdict.self,
             Load.self,
             PathPattern.self,

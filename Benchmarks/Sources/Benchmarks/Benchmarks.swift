@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// usage: Benchmarks [throughput | scale | start | day | metrics | scenario | simulation] [SECONDS]
+/// usage: Benchmarks [throughput | scale | start | day | metrics | scenario | simulation | polling] [SECONDS]
 @main enum Benchmarks {
     static func main() async throws {
         let arguments = Array(CommandLine.arguments.dropFirst())
@@ -24,9 +24,12 @@
         if modes.isEmpty || modes.contains("scenario") {
             try ScenarioSpeed.run()
         }
-        // Only on request, because it is meant for a debug build.
+        // Only on request, because they are meant for a debug build.
         if modes.contains("simulation") {
             try await SimulationSpeed.run()
+        }
+        if modes.contains("polling") {
+            try await Polling.run()
         }
     }
 

@@ -13,7 +13,7 @@ extension FakeConsul {
         let clusterAddress: String
 
         init(_ number: Int, of host: Host) {
-            let agent = host.plan.agentInfos[number]
+            let agent = host.plan.agents[number]
             name = agent.name
             node = agent.identity.nodeName
             datacenter = agent.identity.datacenter

@@ -9,7 +9,7 @@ extension FakeConsul {
 
         if hasTestFailed {
             diagnostics.map { print("\(testName) failed, with \(schedule { $0.assignment }).\n" + $0) }
-        } else if let time = host.clock.missedClients.first(where: \.isLoop)?.at {
+        } else if case (let time, isLoop: true)? = host.clock.missedClient {
             Self.warn((testName.isEmpty ? "" : testName + ": ") + note(onClientMissedAt: time))
         }
     }
@@ -33,10 +33,9 @@ extension FakeConsul {
         let waits = records.filter { $0.wakeReason == .hangUp || $0.endedAt == nil && $0.requestIndex == 0 }.map {
             "\($0.summary) waits for the manual clock. Send it from a task, and call advance(by:) or wait(until:)"
         }
-        let missed = host.clock.missedClients.first(where: \.isLoop) ?? host.clock.missedClients.first
 
         return [denials, host.clock.virtual.isPaused ? waits : []].flatMap { $0.unique.prefix(Self.maxNotesOfEachKind) }
-            + (missed.map { [note(onClientMissedAt: $0.at)] } ?? [])
+            + (host.clock.missedClient.map { [note(onClientMissedAt: $0.at)] } ?? [])
     }
 
     private func note(onClientMissedAt time: Instant) -> String {

@@ -89,7 +89,7 @@ extension World {
             // Whole milliseconds are easier to read in a report.
             let timeLeft = armed.until.map { Duration.milliseconds(($0 - cluster.now).milliseconds) }
             let duration = timeLeft.map { min(lasting, max(Self.nextInstant, $0)) } ?? lasting
-            var rule = WireRule(action.rawValue)
+            var rule = WireRule(name: action.rawValue)
             rule.actions = fire(armed, action, for: duration, request, id: id, at: agent)
             guard !rule.actions.isEmpty, let plan = try? WirePlan(rule, checksValues: false) else { return nil }
             return WireRuleTable.Match(rule: rule.name, serial: 0, plan: plan, isOfScheduledTrigger: armed.id.hasOwner)

@@ -30,6 +30,21 @@ extension Scenario {
     private static let maxFileSize = 4 << 20
     private static let maxErrors = 20
 
+    /// Reads the scenario file at a path.
+    ///
+    /// - Throws: `FakeConsulError` if the file can't be read, or with one line per error in it.
+    public init(contentsOf path: String) throws(FakeConsulError) {
+        let bytes: [UInt8]?
+        do {
+            bytes = try Files.read(path)
+        } catch {
+            throw FakeConsulError(error.message)
+        }
+
+        guard let bytes else { throw FakeConsulError("open \(path): no such file or directory") }
+        try self.init(parsing: String(decoding: bytes, as: UTF8.self), name: path)
+    }
+
     /// Parses a scenario file.
     ///
     /// - Parameter name: the file's name, for errors and reports.

@@ -182,10 +182,10 @@ public struct Expect: Sendable {
     /// The name of the step to whose time the expectation and its counts are limited; empty for none.
     public var during: String
     /// The assertion that must be true.
-    public var assertion: Assertion
+    package var assertion: Assertion
 
     /// An assertion on a condition, or on the request journal.
-    public enum Assertion: Sendable {
+    package enum Assertion: Sendable {
         /// The condition is true at the end. With `within`, it is never false for longer than that.
         case that(String, within: Duration?)
         /// The condition is always true.

@@ -84,7 +84,7 @@ final class RequestTracker {
         )
         append(response, of: sender, at: testbed.now)
 
-        if request.query.contains("acquire=") || !heldLocks.isEmpty && request.method != "GET" {
+        if request.rawQuery.contains("acquire=") || !heldLocks.isEmpty && request.method != "GET" {
             updateLocks()
         }
         // The cluster reports no response for a refused connection.

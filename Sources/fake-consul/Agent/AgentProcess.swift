@@ -72,7 +72,8 @@ final class AgentProcess {
             try listen()
             try host.startReplication(configuration, timeouts: replicationTimeouts)
         } catch {
-            let hint = error.code == EADDRINUSE ? "\nTo choose free ports, pass -http-port 0." : ""
+            let hint =
+                error.message.contains("address already in use") ? "\nTo choose free ports, pass -http-port 0." : ""
             throw FakeConsulError(.startFailed, "Failed to start listeners: \(error.message)\(hint)")
         }
 

@@ -91,7 +91,7 @@ struct ScenarioCommand: Sendable {
     /// Reads a scenario: a built-in one by its name, or a file. Names have no dots and slashes.
     static func read(_ name: String) throws -> Scenario {
         guard name.contains(".") || name.contains("/") else { return try Scenario(named: name) }
-        return try Scenario(parsing: String(decoding: Subcommand.read(name), as: UTF8.self), name: name)
+        return try Scenario(contentsOf: name)
     }
 
     /// Replaces each folder with the `.hcl` files in it. Its subfolders are left for the files of the programs.

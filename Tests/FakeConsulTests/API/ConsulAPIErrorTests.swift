@@ -79,7 +79,7 @@ struct ConsulAPIErrorTests {
             for body in ["null", "[{\"Key\":", "[{}]", "{\"a\":1}", "7", "<html>"] {
                 try await sim.consul.withFault(WireRule(.all, .respond(status: 200, body: body))) {
                     for call in Self.calls {
-                        let code = await errorCode { try await call.run(sim.transport) }
+                        let code = await errorCode { try await call.run(sim.asClient) }
                         expectEqual(code, .invalidResponse, "\(call.name) with \(body)")
                     }
                 }
@@ -90,11 +90,11 @@ struct ConsulAPIErrorTests {
     @Test func unconditionalWrites_throw_whenTheResponseIsFalse() async throws {
         try await simulate { sim in
             try await sim.consul.inject(WireRule(.all, .respond(status: 200, body: "false")))
-            await expectEqual(errorCode { try await sim.kv.put("a", "b") }, .invalidResponse)
-            await expectEqual(errorCode { try await sim.kv.delete("a") }, .invalidResponse)
-            await expectEqual(errorCode { try await sim.kv.deleteTree("a") }, .invalidResponse)
-            await expectEqual(errorCode { try await sim.sessions.destroy("x") }, .invalidResponse)
-            await expectEqual(errorCode { try await sim.deregister(service: "web") }, .invalidResponse)
+            await expectEqual(errorCode { try await sim.asClient.kv.put("a", "b") }, .invalidResponse)
+            await expectEqual(errorCode { try await sim.asClient.kv.delete("a") }, .invalidResponse)
+            await expectEqual(errorCode { try await sim.asClient.kv.deleteTree("a") }, .invalidResponse)
+            await expectEqual(errorCode { try await sim.asClient.sessions.destroy("x") }, .invalidResponse)
+            await expectEqual(errorCode { try await sim.asClient.deregister(service: "web") }, .invalidResponse)
         }
     }
 
@@ -111,7 +111,7 @@ struct ConsulAPIErrorTests {
             try await sim.kv.put("a", "b")
             for action in bodies.map({ WireAction.respond(status: 200, body: $0) }) + [.truncateBody()] {
                 try await sim.consul.withFault(WireRule(.all, action)) {
-                    await expectEqual(errorCode { try await sim.kv.get("a") }, .invalidResponse, "\(action)")
+                    await expectEqual(errorCode { try await sim.asClient.kv.get("a") }, .invalidResponse, "\(action)")
                 }
             }
         }
@@ -187,8 +187,8 @@ struct ConsulAPIErrorTests {
         try await simulate { sim in
             try await sim.kv.put("a", "b")
             try await sim.consul.inject(WireRule(.all, .aclFilter))
-            await expectEqual(errorStatus { try await sim.kv.list() }, 403)
-            await expectEqual(errorStatus { try await sim.catalog.nodes() }, 403)
+            await expectEqual(errorStatus { try await sim.asClient.kv.list() }, 403)
+            await expectEqual(errorStatus { try await sim.asClient.catalog.nodes() }, 403)
         }
     }
 

@@ -16,12 +16,12 @@ struct FakeConsulAgentsTests {
         expectEqual(agent.name, "node1")
         expect(agent.isServer)
         expectEqual(agent.datacenter, "dc1")
-        try expectEqual(agent.url, consul.url)
+        try expectEqual(consul.agent("s1").port, consul.port)
         expectEqual(agent.address, consul.address)
         expectEqual(agent.clusterAddress, "127.0.0.1")
         await expectEqual(consul.leader, "node1")
         expectEqual(consul.servers[0].name, "node1")
-        try expectEqual(consul.agent("node1").url, consul.url)
+        try expectEqual(consul.agent("node1").address, consul.address)
 
         await consul.stop()
         await expectEqual(consul.leader, "node1")
@@ -39,7 +39,7 @@ struct FakeConsulAgentsTests {
         expectEqual(consul.agents.map(\.datacenter), ["west", "west", "west", "east"])
         expectEqual(consul.agents.map(\.isServer), [true, false, false, true])
         expectEqual(Set(consul.agents.map(\.address)).count, 4)
-        try expectEqual(consul.agent("c1").url, consul.agents[1].url)
+        try expectEqual(consul.agent("c1").address, consul.agents[1].address)
         expectNil(try? consul.agent("s9"))
         await expectEqual(consul.leader, "s1")
         await expectEqual(consul.leader(of: "east"), "s1.east")
@@ -55,9 +55,9 @@ struct FakeConsulAgentsTests {
         try await consul.agent("c51").kv.put("k", "v")
 
         let agent = try await consul.listen(at: "c51")
-        try expectEqual(consul.agent("c51").url, agent.url)
+        try expectEqual(consul.agent("c51").address, agent.address)
         expect(agent.dnsAddress != nil)
-        try await expectEqual(consul.listen(at: "c51").url, agent.url)
+        try await expectEqual(consul.listen(at: "c51").address, agent.address)
 
         await consul.stop()
     }

@@ -19,16 +19,9 @@ struct FakeConsulErrorTests {
         }
     }
 
-    @Test func url_isAnError_whenTheAgentHasNoPort() async throws {
-        try await withFakeConsul(servers: 1, clients: 60) { consul in
-            let error = await expectError(.invalidArgument) { try consul.agent("c51").url }
-            expect(error?.reason ?? "", hasPrefix: "c51 has no port")
-        }
-    }
-
     @Test func stoppedSimulation_rejectsCalls_andKeepsItsFinalState() async throws {
         let consul = try await FakeConsul.start(Self.manual)
-        try await consul.kv.put("a", "1")
+        try await consul.asClient.kv.put("a", "1")
         let fault = try await consul.inject(.pause(.leader))
         let time = await consul.now
         let hash = await consul.trace.hash
@@ -86,7 +79,7 @@ struct FakeConsulErrorTests {
     @Test func failureMode_endsOnTime_whileAHelperWaits() async throws {
         try await withFakeConsul(.init(servers: 3, seed: 1, clock: .manual)) { consul in
             try await consul.inject(.noLeader, for: .seconds(1), allowsInconclusive: true)
-            _ = try? await consul.kv.put("a", "b")
+            _ = try? await consul.asClient.kv.put("a", "b")
 
             let start = try require(await consul.journal.entries().last?.at)
             let heals = await consul.trace.lines.filter { $0.contains(" healed ") }
@@ -131,7 +124,7 @@ struct FakeConsulErrorTests {
     }
 
     @Test func url_failsTheRun_insideSimulate() async throws {
-        let error = try await simulationError { _ = $0.consul.url }
+        let error = try await simulationError { _ = $0.consul.address }
         expect(error.reason, contains: "has no ports")
     }
 
@@ -147,7 +140,7 @@ struct FakeConsulErrorTests {
                 let rule = try await consul.inject(WireRule(.all, action))
                 let error = await expectError(.connectionReset) { try await consul.send("GET", "/v1/kv/a?raw") }
                 expectEqual(error?.reason, "node1 closed the connection after \(count) bytes")
-                await expectError(.connectionReset) { try await consul.kv.get("a") }
+                await expectError(.connectionReset) { try await consul.asClient.kv.get("a") }
                 await rule.undo()
             }
 

@@ -84,9 +84,25 @@ struct FakeConsulResourceTests {
     @Test func start_throws_andLeaksNothing_whenDescriptorsRunOut() async throws {
         guard Environment[Self.childVariable] == nil else { return try await startWithEverMoreDescriptors() }
 
-        let command = [
-            CommandLine.arguments[0], "--testing-library", "swift-testing", "--filter", "whenDescriptorsRunOut",
-        ]
+        try await repeatInChildProcess("whenDescriptorsRunOut")
+    }
+
+    @Test func manyClusters_start_whenTheSoftLimitIsLow() async throws {
+        guard Environment[Self.childVariable] != nil else {
+            return try await repeatInChildProcess("whenTheSoftLimitIsLow")
+        }
+
+        var limit = rlimit(rlim_cur: 64, rlim_max: 512)
+        expectEqual(setrlimit(number(of: RLIMIT_NOFILE), &limit), 0)
+        var clusters: [FakeConsul] = []
+        for _ in 0..<20 {
+            clusters.append(try await FakeConsul.start())
+        }
+        expectEqual(Set(clusters.map(\.port)).count, 20)
+    }
+
+    private func repeatInChildProcess(_ test: String) async throws {
+        let command = [CommandLine.arguments[0], "--testing-library", "swift-testing", "--filter", test]
         let outcome = try await TestProcess(command, environment: [Self.childVariable: "1"]).wait()
         expectEqual(outcome.status, 0, outcome.output + outcome.errors)
         expect(outcome.output + outcome.errors, contains: "with 1 test")

@@ -7,7 +7,7 @@ import Testing
 @testable import FakeConsul
 @testable import FakeConsulHarness
 
-/// Clients outside `simulate` whose request timeouts use the simulation's clock.
+/// Clients outside `simulate` whose sleeps and request timeouts use the simulation's clock.
 @Suite(.liveOverlapping.last)
 struct FakeConsulTimeoutTests {
     enum Route: CaseIterable {
@@ -40,7 +40,7 @@ struct FakeConsulTimeoutTests {
             statuses { $0.append(status) }
         }
 
-        private func send(_ method: String, _ target: String) async throws -> Int? {
+        func send(_ method: String, _ target: String) async throws -> Int? {
             // A real client needs some time before its request is on the way.
             try await yield(times: 10)
             guard route == .socket else { return try await consul.servers[0].send(method, target).status }
@@ -138,6 +138,68 @@ struct FakeConsulTimeoutTests {
 
             try await consul.wait(within: .unlimited) { client.statuses { $0.count >= 3 } }
             expectEqual(client.statuses { Array($0.prefix(3)) }, [200, 200, 200])
+        }
+    }
+
+    // MARK: Clients without timeouts
+
+    /// Returns the statuses that a poller and a watch have got within a minute, which passes in equal steps.
+    private func history(over route: Route, with fault: Fault, seed: UInt64, steps: Int) async throws -> [[Int?]] {
+        try await withFakeConsul(servers: 3, seed: seed, clock: .manual) { consul in
+            try await consul.inject(fault, for: .seconds(35))
+            let (poller, watch) = (Client(consul: consul, route: route), Client(consul: consul, route: route))
+            let loops = [(poller, "/v1/kv/a", 3), (watch, "/v1/kv/b?index=999&wait=8s&stale", 0)]
+            var tasks: [Task<Void, any Error>] = []
+            defer { tasks.forEach { $0.cancel() } }
+
+            for (client, target, seconds) in loops {
+                let task = client.start {
+                    try await consul.clock.sleep(for: .seconds(seconds + 1))
+                    while true {
+                        let status = try await client.send("GET", target)
+                        client.statuses { $0.append(status) }
+                        try await consul.clock.sleep(for: .seconds(seconds))
+                    }
+                }
+                tasks.append(task)
+            }
+
+            try await consul.wait(for: .sleepers(2), within: .unlimited)
+            for _ in 0..<steps {
+                try await consul.advance(by: .seconds(60) / steps)
+            }
+            return [poller, watch].map { client in client.statuses { $0 } }
+        }
+    }
+
+    private static let delayingFaults: [Fault] = [
+        .crash(["s2", "s3"]), .pause("s1"), .slow("s1", latency: .milliseconds(400)),
+        .wire(WireRule(.all, .delay(.milliseconds(50)))),
+    ]
+
+    @Test(arguments: Route.allCases, delayingFaults)
+    func longAdvance_equalsManyShortOnes(route: Route, fault: Fault) async throws {
+        for (seed, steps) in [(1, 60), (2, 7)] as [(UInt64, Int)] {
+            let long = try await history(over: route, with: fault, seed: seed, steps: 1)
+            try await expectEqual(history(over: route, with: fault, seed: seed, steps: steps), long)
+            expectAtLeast(long[0].count, 5)
+            expectAtLeast(long[1].count, 2)
+        }
+    }
+
+    @Test func advance_saysThatItHasLeftALoopBehind() async throws {
+        try await withFakeConsul(seed: 1, clock: .manual) { consul in
+            let task = Client(consul: consul, route: .transport).start {
+                try await consul.clock.sleep(for: .seconds(1))
+                try await consul.clock.sleep(for: .seconds(1))
+                try await Task.sleep(for: .unlimited)
+            }
+            defer { task.cancel() }
+
+            try await consul.wait(for: .sleepers(1), within: .unlimited)
+            try await consul.advance(by: .seconds(5))
+            await expectEqual(consul.run { $0.host.clock.missedClient?.isLoop }, true)
+            await expect(consul.diagnostics ?? "", contains: "after 2.000s, the clock went on without a client")
         }
     }
 

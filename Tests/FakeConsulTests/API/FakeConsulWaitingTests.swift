@@ -14,7 +14,7 @@ struct FakeConsulWaitingTests {
             try await wait()
             return nil
         } catch {
-            return "\(error)"
+            return (error as? FakeConsulError)?.reason
         }
     }
 

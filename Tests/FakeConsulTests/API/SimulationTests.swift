@@ -153,7 +153,7 @@ struct SimulationTests {
 
     @Test func transport_callsServiceInstances() async throws {
         try await simulate(.init(instances: ["web": 1])) { sim in
-            let url = await sim.consul.instances[0].url + "/orders"
+            let url = await "http://" + sim.consul.instances[0].address + "/orders"
             expectEqual(try await sim.send("GET", url).status, 200)
 
             try await sim.consul.withFault(.crash("web-1")) {

@@ -182,7 +182,7 @@ struct BrokenScenarioTests {
         {"step": [{"crash": "nobody"}]} ⇒ 1:12: crash: no agent matches "nobody"; the agents are s1 (leader),
         {"step": [3]} ⇒ 1:11: step: must be an object, not 3
         {"step": 3} ⇒ 1:2: step: must be a list, not 3
-        [] ⇒ 1:1: expected a name, not [
+        [] ⇒ 1:1: body: must be an object, not a list
         {}{} ⇒ 1:3: expected the end of the file, not {
         "servers" ⇒ 1:10: expected = or {, not the end of the file
         servers = ${n} ⇒ 1:11: illegal char

@@ -32,7 +32,7 @@ struct SeedData: Sendable {
                 maxValueSize: tree.table("limits").int("kv_max_value_size") ?? Self.defaultMaxValueSize
             )
         }
-        tree.set(["simulation", "seed_keys"], to: .string(JSONValue.array(entries).compact))
+        tree.set(["simulation", "seed_keys"], to: .string(JSONValue.array(entries).orderedJSON))
         tree.set(["simulation", "seed_data"], to: .string(""))
         return tree
     }
@@ -82,7 +82,9 @@ extension ConfigurationSource {
         } catch {
             let message = String(error.message.trimmingPrefix("failed to parse \(name): "))
             let words = message.split { " '\n".contains($0) }.reversed().map(String.init)
-            throw self.error(message, inLine: line(ofFirst: words))
+            let repeated = ["service", "check"].first { message.contains("'\($0)' expected a map") }
+            let hint = repeated.map { "; to define several in one file, name each block \($0)s" } ?? ""
+            throw self.error(message + hint, inLine: line(ofFirst: words))
         }
 
         guard !tree.isForProduction else {
@@ -127,7 +129,7 @@ extension ConfigurationSource {
                 document.positions.map { ($0.replacing("[0]", with: ""), $1.line) },
                 uniquingKeysWith: max
             )
-            return paths.lazy.filter { !$0.isEmpty }.compactMap { lines[$0.replacing("[0]", with: "")] }.first
+            return paths.lazy.compactMap { document.positions[$0]?.line ?? lines[$0.replacing("[0]", with: "")] }.first
         } catch {
             return error.line
         }

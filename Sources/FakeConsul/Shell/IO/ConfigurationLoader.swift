@@ -107,8 +107,10 @@ package enum ConfigurationLoader {
     private static let maxSeedFiles = 10_000
     private static let maxSeedSize = 64 << 20
 
+    static let seedData: SeedData.Reader = { (path) throws(FormatError) in try readSeedData(at: path) }
+
     /// Reads a file, or the `.hcl` and `.json` files of a folder and its subfolders, in the order of their names.
-    @Sendable static func seedData(at root: String) throws(FormatError) -> SeedData {
+    private static func readSeedData(at root: String) throws(FormatError) -> SeedData {
         var files: [ConfigurationSource] = []
         var pending = [(path: root, depth: 0)]
         var size = 0

@@ -259,3 +259,14 @@ final class JobQueue: Sendable {
     /// True if the caller is on the loop's thread.
     var isCurrent: Bool { thread.map { pthread_equal($0, pthread_self()) != 0 } ?? false }
 }
+
+extension Threads {
+    /// True if another thread of this process runs, or waits for a CPU. Only Linux shows that.
+    static var isAnotherRunnable: Bool {
+        let runnable = ((try? Files.names(in: "/proc/self/task")) ?? []).lazy.filter { thread in
+            let status = (try? Files.read("/proc/self/task/\(thread)/stat")) ?? []
+            return status.lastIndex(of: UInt8(ascii: ")")).map { status[$0...].starts(with: ") R".utf8) } ?? false
+        }
+        return !runnable.dropFirst().isEmpty
+    }
+}

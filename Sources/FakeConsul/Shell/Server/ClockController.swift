@@ -24,9 +24,12 @@ package final class ClockController {
 
     /// A wait in real time for clients that may still be acting at the current virtual time.
     private struct Wait {
+        /// The real time.
+        let start: Instant
         /// The ticks since the last request or response.
         var quietTicks = 0
         var ticksPassed = 0
+        var hasEndlessRequests = false
     }
 
     private struct Advance {
@@ -57,8 +60,8 @@ package final class ClockController {
     private var currentTick = 0
     /// The time of the latest stop of an advance. After the advance, it is kept until the next input.
     private var lastStop: Instant?
-    /// The first times at which an advance has continued without a client, and whether that had been looping.
-    private(set) var missedClients: [(at: Instant, isLoop: Bool)] = []
+    /// A time at which an advance has continued without a client: the first for a loop, or else the latest.
+    private(set) var missedClient: (at: Instant, isLoop: Bool)?
 
     init(_ clock: VirtualClock, on loop: EventLoop, shared: Locked<VirtualClock>? = nil) {
         self.loop = loop
@@ -368,7 +371,8 @@ package final class ClockController {
         }
     }
 
-    private static let maxMissedClients = 100
+    /// The real time for which a wait goes on while a client may just lack a CPU.
+    private static let maxWaitForCPU = Duration.seconds(3)
     /// The number of ticks after which requests no longer prolong a wait, because a client may never stop sending them.
     private static let maxProlongedTicks = 250
     private static let tick = Duration.milliseconds(5)
@@ -376,7 +380,7 @@ package final class ClockController {
     private static let maxTick = Duration.milliseconds(600)
 
     private func waitForSleepers() {
-        wait = Wait()
+        wait = Wait(start: loop.clock.now)
         startTick()
     }
 
@@ -405,11 +409,14 @@ package final class ClockController {
         self.wait = wait
         guard wait.quietTicks >= graceTicks else { return startTick() }
 
+        if sleepers.lacksReaction, loop.clock.now - wait.start < Self.maxWaitForCPU, Threads.isAnotherRunnable {
+            return startTick()
+        }
+
         // The clients have exited, are busy with something else, or wait for virtual time.
-        if sleepers.isClientMissing || wait.ticksPassed > Self.maxProlongedTicks && sleepers.reasonToWait == .unknown,
-            missedClients.count < Self.maxMissedClients
-        {
-            missedClients.append((now, isLoop: wait.ticksPassed > Self.maxProlongedTicks))
+        let isLoop = sleepers.reasonToWait == .loop || wait.hasEndlessRequests && sleepers.lacksReaction
+        if sleepers.isClientMissing || isLoop, missedClient?.isLoop != true {
+            missedClient = (now, isLoop)
         }
         sleepers.giveUpWaiting()
         self.wait = nil
@@ -419,6 +426,8 @@ package final class ClockController {
     private func prolongWait() {
         if let current = wait, current.ticksPassed < Self.maxProlongedTicks {
             wait?.quietTicks = 0
+        } else {
+            wait?.hasEndlessRequests = true
         }
     }
 

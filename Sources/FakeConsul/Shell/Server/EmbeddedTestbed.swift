@@ -47,7 +47,7 @@ package final class EmbeddedTestbed: Testbed {
 
         func load(_ text: String) throws(FormatError) -> AgentConfiguration {
             // A caller that may not read a copy's source may read no files at all.
-            let reader: SeedData.Reader? = readDatacenter.map { _ in ConfigurationLoader.seedData }
+            let reader = readDatacenter == nil ? nil : ConfigurationLoader.seedData
             return try .development(text, simulation: settings, readDatacenter: readDatacenter, readSeedData: reader)
         }
 

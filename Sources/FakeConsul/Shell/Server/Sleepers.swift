@@ -99,6 +99,9 @@ struct Sleepers {
         return awake.values.reduce(responseCount) { $0 + $1.count } > reactions
     }
 
+    /// True if a client has had a reason to act, and no reaction has arrived.
+    var lacksReaction: Bool { isClientMissing || isClientActive && possibleTimeouts.isEmpty && newRequests.isEmpty }
+
     var reasonToWait: Reason {
         guard awaitingThread == 0 else { return .thread }
         guard isClientMissing else { return possibleTimeouts.isEmpty && !isClientActive ? .furtherRequests : .unknown }

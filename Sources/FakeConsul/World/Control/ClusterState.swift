@@ -126,7 +126,7 @@ public struct InstanceState: Hashable, Sendable, JSONConvertible, JSONWritable {
     package var healthReason: String
     /// The virtual time at which the process entered this state.
     package var since: VirtualInstant
-    /// The number of calls since then.
+    /// The number of calls since the instance last started, froze, resumed or died.
     public var calls: Int
     /// The number of calls that got an error or no response, since the simulation started or the journal was cleared.
     public var failed: Int

@@ -131,7 +131,7 @@ struct JournalEvidenceTests {
                 _ = try? await sim.clients[0].send("GET", "/v1/kv/a")
             }
 
-            let reads = JournalMatch(RequestMatch(path: "/v1/kv/*"))
+            let reads = RequestMatch(path: "/v1/kv/*")
             await expect(sim.consul.journal.verify(reads, .atMostPerSecond(5)).description, hasPrefix: "FAIL: 20 ")
             await expect(sim.consul.journal.verify(reads, .atMostPerSecond(20)).isPass)
         }
@@ -140,7 +140,7 @@ struct JournalEvidenceTests {
 
     @Test func helpers_areNoEvidence() async throws {
         try await withFakeConsul { consul in
-            let deletes = JournalMatch(RequestMatch(method: "DELETE"))
+            let deletes = RequestMatch(method: "DELETE")
             try await consul.kv.put("a", "b")
             await expectEqual(consul.journal.verify(deletes, .exactly(0)).verdict.name, "inconclusive")
             await expectEqual(consul.journal.verify(.all, .atLeast(1)).verdict.name, "failed")

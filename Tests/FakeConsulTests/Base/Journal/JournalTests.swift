@@ -61,7 +61,7 @@ struct JournalTests {
         expectEqual(entry.client, "127.0.0.1:50000")
         expectEqual(entry.method, "GET")
         expectEqual(entry.path, "/v1/kv/a")
-        expectEqual(entry.query, "stale&token=<hidden>&wait=5s")
+        expectEqual(entry.rawQuery, "stale&token=<hidden>&wait=5s")
         expectEqual(entry.options.consistency, "stale")
         expectEqual(entry.options.wait, "5s")
         expectNil(entry.options.index)
@@ -166,7 +166,7 @@ struct JournalTests {
 
         let first = try require(found.first)
         expectEqual(first.path, "consul.service.consul")
-        expectEqual(first.query, "type=SRV")
+        expectEqual(first.rawQuery, "type=SRV")
         expectEqual(first.agent, "node1")
         expectNil(first.status)
         expectEqual(first.duration, .zero)

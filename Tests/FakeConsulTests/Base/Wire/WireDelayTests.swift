@@ -12,7 +12,7 @@ struct WireDelayTests {
     }
 
     @Test func fixed_isAlwaysTheSame() {
-        expectEqual(Set(draws(.fixed(.seconds(3)), 5)), [3_000_000_000])
+        expectEqual(Set(draws(WireDelay(kind: .fixed(.seconds(3))), 5)), [3_000_000_000])
     }
 
     @Test func uniform_fillsItsRange() {

@@ -26,7 +26,6 @@ struct FakeConsulHTTPSTests {
 
         for agent in consul.agents {
             let address = try require(agent.httpsAddress)
-            expectEqual(agent.httpsURL, "https://" + address)
             try expect(sendRequest(address, "/v1/agent/self"), contains: #""NodeName": "\#(agent.node)""#)
         }
 

@@ -79,7 +79,7 @@ struct WireFaultTests {
         let client = try client(of: consul)
         try client.send(get("/v1/kv/a"))
 
-        while await consul.journal.entries(matching: JournalMatch(rule: "fault")).isEmpty {
+        while await consul.journal.entries().allSatisfy({ $0.rule != "fault" }) {
             await Task.yield()
         }
 

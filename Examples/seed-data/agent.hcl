@@ -1,0 +1,1 @@
+datacenter = "ish-chat-dc1"

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulTestSupport
+import Scenarios
+import Testing
+
+@testable import FakeConsul
+@testable import FakeConsulHarness
+
+@Suite(.liveOverlapping)
+struct SeedDataTests {
+    private let folder = TemporaryDirectory()
+
+    init() {
+        write(#"service { name = "web"  port = 80 }"#, to: "web.hcl")
+        write(#"{"datacenter": "lab", "services": [{"name": "db"}]}"#, to: "db.json")
+        write(#"[{"key": "color", "flags": 7, "value": "Ymx1ZQ=="}]"#, to: "kv.json")
+    }
+
+    private func write(_ text: String, to name: String) {
+        folder.write(Array(text.utf8), to: name)
+    }
+
+    @Test(arguments: [0, 1], [FakeConsul.ACLMode.disabled, .denyByDefault])
+    func cluster_startsWithTheData_andReturnsToIt(clients: Int, acl: FakeConsul.ACLMode) async throws {
+        try await withFakeConsul(clients: clients, acl: acl, seedData: folder.path, seed: 1, clock: .manual) { consul in
+            for _ in 0..<2 {
+                try await expectEqual(consul.catalog.datacenters(), ["lab"])
+                try await expectEqual(consul.kv.list().map { "\($0.key) \($0.text) \($0.flags)" }, ["color blue 7"])
+                for name in ["web", "db"] {
+                    try await expectEqual(
+                        consul.health.instances(of: name).map(\.node.name),
+                        [consul.agents[clients].node]
+                    )
+                }
+
+                try await consul.kv.put("color", "red")
+                try await consul.deregister(service: "web")
+                try await consul.reset()
+            }
+        }
+    }
+
+    @Test func wipedServers_doNotGetTheKeysBack() async throws {
+        try await withFakeConsul(seedData: folder.path, seed: 1, clock: .manual) { consul in
+            try await consul.inject(.restart(.servers, wipingData: true))
+            try await consul.advance(by: .seconds(30))
+            try await expectNil(consul.kv.get("color"))
+        }
+    }
+
+    @Test func example_hasHealthyServices() async throws {
+        try await withFakeConsul(seedData: SourceFile.root + "/Examples/seed-data", seed: 1, clock: .manual) { consul in
+            try await expectEqual(consul.health.instances(of: "ai-provider", passingOnly: true).count, 2)
+        }
+    }
+
+    @Test func recording_hasTheData() throws {
+        let configuration = try FakeConsul.configuration(for: .init(seedData: folder.path))
+        let loaded = try ConfigurationRecord(configuration).load()
+        expectEqual(loaded.simulation.seedKeys.map(\.flags), [7])
+        expectEqual(loaded.services.count, 2)
+    }
+
+    @Test func scenario_findsTheFolderBesideItsFile() throws {
+        let text =
+            #"seed_data = "."  step { crash = "follower"  for = "1s" }  expect { that = "value of color = blue" }"#
+        let run = try Scenario(parsing: text, name: folder.path + "/scenario").run()
+        expect(run.passed, "\(run)")
+    }
+
+    @Test(arguments: [
+        ("x.hcl", "service {\n name = \"a\"\n prot = 1\n}"),
+        ("x.hcl", "services { name = \"a\"  port = 1 }\n\nservices { name = \"b\"  port = \"x\" }"),
+        ("x.hcl", "service {\n name = \"a\"\n check { ttl = \"soon\" }\n}"),
+        ("x.hcl", "\n\ncheck { name = \"a\"  ttl = \"1s\"  service_id = \"none\" }"),
+        ("x.hcl", "\n\nservice { name = a }"),
+        ("x.json", "{\n\"service\": {\n \"name\": a}}"),
+        ("x.json", "[\n{\"key\": \"a\"},\n{\"key\": \"b\", \"value\": \"not Base64\"}]"),
+        ("x.json", "[\n\n{\"value\": \"\"}]"),
+    ])
+    func badFile_getsItsNameAndLine(name: String, text: String) async throws {
+        write(text, to: name)
+        let error = await #expect(throws: FakeConsulError.self) {
+            try await FakeConsul.start(.init(seedData: folder.path))
+        }
+        expect(error?.reason ?? "", hasPrefix: "\(folder.path)/\(name):3: ")
+    }
+}
