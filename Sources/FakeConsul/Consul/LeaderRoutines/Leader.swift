@@ -46,6 +46,8 @@ protocol Leader: AnyObject {
     /// The time on the leader's own clock, which may be skewed.
     var clock: Instant { get }
     var since: Instant { get }
+    /// The time at which a restored snapshot has restarted the routines; nil if they run since the election.
+    var restoredAt: Instant? { get }
     var identity: AgentIdentity { get }
     var configuration: AgentConfiguration { get }
     var acl: ACLSettings { get }

@@ -14,8 +14,13 @@ final class MemberReconciliation: LeaderRoutine {
         self.autopilot = autopilot
     }
 
+    /// A restore starts no round, so the catalog has the snapshot's members until the next regular one.
     func begin() {
-        reconcileAll()
+        if leader.restoredAt == nil {
+            reconcileAll()
+        } else {
+            reconcileLater()
+        }
     }
 
     /// Schedules another full reconciliation if the command has changed the catalog.

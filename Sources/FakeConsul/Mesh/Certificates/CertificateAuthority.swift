@@ -287,11 +287,11 @@ final class CertificateAuthority: LeaderRoutine {
 
     // MARK: Old roots
 
-    /// Schedules pruning if any root was rotated out. It runs hourly, counted from the start of the leadership.
+    /// Schedules pruning if any root was rotated out. It runs hourly, counted from the start of this routine.
     private func schedulePruning() {
         guard pruning == nil, connect.roots.contains(where: { $0.rotatedOutAt != nil }) else { return }
 
-        let tenure = (leader.now - leader.since).nanoseconds
+        let tenure = (leader.now - (leader.restoredAt ?? leader.since)).nanoseconds
         let interval = Self.pruneInterval.nanoseconds
         pruning = leader.runAfter(.nanoseconds(interval - tenure % interval), owner: self) { authority in
             authority.pruning = nil

@@ -106,6 +106,25 @@ struct SnapshotEndpointTests {
         expectEqual(world.text("PUT", "/v1/snapshot?stale", "x").text, "stale not allowed for restore")
         expectEqual(keys(), ["a"])
     }
+
+    @Test func restoredNodes_stayInTheCatalog_untilTheLeadersNextRound() throws {
+        let old = try TestWorld(json: #"{"node_name":"old"}"#)
+        old.write("/v1/agent/service/register", #"{"Name":"web"}"#)
+        let new = try TestWorld(json: #"{"node_name":"new","node_id":"11111111-0000-0000-0000-000000000000"}"#)
+        func nodesWithChecks() throws -> [String] {
+            try new.json("/v1/health/state/any").elements.map { $0.text("Node") }
+        }
+
+        new.advance(by: .seconds(20))
+        expectEqual(new.send("PUT", "/v1/snapshot", body: old.send("GET", "/v1/snapshot").body).status, .ok)
+        new.advance(by: .seconds(20))
+        try expectEqual(nodesWithChecks(), ["old"])
+        try expectEqual(new.json("/v1/health/service/web?passing").elements.count, 1)
+        expectEqual(new.text("PUT", "/v1/session/create").status, 500)
+
+        new.advance(by: .seconds(21))
+        try expectEqual(nodesWithChecks(), ["new"])
+    }
 }
 
 extension SnapshotEndpointTests {

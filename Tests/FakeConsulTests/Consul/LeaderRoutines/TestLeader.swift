@@ -7,6 +7,7 @@
 final class TestLeader: MeshLeader {
     private(set) var now = Instant(nanoseconds: 1_764_000_000_000_000_000)
     let since = Instant(nanoseconds: 1_764_000_000_000_000_000)
+    let restoredAt: Instant? = nil
     let identity: AgentIdentity
     let configuration: AgentConfiguration
     let acl: ACLSettings

@@ -5,6 +5,7 @@ final class Leadership {
     unowned let agent: Agent
     unowned let server: Server
     let since: Instant
+    var restoredAt: Instant?
     /// True once the routines have begun. Consistent reads must wait for this.
     private(set) var isEstablished = false
     private(set) var hasEnded = false

@@ -117,14 +117,16 @@ extension Cluster {
     private func established(_ agent: Agent, _ server: Server) {
         guard let leadership = server.leadership else { return }
 
-        agent.metrics.measure(.leaderBarrier, since: leadership.since, at: now)
+        if leadership.restoredAt == nil {
+            agent.metrics.measure(.leaderBarrier, since: leadership.since, at: now)
+        }
         agent.aclCache.tokens.entries.removeAll()
         writeSeedKeys(on: agent, server)
         leadership.begin()
         guard !leadership.hasEnded else { return }
 
         restoreProvidedTokens(on: agent, server)
-        let duration = GoDuration.format(now - leadership.since)
+        let duration = GoDuration.format(now - (leadership.restoredAt ?? leadership.since))
         log(
             .debug,
             AgentLog.Line("agent.server", "successfully established leadership", ["duration": duration]),
@@ -175,9 +177,11 @@ extension Cluster {
 
     /// Restarts the leader routines after a snapshot has replaced the leader's state.
     func reassert(_ agent: Agent, _ server: Server) {
-        guard let since = server.leadership?.since else { return }
+        guard let previous = server.leadership else { return }
+
         endLeadership(of: server)
-        beginLeadership(of: agent, server, since: since)
+        beginLeadership(of: agent, server, since: previous.since)
+        server.leadership?.restoredAt = previous.isEstablished ? now : nil
         established(agent, server)
     }
 
