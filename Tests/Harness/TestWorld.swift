@@ -37,6 +37,9 @@ final class TestWorld {
     var documents: [String: FetchResult] = [:]
     /// True to leave fetches without a result.
     var holdsFetches = false
+    /// True to leave probes without a result, until `finishProbe` is called.
+    var holdsProbes = false
+    private(set) var heldProbes: [ProbeID] = []
     /// The fetches of all agents, in order.
     private(set) var fetches: [(agent: Int, request: FetchRequest)] = []
     /// How connections broke.
@@ -136,6 +139,8 @@ final class TestWorld {
             disk.keep(change)
         case .file(_, let file):
             files.append(file)
+        case .probe(let id, _) where holdsProbes:
+            heldProbes.append(id)
         case .probe(let id, let request):
             world.report(.probe(id, result(of: request)))
         case .queryResolver(let call):
@@ -181,6 +186,13 @@ final class TestWorld {
     /// Answers a question to a resolver.
     func resolverAnswers(_ call: ResolverCall, _ bytes: [UInt8]?) {
         change { $0.report(.resolverAnswer(call.number, bytes)) }
+    }
+
+    /// Waits for a held probe, and reports its result.
+    func finishProbe(_ result: ProbeResult) {
+        precondition(wait { !heldProbes.isEmpty }, "no check has started a probe")
+        let id = heldProbes.removeFirst()
+        change { $0.report(.probe(id, result)) }
     }
 
     func setTarget(address: String, status: Int) {

@@ -25,6 +25,10 @@ struct CheckRunner: Sendable {
     var isProbed: Bool { kind != .ttl && kind != .alias }
     var canBeExposed: Bool { kind == .http || kind == .grpc }
 
+    var timeout: Duration {
+        type.timeout > .zero ? type.timeout : ProbeRequest.defaultTimeout(isScript: kind == .script)
+    }
+
     var probedType: CheckType {
         guard let proxyTarget else { return type }
 

@@ -251,22 +251,38 @@ extension LocalAgent {
         }
     }
 
-    mutating func probed(_ run: CheckRun, status: HealthStatus, output: String, at now: Instant) {
+    mutating func probed(_ run: CheckRun, _ result: ProbeResult, at now: Instant) {
         guard var runner = runners[run] else { return }
 
-        if runner.kind == .tcp, status == .critical {
-            log(.warn, "Check TCP connection failed", ["check": run.checkID, "error": output])
-        }
-
-        let new = runner.threshold.receive(status)
+        let new = status(after: result, of: &runner)
         runners[run] = runner
-        report(new, of: runner, status)
 
         if let new {
-            state.update(check: run.checkID, status: new, output: output, at: now)
+            state.update(check: run.checkID, status: new, output: result.output, at: now)
         }
 
         emit(.schedule(.check(run), at: now + runner.type.interval))
+    }
+
+    /// Counts and logs a probe's result. Returns nil if the check keeps its status and output.
+    private mutating func status(after result: ProbeResult, of runner: inout CheckRunner) -> HealthStatus? {
+        let id = runner.run.checkID
+        switch result.interruption {
+        case .scriptTimedOut?:
+            log(.warn, "Timed out running check", ["check": id, "timeout": GoDuration.format(runner.timeout)])
+            return .critical
+        case .scriptNotStarted?:
+            log(.error, "Check failed to invoke", ["check": id, "error": result.output])
+            return .critical
+        case nil:
+            if runner.kind == .tcp, result.status == .critical {
+                log(.warn, "Check TCP connection failed", ["check": id, "error": result.output])
+            }
+
+            let new = runner.threshold.receive(result.status)
+            report(new, of: runner, result.status)
+            return new
+        }
     }
 
     private mutating func report(_ new: HealthStatus?, of runner: CheckRunner, _ status: HealthStatus) {

@@ -9,7 +9,7 @@ package struct LocalAgent: Sendable {
     /// An input for the agent. Most inputs are queued while a sync is writing.
     enum Input: Sendable {
         case timer(LocalTimer)
-        case probed(CheckRun, status: HealthStatus, output: String)
+        case probed(CheckRun, ProbeResult)
         case readCatalog(Result<CatalogNodeView, ConsulError>)
         case readAlias(CheckRun, Result<AliasedNode, ConsulError>)
         case readServiceConfig(CheckRun, Result<CentralConfig, ConsulError>)
@@ -118,8 +118,8 @@ package struct LocalAgent: Sendable {
             reap(at: now)
         case .timer(.antiEntropy):
             break
-        case .probed(let run, let status, let output):
-            probed(run, status: status, output: output, at: now)
+        case .probed(let run, let result):
+            probed(run, result, at: now)
         case .readCatalog(let result):
             readCatalog(result, at: now)
         case .readAlias(let run, let result):

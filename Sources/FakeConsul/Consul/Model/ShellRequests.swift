@@ -77,10 +77,22 @@ struct HTTPProbeHeader: Hashable, Sendable {
     var values: [String]
 }
 
+extension ProbeRequest {
+    static func defaultTimeout(isScript: Bool) -> Duration {
+        .seconds(isScript ? 30 : 10)
+    }
+}
+
 /// The result of a probe: the check's status, and its output as Consul formats it.
 package struct ProbeResult: Hashable, Sendable {
+    /// The reason why a probe has no regular result. Such a probe doesn't count towards the check's thresholds.
+    enum Interruption: Int, BinaryCodable, Sendable {
+        case scriptTimedOut, scriptNotStarted
+    }
+
     package var status: HealthStatus
     package var output: String
+    var interruption: Interruption?
     /// True if an HTTP response has failed the check. Only the rules need that, so recordings leave it out.
     var isErrorResponse = false
     /// The body of a complete HTTP response. Health checks don't need that.

@@ -75,6 +75,8 @@ extension Input: BinaryCodable {
             writer.enumCase(1, packet, id, agent, isTCP, client)
         case .resolverAnswer(let number, let answer):
             writer.enumCase(2, number, answer)
+        case .probe(let id, let result) where result.interruption != nil:
+            writer.enumCase(32, id.number, result.status, result.output, result.interruption)
         case .probe(let id, let result):
             writer.enumCase(3, id.number, result.status, result.output)
         case .command(let id, .output(let bytes)):
@@ -149,6 +151,11 @@ extension Input: BinaryCodable {
         case 3:
             let id = ProbeID(try reader.value())
             self = .probe(id, ProbeResult(status: try reader.value(), output: try reader.value()))
+        case 32:
+            let id = ProbeID(try reader.value())
+            var result = ProbeResult(status: try reader.value(), output: try reader.value())
+            result.interruption = try reader.value(ProbeResult.Interruption?.self)
+            self = .probe(id, result)
         case 4:
             self = .command(CommandID(number: try reader.value()), .output(try reader.value()))
         case 5:

@@ -73,4 +73,29 @@ struct CheckProbeTests {
         consul.advance(by: .seconds(1))
         expectEqual(probe?.kind, .h2Ping(address: "h:1", tls: ProbeTLS(serverName: name, usesAgentTLS: true)))
     }
+
+    @Test(arguments: [true, false])
+    func scriptWithoutAnExitStatus_bypassesTheThresholds(timesOut: Bool) throws {
+        let world = try TestWorld(json: #"{"enable_script_checks":true}"#)
+        world.holdsProbes = true
+        let check = #"{"Name":"c","Args":["x"],"Interval":"1s","FailuresBeforeCritical":2,"SuccessBeforePassing":3}"#
+        world.write("/v1/agent/check/register", check)
+        func status(after result: ProbeResult) throws -> String? {
+            world.finishProbe(result)
+            return try world.json("/v1/agent/checks")["c"]?.text("Status")
+        }
+
+        var failure = ProbeResult(status: .critical, output: "no")
+        failure.interruption = timesOut ? .scriptTimedOut : .scriptNotStarted
+        let recorded = try Input(binaryEncoding: Input.probe(ProbeID(1), failure).binaryEncoding)
+        guard case .probe(_, let replayed) = recorded else { throw Mismatch("no probe") }
+
+        try expectEqual(status(after: ProbeResult(status: .passing, output: "")), "passing")
+        try expectEqual(status(after: replayed), "critical")
+        try expectEqual(status(after: ProbeResult(status: .passing, output: "")), "passing")
+        try expectEqual(status(after: ProbeResult(status: .critical, output: "")), "passing")
+
+        let log = world.cluster.agents[0].log.entries(from: 0).map(\.text).joined()
+        expect(log, contains: timesOut ? "Timed out running check: check=c timeout=30s" : "Check failed to invoke")
+    }
 }

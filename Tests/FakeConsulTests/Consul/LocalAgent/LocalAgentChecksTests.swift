@@ -69,7 +69,7 @@ struct LocalAgentChecksTests {
         try register("c", #"{"TCP":"x:1","Interval":"1s"}"#)
         let old = try require(harness.agent.runners["c"]?.run)
         try register("c", #"{"TCP":"y:1","Interval":"1s"}"#)
-        harness.perform { $0.receive(.probed(old, status: .passing, output: ""), at: $1) }
+        harness.perform { $0.receive(.probed(old, ProbeResult(status: .passing, output: "")), at: $1) }
         expectEqual(harness.status("c"), "critical")
     }
 

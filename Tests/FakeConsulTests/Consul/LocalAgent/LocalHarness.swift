@@ -65,7 +65,7 @@ final class LocalHarness {
 
     func probed(_ id: String, _ status: HealthStatus, _ output: String = "") {
         guard let run = agent.runners[id]?.run else { return }
-        perform { $0.receive(.probed(run, status: status, output: output), at: $1) }
+        perform { $0.receive(.probed(run, ProbeResult(status: status, output: output)), at: $1) }
     }
 
     func release() {

@@ -341,13 +341,13 @@ extension Cluster {
         )
 
         guard var request = wanted else {
-            let input = LocalAgent.Input.probed(run, status: .critical, output: type.dockerFailure)
+            let input = LocalAgent.Input.probed(run, ProbeResult(status: .critical, output: type.dockerFailure))
             schedule(.input(input), to: agent)
             return
         }
 
         if let (result, time) = checked(&request, for: run.checkID, by: agent) {
-            let input = LocalAgent.Input.probed(run, status: result.status, output: result.output)
+            let input = LocalAgent.Input.probed(run, result)
             schedule(.input(input), to: agent, at: now + time)
             return
         }
@@ -375,7 +375,7 @@ extension Cluster {
             )
         )
         withLocal(of: agents[purpose.agent]) {
-            $0.receive(.probed(purpose.run, status: result.status, output: result.output), at: now)
+            $0.receive(.probed(purpose.run, result), at: now)
         }
     }
 }

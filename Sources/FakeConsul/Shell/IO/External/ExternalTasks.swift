@@ -192,10 +192,10 @@ extension ProbeRequest {
             return timeout
         }
         if case .script = kind {
-            return .seconds(30)
+            return Self.defaultTimeout(isScript: true)
         }
 
-        return .seconds(10)
+        return Self.defaultTimeout(isScript: false)
     }
 }
 

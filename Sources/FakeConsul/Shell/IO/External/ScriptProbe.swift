@@ -163,7 +163,7 @@ final class ScriptProbe: ExternalTask, ReadinessHandler {
                 endOutput()
             }
         } catch {
-            run.finish(.critical, error.message)
+            run.finish(ProbeResult(status: .critical, output: error.message, interruption: .scriptNotStarted))
         }
     }
 
@@ -201,7 +201,8 @@ final class ScriptProbe: ExternalTask, ReadinessHandler {
     private func timedOut() {
         child?.kill()
         let message = "Timed out (\(GoDuration.format(run.timeout))) running check"
-        run.finish(.critical, output.isEmpty ? message : "\(message)\n\n\(output)")
+        let text = output.isEmpty ? message : "\(message)\n\n\(output)"
+        run.finish(ProbeResult(status: .critical, output: text, interruption: .scriptTimedOut))
     }
 
     private var output: String { captured.summary }

@@ -37,7 +37,7 @@ struct ScriptProbeTests {
             of: ProbeRequest(kind: .script(arguments: ["sh", "-c", "echo begun; sleep 600 & wait"]))
         )
         let output = "Timed out (1h0m0s) running check\n\nbegun\n"
-        expectEqual(result, ProbeResult(status: .critical, output: output))
+        expectEqual(result, ProbeResult(status: .critical, output: output, interruption: .scriptTimedOut))
     }
 
     @Test func script_isAwaited_whenItClosesItsOutputEarly() throws {
@@ -53,6 +53,9 @@ struct ScriptProbeTests {
         ([], "need an executable to run"),
     ])
     func failure_hasGosMessage(_ arguments: [String], _ message: String) throws {
-        try expectEqual(result(arguments), ProbeResult(status: .critical, output: message))
+        try expectEqual(
+            result(arguments),
+            ProbeResult(status: .critical, output: message, interruption: .scriptNotStarted)
+        )
     }
 }
