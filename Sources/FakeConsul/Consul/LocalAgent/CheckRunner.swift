@@ -21,8 +21,14 @@ struct CheckRunner: Sendable {
     var foundAliasedService = false
     /// The proxy's listener to probe instead of the service; nil if no proxy exposes the check.
     var proxyTarget: String?
+    /// The time by which the running probe must have a result; nil if none is running.
+    var probeDeadline: Instant?
+    /// True if the change that has stopped the runner overwrites the result of its last probe.
+    var discardsResult = false
 
     var isProbed: Bool { kind != .ttl && kind != .alias }
+    /// True if a change that stops the runner waits for its probe.
+    var isAwaited: Bool { kind == .http || kind == .h2Ping }
     var canBeExposed: Bool { kind == .http || kind == .grpc }
 
     var timeout: Duration {
@@ -68,6 +74,8 @@ struct CheckRunner: Sendable {
 struct CheckRunners: Sendable {
     /// By check ID, in the order of registration.
     private var byID = SortedMap<[CheckRunner]>()
+    /// The runners that were stopped during a probe, until that probe ends.
+    private var stopped: [CheckRunner] = []
 
     var isEmpty: Bool { byID.isEmpty }
     var all: [CheckRunner] { byID.pairs.flatMap(\.value) }
@@ -100,7 +108,31 @@ struct CheckRunners: Sendable {
         guard let known = byID[id] else { return [] }
         let rest = known.filter { kind != nil && $0.kind != kind }
         byID[id] = rest.isEmpty ? nil : rest
-        return known.filter { kind == nil || $0.kind == kind }
+
+        let removed = known.filter { kind == nil || $0.kind == kind }
+        stopped += removed.filter { $0.probeDeadline != nil }
+        return removed
+    }
+
+    /// True while a change waits for the probe of a runner that it has stopped.
+    var isAwaitingProbe: Bool { !stopped.isEmpty && stopped.contains(where: \.isAwaited) }
+
+    /// Returns true if a runner can't start yet, because the one that it replaces is still probing.
+    func isBlocked(_ runner: CheckRunner) -> Bool {
+        runner.isAwaited
+            && stopped.contains { $0.kind == runner.kind && $0.run.checkID.hasSameBytes(as: runner.run.checkID) }
+    }
+
+    /// Call this for a change that Consul makes only after it has waited for the check's probe.
+    mutating func discardAwaitedResults(of id: String) {
+        for index in stopped.indices where stopped[index].isAwaited && stopped[index].run.checkID.hasSameBytes(as: id) {
+            stopped[index].discardsResult = true
+        }
+    }
+
+    mutating func takeStopped(_ run: CheckRun) -> CheckRunner? {
+        guard let index = stopped.firstIndex(where: { $0.run == run }) else { return nil }
+        return stopped.remove(at: index)
     }
 }
 

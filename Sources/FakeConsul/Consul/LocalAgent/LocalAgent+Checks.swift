@@ -26,6 +26,7 @@ extension LocalAgent {
         let known = state.check(check.id)
         defer {
             if let known {
+                runners.discardAwaitedResults(of: check.id)
                 state.update(check: check.id, status: known.status, output: known.output, at: now)
             }
         }
@@ -151,16 +152,34 @@ extension LocalAgent {
         }
     }
 
+    /// Stops a check. As in Consul, a running probe continues.
     mutating func stopRunners(of id: String, _ kind: CheckType.Kind? = nil) {
-        if kind == nil {
-            exposed.ports[id] = nil
+        for runner in runners.remove(id, kind) {
+            if let deadline = runner.probeDeadline {
+                emit(.schedule(.check(runner.run), at: deadline))
+            } else {
+                emit(.cancel(.check(runner.run)))
+            }
         }
 
-        for runner in runners.remove(id, kind) {
-            emit(.cancel(.check(runner.run)))
-            if runner.isProbed {
-                emit(.cancelProbe(runner.run))
-            }
+        if kind == nil {
+            exposed.ports[id] = nil
+            runners.discardAwaitedResults(of: id)
+        }
+    }
+
+    /// Ends the last probe of a stopped runner. Its result applies to whichever check has that ID now.
+    ///
+    /// - Parameter result: nil if the shell has reported none by the deadline.
+    private mutating func finishStopped(_ run: CheckRun, with result: ProbeResult?, at now: Instant) {
+        guard var runner = runners.takeStopped(run) else { return }
+
+        emit(result == nil ? .cancelProbe(run) : .cancel(.check(run)))
+        if let result, let new = status(after: result, of: &runner), !runner.discardsResult {
+            state.update(check: run.checkID, status: new, output: result.output, at: now)
+        }
+        if runner.isAwaited, let successor = runners[run.checkID, runner.kind] {
+            emit(.schedule(.check(successor.run), at: now + firstDelay(of: successor)))
         }
     }
 
@@ -238,7 +257,8 @@ extension LocalAgent {
     }
 
     mutating func checkDue(_ run: CheckRun, at now: Instant) {
-        guard let runner = runners[run] else { return }
+        guard let runner = runners[run] else { return finishStopped(run, with: nil, at: now) }
+        guard !runners.isBlocked(runner) else { return }
 
         switch runner.kind {
         case .ttl:
@@ -247,27 +267,34 @@ extension LocalAgent {
         case .alias:
             runAliasCheck(runner, at: now)
         default:
+            // The extra second lets the shell report the probe's own timeout.
+            runners[run]?.probeDeadline = now + runner.timeout + .seconds(1)
             emit(.probe(run, runner.probedType))
         }
     }
 
     mutating func probed(_ run: CheckRun, _ result: ProbeResult, at now: Instant) {
-        guard var runner = runners[run] else { return }
+        guard var runner = runners[run] else { return finishStopped(run, with: result, at: now) }
 
         let new = status(after: result, of: &runner)
+        runner.probeDeadline = nil
         runners[run] = runner
 
         if let new {
             state.update(check: run.checkID, status: new, output: result.output, at: now)
         }
 
-        emit(.schedule(.check(run), at: now + runner.type.interval))
+        if result.interruption != .unsupported {
+            emit(.schedule(.check(run), at: now + runner.type.interval))
+        }
     }
 
     /// Counts and logs a probe's result. Returns nil if the check keeps its status and output.
     private mutating func status(after result: ProbeResult, of runner: inout CheckRunner) -> HealthStatus? {
         let id = runner.run.checkID
         switch result.interruption {
+        case .unsupported?:
+            return nil
         case .scriptTimedOut?:
             log(.warn, "Timed out running check", ["check": id, "timeout": GoDuration.format(runner.timeout)])
             return .critical

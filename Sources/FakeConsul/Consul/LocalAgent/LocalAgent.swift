@@ -216,7 +216,7 @@ indirect enum LocalEffect: Sendable {
 }
 
 enum LocalTimer: Hashable, Sendable {
-    /// A TTL expires, a probe is due, or an alias is evaluated again.
+    /// A TTL expires, a probe is due, a stopped check's probe is overdue, or an alias is evaluated again.
     case check(CheckRun)
     case deferredSync(check: String)
     case serviceConfig(CheckRun)
@@ -224,7 +224,7 @@ enum LocalTimer: Hashable, Sendable {
     case reap
 }
 
-/// One registration of a check. Timers and results for earlier registrations with the same ID are ignored.
+/// One registration of a check. It tells timers and results from those of earlier registrations with the same ID.
 struct CheckRun: Hashable, Sendable {
     let checkID: String
     let number: UInt64

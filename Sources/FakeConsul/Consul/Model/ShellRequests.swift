@@ -88,6 +88,8 @@ package struct ProbeResult: Hashable, Sendable {
     /// The reason why a probe has no regular result. Such a probe doesn't count towards the check's thresholds.
     enum Interruption: Int, BinaryCodable, Sendable {
         case scriptTimedOut, scriptNotStarted
+        /// The shell can't run this kind of probe, so the agent starts no further ones.
+        case unsupported
     }
 
     package var status: HealthStatus

@@ -95,9 +95,10 @@ final class VirtualProbes {
         let agent = driver.world.cluster.agents[purpose.agent]
         let output = "fake-consul cannot run this check, because " + Self.limits
         skipped = skipped ?? "\(purpose.run.checkID) on \(agent.name)"
-        // Without a result, the agent starts no further probes.
         if let check = agent.local.state.check(purpose.run.checkID), check.output != output {
             report(ProbeResult(status: check.status, output: output), of: id)
+        } else {
+            report(ProbeResult(status: .critical, output: output, interruption: .unsupported), of: id)
         }
     }
 

@@ -65,7 +65,7 @@ struct LocalAgentChecksTests {
         expectEqual(harness.probes.count, 2)
     }
 
-    @Test func probeResult_isIgnored_whenTheCheckWasRedefined() throws {
+    @Test func probeResult_isIgnored_whenTheReplacedCheckHadNoProbe() throws {
         try register("c", #"{"TCP":"x:1","Interval":"1s"}"#)
         let old = try require(harness.agent.runners["c"]?.run)
         try register("c", #"{"TCP":"y:1","Interval":"1s"}"#)

@@ -45,7 +45,7 @@ extension Cluster {
             if case .timer(let timer) = input {
                 agent.localTimers[timer] = nil
             }
-            withLocal(of: agent) { $0.receive(input, at: now) }
+            deliverLocalInput(input, to: agent)
         case .wrote(let write, let outcome):
             withLocal(of: agent) { $0.writeCompleted(write, outcome, at: now) }
             if !agent.local.isSyncing {
@@ -67,7 +67,7 @@ extension Cluster {
             switch effect {
             case .schedule(let timer, let deadline):
                 cancel(timer, of: agent)
-                agent.localTimers[timer] = machines.setTimer(after: deadline - now, at: agent) { cluster in
+                agent.localTimers[timer] = machines.setTimer(after: max(.zero, deadline - now), at: agent) { cluster in
                     cluster.handle(.input(.timer(timer)), at: agent)
                 }
             case .cancel(let timer):
@@ -365,18 +365,19 @@ extension Cluster {
     func probed(_ id: ProbeID, _ result: ProbeResult) {
         guard let purpose = probes.end(id) else { return }
 
-        journal.onProbe?(
-            CheckReport(
-                agent: purpose.agent,
-                checkID: purpose.run.checkID,
-                isCritical: result.status == .critical,
-                isFromService: result.isErrorResponse,
-                output: result.output
+        let agent = agents[purpose.agent]
+        if agent.local.runners[purpose.run] != nil, result.interruption != .unsupported {
+            journal.onProbe?(
+                CheckReport(
+                    agent: purpose.agent,
+                    checkID: purpose.run.checkID,
+                    isCritical: result.status == .critical,
+                    isFromService: result.isErrorResponse,
+                    output: result.output
+                )
             )
-        )
-        withLocal(of: agents[purpose.agent]) {
-            $0.receive(.probed(purpose.run, result), at: now)
         }
+        deliverLocalInput(.probed(purpose.run, result), to: agent)
     }
 }
 

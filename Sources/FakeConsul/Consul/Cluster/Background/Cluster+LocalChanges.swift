@@ -38,7 +38,17 @@ extension Cluster {
             return failChange(of: caller, with: error)
         }
 
-        let ticket = withLocal(of: agent) { $0.syncForRequest(at: now) }
+        guard agent.local.runners.isAwaitingProbe else { return respondAfterSync(to: caller) }
+
+        agent.local.isChanging = true
+        wait(for: .nextStep, of: caller) { cluster in
+            cluster.endChange(at: agent)
+            cluster.respondAfterSync(to: caller)
+        }
+    }
+
+    private func respondAfterSync(to caller: Caller) {
+        let ticket = withLocal(of: caller.agent) { $0.syncForRequest(at: now) }
         wait(for: .sync(ticket: ticket), of: caller) { cluster in
             if cluster.requests.open.contains(caller.id) {
                 cluster.respond(with: .empty, to: caller)
@@ -106,6 +116,15 @@ extension Cluster {
         runWriters(at: agent)
     }
 
+    /// Passes an input to an agent, and continues a change that has waited for it.
+    func deliverLocalInput(_ input: LocalAgent.Input, to agent: Agent) {
+        let wasAwaitingProbe = agent.local.runners.isAwaitingProbe
+        withLocal(of: agent) { $0.receive(input, at: now) }
+        if wasAwaitingProbe {
+            runWriters(at: agent)
+        }
+    }
+
     private func runWriters(at agent: Agent) {
         respondToSynced(at: agent)
         while let writer = takeWriter(at: agent) {
@@ -114,7 +133,9 @@ extension Cluster {
     }
 
     private func takeWriter(at agent: Agent) -> LocalWaits.Work? {
-        agent.local.isSyncing ? nil : agent.localWaits.takeWriter(isMutexHeld: agent.local.isChanging)
+        let isMutexHeld = agent.local.isChanging
+        let condition: LocalWaits.Condition = isMutexHeld ? .nextStep : .change
+        return condition.isMet(by: agent.local) ? agent.localWaits.takeWriter(isMutexHeld: isMutexHeld) : nil
     }
 
     private func respondToSynced(at agent: Agent) {

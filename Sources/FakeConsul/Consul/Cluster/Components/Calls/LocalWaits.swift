@@ -11,14 +11,15 @@ struct LocalWaits {
         case readLock
         /// The mutex and the write lock.
         case change
-        /// The write lock, for the change that already holds the mutex.
+        /// The write lock, for the change that already holds the mutex. It also waits for stopped probes.
         case nextStep
         /// The end of the sync that a request has started.
         case sync(ticket: UInt64)
 
         func isMet(by local: borrowing LocalAgent) -> Bool {
             switch self {
-            case .readLock, .nextStep: !local.isSyncing
+            case .readLock: !local.isSyncing
+            case .nextStep: !local.isSyncing && !local.runners.isAwaitingProbe
             case .change: !local.isLocked
             case .sync(let ticket): local.syncs.isDone(ticket)
             }
