@@ -17,6 +17,7 @@ package struct MemberCheckpoint: Sendable {
     package var component: Int?
     package var hasLeft = false
     package var views: [Int: View] = [:]
+    package var pruned: Set<Int> = []
 
     package init() {}
 }
@@ -32,10 +33,12 @@ extension GossipPool {
                 participant.condition == .dead
                 || participant.hasJoinedGroup && !participant.isLeaving && !participant.hasLeft
             guard isSettled, participant.pendingJoin == nil, !participant.isRejected else { return nil }
+            guard participant.pendingPrunes.isEmpty else { return nil }
 
             var member = MemberCheckpoint()
             member.component = participant.group
             member.hasLeft = participant.hasLeft
+            member.pruned = participant.pruned
             for (subject, view) in participant.views {
                 var saved = MemberCheckpoint.View()
                 saved.status = view.status
@@ -66,6 +69,7 @@ extension GossipPool {
             resetViews(of: member)
             participants[member].group = component
             participants[member].hasLeft = saved.hasLeft
+            participants[member].pruned = saved.pruned
             participants[member].hasJoinedGroup = participants[member].condition == .running
             groups[component, default: MemberGroup(members: [], tracked: [])].merge(
                 MemberGroup(members: [member], tracked: [member])

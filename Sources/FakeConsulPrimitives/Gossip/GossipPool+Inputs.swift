@@ -183,6 +183,12 @@ extension GossipPool {
             }
         }
 
+        for (_, event) in participants[member].pendingPrunes.sorted(by: { $0.key < $1.key }) {
+            queue.cancel(event)
+        }
+
+        participants[member].pendingPrunes = [:]
+        participants[member].pruned = []
         participants[member].views = [:]
         participants[member].plannedProbes = []
         if let entry = participants[member].pendingJoin {
@@ -230,8 +236,12 @@ extension GossipPool {
     }
 
     /// Makes `member` announce that `subject` has left. If `prune` is true, the subject is also removed from the member
-    /// list. Does nothing if the subject is alive, because it would refute the announcement.
+    /// list. Without that, a live subject refutes the announcement.
     package mutating func forcedToLeave(_ subject: Int, by member: Int, prune: Bool, at now: Instant) {
+        if prune, delaysPruning(of: subject, by: member) {
+            return schedulePruning(subject, by: member, isOrigin: true, at: now + GossipTimings.pruneDelay)
+        }
+
         guard isKnown(subject),
             isGossiping(member),
             subject != member,
@@ -255,6 +265,9 @@ extension GossipPool {
                 schedule(status, of: subject, seenBy: observer, at: due, because: .gossip, now: now)
             case .alive, .leaving:
                 markLeaving(subject, seenBy: observer, at: now)
+                if prune, observer != subject {
+                    schedulePruning(subject, by: observer, isOrigin: false, at: now + GossipTimings.pruneDelay)
+                }
             }
         }
     }
@@ -271,6 +284,52 @@ extension GossipPool {
         participants[observer].views[subject]?.status = .leaving
         participants[observer].views[subject]?.transition?.status = .left
         notify(.leaving, of: subject, to: observer)
+    }
+}
+
+// MARK: Pruning
+
+/// Pruning erases a member from serf's list, but not from memberlist's (serf's `handlePrune`). So a live member only
+/// returns to that list after memberlist has seen it fail or leave.
+extension GossipPool {
+    /// Returns true if an observer waits for `pruneDelay` before it erases a member.
+    package func delaysPruning(of subject: Int, by observer: Int) -> Bool {
+        subject != observer && isProbed(subject, by: observer) && !isPruned(subject, by: observer)
+    }
+
+    func isPruned(_ subject: Int, by observer: Int) -> Bool {
+        isKnown(observer) && participants[observer].pruned.contains(subject)
+    }
+
+    private mutating func schedulePruning(_ subject: Int, by observer: Int, isOrigin: Bool, at due: Instant) {
+        guard participants[observer].pendingPrunes[subject] == nil else { return }
+
+        let event = queue.schedule(at: due, .prune(observer: observer, subject: subject, isOrigin: isOrigin))
+        participants[observer].pendingPrunes[subject] = event
+    }
+
+    mutating func finishPruning(_ subject: Int, by observer: Int, isOrigin: Bool, at now: Instant) {
+        participants[observer].pendingPrunes[subject] = nil
+        guard isGossiping(observer) else { return }
+
+        if isProbed(subject, by: observer) {
+            notify(.none, of: subject, to: observer)
+            participants[observer].pruned.insert(subject)
+        } else {
+            set(.none, of: subject, seenBy: observer, at: now)
+            if canCommunicate(observer, subject) {
+                reconcile(after: subject, at: now)
+            }
+        }
+
+        guard isOrigin else { return }
+
+        for other in simulatedObservers(of: subject, in: group(of: observer))
+        where other != observer && other != subject && canCommunicate(other, observer) {
+            let wait = delaysPruning(of: subject, by: other) ? GossipTimings.pruneDelay : .zero
+            let due = now + GossipDelay.prune.draw(&random) + wait
+            schedulePruning(subject, by: other, isOrigin: false, at: due)
+        }
     }
 }
 

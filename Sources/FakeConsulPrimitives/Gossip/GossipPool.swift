@@ -67,6 +67,10 @@ package struct GossipPool: Sendable {
         var component = 0
         /// This member's views of the other members of its group. A member without an entry is seen as alive.
         var views: [Int: View] = [:]
+        /// The members that serf has erased, although memberlist still sees them as alive. They keep their views.
+        var pruned: Set<Int> = []
+        /// The next `prune` event for each subject.
+        var pendingPrunes: [Int: EventID] = [:]
         /// The member's probes since it lost contact with most others, past and future.
         var plannedProbes: [PlannedProbe] = []
         var gauges = GossipGauges()
@@ -116,6 +120,8 @@ package struct GossipPool: Sendable {
         /// A rejected member announces its address again.
         case announceAddress(Int)
         case reap(observer: Int, subject: Int)
+        /// An observer erases a member. The origin of the request then passes it on to the others.
+        case prune(observer: Int, subject: Int, isOrigin: Bool)
         /// The pool reconciles all changes to aggregated clients since the last round.
         case round
         /// The members probe each other over unreliable links.
@@ -159,7 +165,12 @@ package struct GossipPool: Sendable {
 
     // MARK: Queries
 
-    /// Returns how a member sees another, or itself.
+    /// Returns the status in serf's list of members, which is the one that Consul reads.
+    package func listedStatus(of subject: Int, seenBy observer: Int) -> GossipStatus {
+        isPruned(subject, by: observer) ? .none : status(of: subject, seenBy: observer)
+    }
+
+    /// Returns how a member sees another, or itself, even if it has pruned that member.
     package func status(of subject: Int, seenBy observer: Int) -> GossipStatus {
         guard isKnown(observer), isKnown(subject), !ignores(subject, observer) else { return .none }
 
@@ -189,8 +200,8 @@ package struct GossipPool: Sendable {
     package func knownCount(by member: Int) -> Int {
         guard isKnown(member) else { return 0 }
         let members = group(of: member).members
-        guard participants[member].hasJoinedGroup, ignoredMembers.isEmpty else {
-            return members.count { status(of: $0, seenBy: member) != .none }
+        guard participants[member].hasJoinedGroup, ignoredMembers.isEmpty, participants[member].pruned.isEmpty else {
+            return members.count { listedStatus(of: $0, seenBy: member) != .none }
         }
         return members.count - participants[member].views.values.count { $0.status == .none }
     }
@@ -200,6 +211,7 @@ package struct GossipPool: Sendable {
     package func seesAll(_ member: Int) -> Bool {
         guard isGossiping(member), groups.count == 1, group(of: member).isConnected else { return false }
         return participants[member].hasJoinedGroup && participants[member].views.isEmpty && ignoredMembers.isEmpty
+            && participants[member].pruned.isEmpty
     }
 
     package var nextDeadline: Instant? { queue.next }
@@ -235,6 +247,8 @@ package struct GossipPool: Sendable {
                 announceAddress(member, at: deadline)
             case .reap(let observer, let subject):
                 set(.none, of: subject, seenBy: observer, at: deadline)
+            case .prune(let observer, let subject, let isOrigin):
+                finishPruning(subject, by: observer, isOrigin: isOrigin, at: deadline)
             case .probes:
                 drawProbes(at: deadline)
             case .round:
@@ -301,6 +315,9 @@ extension GossipPool {
     }
 
     mutating func set(_ status: GossipStatus, of subject: Int, seenBy observer: Int, at now: Instant) {
+        // Serf ignores the end of a pruned member, but sees its next join.
+        let isForgotten = isPruned(subject, by: observer) && status != .alive && status != .leaving
+        let status = isForgotten ? .none : status
         let before = self.status(of: subject, seenBy: observer)
         cancelTransition(of: observer, about: subject)
 
@@ -323,6 +340,9 @@ extension GossipPool {
         if status != before {
             notify(status, of: subject, to: observer)
         }
+        if isForgotten {
+            participants[observer].pruned.remove(subject)
+        }
     }
 
     func ignores(_ subject: Int, _ observer: Int) -> Bool {
@@ -330,7 +350,7 @@ extension GossipPool {
     }
 
     mutating func notify(_ status: GossipStatus, of subject: Int, to observer: Int) {
-        if ignores(subject, observer) {
+        if ignores(subject, observer) || isPruned(subject, by: observer) {
             return
         }
         memberEvents.append(MemberEvent(observer: observer, subject: subject, status: status))
@@ -346,7 +366,8 @@ extension GossipPool {
     mutating func spreadTags() {
         for subject in outdatedObservers.keys.sorted() {
             var remaining: [Int] = []
-            for observer in outdatedObservers[subject] ?? [] where status(of: subject, seenBy: observer) == .alive {
+            for observer in outdatedObservers[subject] ?? [] where listedStatus(of: subject, seenBy: observer) == .alive
+            {
                 if participants[subject].hasJoinedGroup, canCommunicate(observer, subject) {
                     memberEvents.append(
                         MemberEvent(

@@ -25,6 +25,8 @@ package struct GossipTimings: Equatable, Sendable {
     var reclaimTime = Duration.seconds(30)
     /// How long a failed member is remembered.
     package var reconnectTimeout = Duration.seconds(72 * 3600)
+    /// How long serf waits before it prunes a live member: its `BroadcastTimeout` and `LeavePropagateDelay`.
+    package static let pruneDelay = Duration.seconds(8)
     /// How long a member that left is remembered.
     var tombstoneTimeout = Duration.seconds(24 * 3600)
     /// The interval at which members reap failed and left members whose timeout has expired.

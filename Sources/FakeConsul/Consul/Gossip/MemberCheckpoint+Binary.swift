@@ -3,6 +3,7 @@
 extension MemberCheckpoint: BinaryRecord {
     mutating func fields(_ io: inout some BinaryFields) {
         io(&component, &hasLeft, &views)
+        io(&pruned)
     }
 }
 

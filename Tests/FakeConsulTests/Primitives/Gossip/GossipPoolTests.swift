@@ -214,7 +214,7 @@ struct GossipPoolTests {
 
     @Test func forcedLeave_changesNothing_ofOneThatLives() {
         var pool = GossipHarness(4)
-        pool.input { $0.forcedToLeave(3, by: 1, prune: true, at: $1) }
+        pool.input { $0.forcedToLeave(3, by: 1, prune: false, at: $1) }
         pool.run(.seconds(60))
         expect(pool.seen.isEmpty)
     }

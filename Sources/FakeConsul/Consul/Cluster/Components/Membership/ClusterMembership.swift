@@ -90,7 +90,8 @@ final class ClusterMembership {
     func status(of subject: Agent, seenBy observer: Agent) -> Member.Status {
         let isLocal = subject.identity.datacenter == observer.identity.datacenter
         return isLocal
-            ? gossip.lan[observer.identity.datacenter]?.status(of: subject.number, seenBy: observer.number) ?? .none
+            ? gossip.lan[observer.identity.datacenter]?.listedStatus(of: subject.number, seenBy: observer.number)
+                ?? .none
             : wanStatus(of: subject, seenBy: observer)
     }
 
@@ -101,7 +102,7 @@ final class ClusterMembership {
     }
 
     func wanStatus(of subject: Agent, seenBy observer: Agent) -> Member.Status {
-        gossip.wan.status(of: subject.number, seenBy: observer.number)
+        gossip.wan.listedStatus(of: subject.number, seenBy: observer.number)
     }
 
     /// Returns true if a server can find another by its address. For this, gossip must see the other as alive.
@@ -288,16 +289,33 @@ final class ClusterMembership {
     }
 
     /// Marks a member as left in its datacenter's pool and, if it is a server, in the WAN pool.
-    func forceLeave(_ subject: Agent, by agent: Agent, prune: Bool, onlyWAN: Bool = false) {
+    ///
+    /// - Returns: the time for which the agent waits before it prunes a live member, in one pool after the other.
+    @discardableResult
+    func forceLeave(_ subject: Agent, by agent: Agent, prune: Bool, onlyWAN: Bool = false) -> Duration {
+        func delay(in pool: GossipPool?) -> Duration {
+            prune && pool?.delaysPruning(of: subject.number, by: agent.number) == true
+                ? GossipTimings.pruneDelay : .zero
+        }
+
+        let lanDelay = onlyWAN ? .zero : delay(in: gossip.lan[agent.identity.datacenter])
         if !onlyWAN {
             updatePool(of: agent) { $0.forcedToLeave(subject.number, by: agent.number, prune: prune, at: $1) }
         }
 
-        guard agent.identity.isInWANPool, subject.identity.isInWANPool else { return }
+        guard agent.identity.isInWANPool, subject.identity.isInWANPool else { return lanDelay }
 
-        updatePool(of: agent, wan: true) {
-            $0.forcedToLeave(subject.number, by: agent.number, prune: prune, at: $1)
+        let wanDelay = delay(in: gossip.wan)
+        if lanDelay > .zero {
+            machines.runAfter(lanDelay, at: agent) { cluster in
+                cluster.membership.forceLeave(subject, by: agent, prune: prune, onlyWAN: true)
+            }
+        } else {
+            updatePool(of: agent, wan: true) {
+                $0.forcedToLeave(subject.number, by: agent.number, prune: prune, at: $1)
+            }
         }
+        return lanDelay + wanDelay
     }
 
     /// A member whose name matches that of a `force-leave` request, ignoring case.
