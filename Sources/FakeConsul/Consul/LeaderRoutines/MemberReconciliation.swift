@@ -38,7 +38,10 @@ final class MemberReconciliation: LeaderRoutine {
 
     func memberChanged(_ member: AgentIdentity, to status: Member.Status) {
         reconcile(member, as: status)
-        if member.isServer {
+        let wasServer = leader.group.servers.contains {
+            $0.id.name == member.nodeID || $0.address == member.serverAddress
+        }
+        if member.isServer || wasServer {
             autopilot.schedule()
         }
     }

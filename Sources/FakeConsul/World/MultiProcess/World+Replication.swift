@@ -155,8 +155,18 @@ extension World {
         }
 
         agent.configuration = plan.configuration
+        let changesRole = agent.identity.isServer != plan.identity.isServer
         agent.identity = plan.identity
-        cluster.restart(agent, wipingData: !plan.isRestarted && !isRolledBack, hasNewID: !isSame)
+        if changesRole {
+            cluster.adoptRole(of: agent)
+        }
+
+        cluster.restart(
+            agent,
+            wipingData: !plan.isRestarted && !isRolledBack,
+            hasNewID: !isSame,
+            newServerData: changesRole ? plan.durable : nil
+        )
     }
 
     /// Schedules another catalog sync for new servers. Their first sync often fails, because they do not know the

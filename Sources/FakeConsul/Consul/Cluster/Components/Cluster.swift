@@ -168,6 +168,11 @@ package final class Cluster {
         }
     }
 
+    /// Must be called when a server has become a client agent, or the reverse.
+    func updateServerAgents() {
+        serverAgents = agents.filter(\.identity.isServer)
+    }
+
     /// Routes the Raft messages for a server's ID to this agent.
     func assign(_ id: ServerID, to agent: Agent) {
         agentsByServerID[id] = agent.number

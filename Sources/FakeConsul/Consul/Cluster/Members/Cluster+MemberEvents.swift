@@ -89,6 +89,9 @@ extension Cluster: MembershipDelegate {
         log(.info, AgentLog.Line(loggerName, "serf: EventMemberUpdate: \(name)"), of: observer)
 
         if !wan {
+            if subject.identity.isServer, observer.server == nil, !observer.servers.order.contains(subject.number) {
+                observer.servers.add(subject.number)
+            }
             observer.server?.leadership?.forEachRoutine { $0.memberChanged(subject.identity, to: .alive) }
         }
     }
@@ -161,6 +164,19 @@ extension Cluster: MembershipDelegate {
                 serverCameUp(at: observer, isFirst: isFirst)
             } else {
                 observer.servers.remove(subject.number)
+            }
+        }
+    }
+
+    /// Updates the lists of servers for an agent that restarts in the other role. Gossip announces a new server.
+    func adoptRole(of agent: Agent) {
+        updateServerAgents()
+        guard !agent.identity.isServer else { return }
+
+        for observer in agents {
+            observer.servers.remove(agent.number)
+            if observer.remoteServers[agent.identity.datacenter] != nil {
+                updateRemoteServers(of: observer, after: agent, became: .none)
             }
         }
     }

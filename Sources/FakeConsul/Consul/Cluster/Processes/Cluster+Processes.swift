@@ -73,12 +73,19 @@ extension Cluster {
     ///     configuration has one.
     ///   - hasNewID: True if the agent has its new node ID already.
     ///   - replayTime: See `AgentPlan.replayTime`.
-    func restart(_ agent: Agent, wipingData: Bool = false, hasNewID: Bool = false, replayTime: Duration? = nil) {
+    ///   - newServerData: The Raft data of a server whose previous process was a client agent.
+    func restart(
+        _ agent: Agent,
+        wipingData: Bool = false,
+        hasNewID: Bool = false,
+        replayTime: Duration? = nil,
+        newServerData: DurableState? = nil
+    ) {
         guard links[agent.machine] == .dead else { return }
 
         setPower(true, of: [agent.number])
         var random = self.random.fork("agent \(agent.number)").fork("process \(agent.incarnation + 1)")
-        var durable = DurableState()
+        var durable = newServerData ?? DurableState()
         if wipingData {
             agent.disk = LocalFiles()
             // The IDs of a copy come from the catalog of its source, not from `node_id`.
@@ -104,7 +111,7 @@ extension Cluster {
         plan.registrations = agent.disk
         guard wipingData || ingestPeersFile(of: agent, into: &plan) else { return }
 
-        let isDurable = agent.server?.isDurable ?? false
+        let isDurable = agent.server?.isDurable ?? (newServerData != nil)
         let server = agent.identity.isServer ? makeServer(plan, random, isDurable: isDurable) : nil
         agent.beginProcess(server: server, random: random.fork("local"), at: now)
         applyFaultSettings(agent)

@@ -108,7 +108,7 @@ final class ClusterMembership {
     /// Returns true if a server can find another by its address. For this, gossip must see the other as alive.
     func canLookUp(_ target: Agent, from agent: Agent) -> Bool {
         switch status(of: target, seenBy: agent) {
-        case .alive, .leaving: true
+        case .alive, .leaving: target.identity.isServer
         case .none, .left, .failed: false
         }
     }
