@@ -20,6 +20,13 @@ struct Member: Equatable, Sendable, JSONWritable {
         ("DelegateCur", 4),
     ]
 
+    /// The member as Go prints it in a log line.
+    var logText: String {
+        let pairs = tags.pairs.map { "\($0.key):\($0.value)" }.joined(separator: " ")
+        let versions = Self.versions.map { String($0.value) }.joined(separator: " ")
+        return "{\(name) \(address) \(port) map[\(pairs)] \(status) \(versions)}"
+    }
+
     func write(to json: inout JSONWriter) {
         json.object { json in
             json.member("Name", name)

@@ -65,12 +65,12 @@ extension Cluster: MembershipDelegate {
 
         guard let server = observer.server else { return }
 
-        if status == .alive,
-            subject.identity.isServer,
-            server.raft.log.isEmpty,
-            hasExpectedServers(observer)
-        {
-            bootstrapIfComplete(observer)
+        if status == .alive, subject.identity.isServer, server.raft.log.isEmpty {
+            if let peer = bootstrapConflict(of: observer) {
+                logBootstrapConflict(of: observer, with: peer)
+            } else if hasExpectedServers(observer) {
+                bootstrapIfComplete(observer)
+            }
         }
 
         server.leadership?.forEachRoutine { $0.memberChanged(subject.identity, to: status) }
@@ -94,6 +94,29 @@ extension Cluster: MembershipDelegate {
             }
             observer.server?.leadership?.forEachRoutine { $0.memberChanged(subject.identity, to: .alive) }
         }
+    }
+
+    /// Returns a member whose settings keep a server from bootstrapping, even if it has failed or left.
+    private func bootstrapConflict(of agent: Agent) -> Agent? {
+        let expected = agent.configuration.expectedServers
+        guard expected > 1 else { return nil }
+
+        return serverAgents.first { peer in
+            let other = peer.configuration.server.bootstrapExpect
+            let differs = peer.identity.bootstrapsAlone || (other != 0 && other != expected)
+            return differs && peer.identity.datacenter == agent.identity.datacenter
+                && membership.status(of: peer, seenBy: agent) != .none
+        }
+    }
+
+    private func logBootstrapConflict(of agent: Agent, with peer: Agent) {
+        let message =
+            peer.identity.bootstrapsAlone
+            ? "Member has bootstrap mode. Expect disabled."
+            : "Member has a conflicting expect value. All nodes should expect the same number."
+        var member = peer.member
+        member.status = membership.status(of: peer, seenBy: agent)
+        log(.error, AgentLog.Line("agent.server", message, ["member": member.logText]), of: agent)
     }
 
     /// Returns true if a server sees all the servers that it waits for.
@@ -207,7 +230,7 @@ extension Cluster: MembershipDelegate {
     /// a log and is past its first term, the cluster already exists, and its leader adds this server
     /// (`consul agent/consul/server_serf.go maybeBootstrap`).
     func bootstrapIfComplete(_ agent: Agent) {
-        guard let server = agent.server, server.raft.log.isEmpty else { return }
+        guard let server = agent.server, server.raft.log.isEmpty, bootstrapConflict(of: agent) == nil else { return }
 
         let expected = agent.configuration.expectedServers
         let peers = serverAgents.filter { peer in
