@@ -67,4 +67,15 @@ struct ReplicationNetworkTests {
         network.deliver(0, .responseReady(RequestID(slot: 0, serial: 7), at: last, leader: "b"))
         expectEqual(network.lost, [7])
     }
+
+    @Test(arguments: ["Ab", "ABc", "Abcd"])
+    func clientAgent_losesItsVote_whenAServerJoinsIt(names: String) {
+        let network = start(names, seed: 1)
+        network.hang(0, for: .seconds(60))
+        network.run(for: .seconds(5))
+
+        let leader = network.processes.dropFirst().first { $0.core.isLeader }
+        expectEqual(leader?.core.replicatedLog.voters.sorted(), names.filter(\.isLowercase).map { String($0) })
+        expectNil(network.violation)
+    }
 }

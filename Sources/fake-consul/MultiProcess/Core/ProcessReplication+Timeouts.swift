@@ -78,7 +78,7 @@ extension ProcessReplication {
             }
         }
 
-        if processes[localPeer.name]?.isIneligibleToVote == true {
+        if processes[localPeer.name]?.mustGiveUpVote == true {
             transferLeadership(processes)
         }
     }
@@ -87,7 +87,7 @@ extension ProcessReplication {
     private mutating func transferLeadership(_ processes: [String: ProcessState]) {
         let successor = replicatedLog.voters.first { name in
             guard let state = processes[name], connection(name) != nil else { return false }
-            return state.isRunning && !state.isHung && !state.isIneligibleToVote
+            return state.isRunning && !state.isHung && !state.mustGiveUpVote
         }
         guard let successor, replicatedLog.raft.canChangeMembership else { return }
         stepRaft { try? $0.transferLeadership(to: ServerID(successor)) }
@@ -268,7 +268,7 @@ extension ProcessReplication {
 
         // Demote a leaving process before it exits, so that the others keep a quorum.
         if member.suffrage == .voter {
-            return state.isIneligibleToVote ? .demoteVoter(id) : nil
+            return state.mustGiveUpVote ? .demoteVoter(id) : nil
         }
 
         return mayVote && state.isRunning ? .addVoter(id, address: process.name) : nil
@@ -308,4 +308,10 @@ extension ProcessReplication {
             }
         }
     }
+}
+
+extension ProcessState {
+    /// The process that begins a world is its first voter, even if it has only a client agent. It must pass that vote
+    /// on, so that the servers don't depend on it.
+    fileprivate var mustGiveUpVote: Bool { isIneligibleToVote || (isRunning && !hasServer) }
 }
