@@ -9,8 +9,11 @@ final class DNSServer {
     /// Handles a packet. The handler must call `respond` exactly once, immediately or later.
     typealias Handler = (_ packet: [UInt8], RequestID, ListenerID, _ isTCP: Bool, _ client: String) -> Void
 
+    typealias Datagram = (bytes: [UInt8], address: SocketAddress)
+
     let loop: EventLoop
     private let handle: Handler
+    private var random: SeededRandom
     private var listeners: [ListenerID: (datagrams: DNSDatagrams, streams: Listener)] = [:]
     private var connections: [ObjectIdentifier: DNSConnection] = [:]
     /// The clients that are waiting for a response, keyed by the serial number of their query.
@@ -28,9 +31,12 @@ final class DNSServer {
     /// The maximum number of pending queries. Further ones over UDP are dropped.
     private static let maxWaiting = 32_768
     private static let maxConnections = 2_048
+    /// The chance that a datagram overtakes the one before it (97 of 400 pairs with Consul 1.7.3).
+    private static let overtakingChance = Ratio(1, in: 4)
 
-    init(loop: EventLoop, _ handle: @escaping Handler) {
+    init(loop: EventLoop, random: SeededRandom, _ handle: @escaping Handler) {
         self.loop = loop
+        self.random = random
         self.handle = handle
         loop.add(self)
     }
@@ -114,10 +120,17 @@ final class DNSServer {
 
     // MARK: Queries
 
-    func received(_ bytes: [UInt8], from address: SocketAddress, at socket: DNSDatagrams) {
-        guard waiting.count < Self.maxWaiting else { return }
-        let id = register(.datagram(socket, address))
-        handle(bytes, id, socket.listener, false, address.host)
+    /// Handles datagrams that have arrived together. Consul does that concurrently, so their order can change.
+    func received(_ datagrams: [Datagram], at socket: DNSDatagrams) {
+        var datagrams = datagrams
+        for index in datagrams.indices.dropFirst() where random.chance(Self.overtakingChance) {
+            datagrams.swapAt(index - 1, index)
+        }
+
+        for (bytes, address) in datagrams where waiting.count < Self.maxWaiting && !socket.isClosed {
+            let id = register(.datagram(socket, address))
+            handle(bytes, id, socket.listener, false, address.host)
+        }
     }
 
     func received(_ bytes: [UInt8], over connection: DNSConnection) {
@@ -184,7 +197,7 @@ final class DNSDatagrams: ReadinessHandler {
     let listener: ListenerID
     private let descriptor: Int32
     private let server: DNSServer
-    private var isClosed = false
+    private(set) var isClosed = false
 
     /// The maximum number of packets to read per loop iteration, so that a flood does not starve other work.
     private static let maxPacketsPerIteration = 256
@@ -219,6 +232,9 @@ final class DNSDatagrams: ReadinessHandler {
     }
 
     private func readAll() {
+        var datagrams: [DNSServer.Datagram] = []
+        defer { server.received(datagrams, at: self) }
+
         var address = SocketAddress()
         for _ in 0..<Self.maxPacketsPerIteration {
             if isClosed {
@@ -228,7 +244,7 @@ final class DNSDatagrams: ReadinessHandler {
             do throws(SystemError) {
                 let count = try Sockets.receive(descriptor, into: server.loop.scratch, from: &address)
                 let bytes = Array(server.loop.scratch[..<count])
-                server.received(bytes, from: address, at: self)
+                datagrams.append((bytes, address))
             } catch {
                 if error.isWouldBlock || error.code == EBADF {
                     return

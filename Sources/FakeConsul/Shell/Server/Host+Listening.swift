@@ -155,7 +155,8 @@ extension Host {
     /// Creates the HTTP and DNS servers, which pass their requests to this host.
     func makeListeners() -> AgentListeners {
         let http = HTTPServer(loop: loop, service: self)
-        let dns = DNSServer(loop: loop) { [weak self] packet, id, listener, isTCP, client in
+        let random = world.cluster.random.fork("datagrams")
+        let dns = DNSServer(loop: loop, random: random) { [weak self] packet, id, listener, isTCP, client in
             guard let self else { return }
             clock.inputDidArrive()
             world.report(.dns(packet, id, agent: ownAgent(listener.agent).number, isTCP: isTCP, client: client))

@@ -154,6 +154,33 @@ struct DNSServerTests {
 
         await consul.stop()
     }
+
+    @Test func datagramsThatArriveTogether_areHandledInEitherOrder() throws {
+        func order(seed: UInt64) throws -> [UInt8] {
+            var handled: [UInt8] = []
+            let server = DNSServer(loop: makeEventLoop(), random: SeededRandom(seed: seed)) { packet, _, _, _, _ in
+                handled += packet
+            }
+            defer { server.closeAll() }
+
+            let port = try freePort()
+            let socket = try DNSDatagrams(ip: "127.0.0.1", port: port, ListenerID(0), server)
+            defer { socket.close() }
+
+            let client = try DNSTestClient(port: port)
+            for pair in 1...40 {
+                try client.send([1])
+                try client.send([2])
+                while handled.count < pair * 2 {
+                    socket.ready(Readiness())
+                }
+            }
+            return stride(from: 0, to: handled.count, by: 2).map { handled[$0] }
+        }
+
+        try expectEqual(Set(order(seed: 1)), [1, 2])
+        try expectNotEqual(order(seed: 1), order(seed: 2))
+    }
 }
 
 /// A blocking DNS client of the tests.
