@@ -103,4 +103,22 @@ extension SingleFaultTests {
         }
         expectEqual(hasServerError { $0 }, isPossible)
     }
+
+    @Test(arguments: [0, 130])
+    func lostDatacenter_isFound(headStart: Int) async {
+        await check(.init(datacenters: ["dc1": 3, "dc2": 3]), runs: 7, finds: "datacenter-cut") { sim, isBuggy in
+            var hasGivenUp = false
+            sim.process("app", on: sim.servers[0]) { process in
+                while true {
+                    let text = try? await process.get("/v1/kv/a?dc=dc2").text
+                    hasGivenUp = isBuggy && text?.contains("Remote DC has no server currently reachable") == true
+                    try await process.clock.sleep(for: .seconds(5))
+                }
+            }
+
+            sim.always("it keeps working") { !hasGivenUp }
+            try await sim.clock.sleep(for: .seconds(headStart))
+            try await sim.randomFaults(for: .seconds(300))
+        }
+    }
 }

@@ -50,6 +50,8 @@ struct SingleFaults {
     /// Longer than the timeouts of up to a minute that a program may have without showing them.
     static let minOutage = Duration.seconds(75)
     private static let maxOutage = Duration.seconds(600)
+    /// A server pings another datacenter every two to three minutes, and gives it up when all pings have timed out.
+    private static let datacenterLossTime = Duration.seconds(300)
     /// The precision of start times.
     static let tick = Duration.milliseconds(100)
     /// The time for another client to notice an expiry, and to act on it.
@@ -270,8 +272,8 @@ struct SingleFaults {
 
     private mutating func addClusterOutages() {
         let long = roles.map { outageTime(for: $0.client) }.max() ?? Self.minOutage
-        func add(_ priority: Priority, _ kind: RandomFault, _ fault: Fault) {
-            outages += outage(priority, kind, fault, at: settledTime, for: long).map { [$0] } ?? []
+        func add(_ priority: Priority, _ kind: RandomFault, _ fault: Fault, atLeast minimum: Duration = .zero) {
+            outages += outage(priority, kind, fault, at: settledTime, for: max(long, minimum)).map { [$0] } ?? []
         }
 
         if roles.contains(where: \.client.allowsStaleReads) {
@@ -287,7 +289,8 @@ struct SingleFaults {
         add(.low, .slowDisk, .slowDisk(.servers, latency: .seconds(1)))
         add(.low, .fillDisk, .fillDisk(.leader))
         if period.directory.datacenters.count > 1 {
-            add(.high, .partition, .fail(.datacenterCut))
+            let priority: Priority = roles.contains { usesOtherDatacenter($0.client) } ? .first : .high
+            add(priority, .partition, .fail(.datacenterCut), atLeast: Self.datacenterLossTime)
         }
 
         for kind in period.kinds.unique {
@@ -295,6 +298,11 @@ struct SingleFaults {
                 add(.high, kind, fault)
             }
         }
+    }
+
+    private func usesOtherDatacenter(_ client: ProgramProfile.Client) -> Bool {
+        let own = period.directory.members.first { $0.name == client.agent }?.datacenter
+        return client.requests.flatMap(\.accesses).contains { $0.datacenter != own }
     }
 
     // MARK: Instances and data
