@@ -50,6 +50,37 @@ extension SingleFaultTests {
         }
     }
 
+    /// A holder has many more promising faults than other clients.
+    @Test(arguments: [false, true])
+    func holdersOutageAtAnotherTime_isTriedSoon(isLate: Bool) async {
+        await check(.init(servers: 3, clients: 1), runs: 22, finds: "agent c1 is killed", checksRules: false) {
+            sim,
+            isBuggy in
+            var hasGivenUp = false
+            sim.process("app", on: sim.clients[0]) { process in
+                let body = Array(#"{"TTL":"30s"}"#.utf8)
+                guard let created = try? await process.send("PUT", "/v1/session/create", body: body),
+                    created.status == 200
+                else { return }
+
+                let id = created.json.text("ID")
+                _ = try? await process.send("PUT", "/v1/kv/lock?acquire=" + id)
+                for round in 1... {
+                    try await process.clock.sleep(for: .seconds(10))
+                    let isRenewed = (try? await process.send("PUT", "/v1/session/renew/" + id).status) == 200
+                    try await process.clock.sleep(for: .milliseconds(200))
+                    if (try? await process.send("GET", "/v1/session/info/" + id)) == nil {
+                        hasGivenUp = isBuggy && (isLate ? round > 8 : isRenewed)
+                        return
+                    }
+                }
+            }
+
+            sim.always("it keeps working") { !hasGivenUp }
+            try await sim.randomFaults(for: .seconds(120))
+        }
+    }
+
     @Test func ignoredErrorAfterAChange_isFound() async {
         await check(runs: 8, finds: "GET /v1/kv/data at the agent c1 fails with 500") { sim, isBuggy in
             var loaded = ""

@@ -4,6 +4,8 @@
 struct FaultPlanner {
     private enum Slot {
         case outage, request, recovery
+        /// An outage right after a renewal, or a late one, that the opening has not reached.
+        case otherTime
         case random(RandomSchedules.Style)
         /// The seed's own schedule, with many faults of many kinds.
         case crowded
@@ -26,6 +28,7 @@ struct FaultPlanner {
     /// The runs whose outcomes are still to come, by position.
     private var purposes: [Int: Purpose] = [:]
     private var spareCount = 0
+    private var otherTimeCount = 0
     private var counts: SearchCoverage
 
     /// The order of the first runs after the one without faults. Many tests have no more than these.
@@ -43,6 +46,7 @@ struct FaultPlanner {
         .random(.variations), .crowded, .random(.combined),
     ]
     private static let maxAimedPeriods = 16
+    private static let maxOtherTimeRuns = 4
 
     /// Returns nil if the run without faults leaves nothing to aim at.
     init?(faultFreeRun: RunFaults, shard: SeedSearch.Shard, skipsSimilarReads: Bool = false) {
@@ -100,8 +104,7 @@ struct FaultPlanner {
 
     /// Plans the next run. The run without faults has the position 0.
     mutating func plan(at position: Int, seed: UInt64) -> RunSettings {
-        let later = position - 1 - Self.opening.count
-        let slot = later < 0 ? Self.opening[position - 1] : Self.cycle[later % Self.cycle.count]
+        let slot = nextSlot(at: position)
         let spare = Self.spareCycle[spareCount % Self.spareCycle.count]
         for (attempt, slot) in [slot, .request, .outage, .recovery, spare].enumerated() {
             guard let (schedule, purpose) = take(slot, known: Self.prerequisiteCount(of: position), seed: seed) else {
@@ -124,10 +127,21 @@ struct FaultPlanner {
         preconditionFailure("a spare slot always has a schedule")
     }
 
+    private mutating func nextSlot(at position: Int) -> Slot {
+        guard position > Self.opening.count else { return Self.opening[position - 1] }
+
+        if otherTimeCount < Self.maxOtherTimeRuns, outages.contains(where: \.isAtOtherTime) {
+            otherTimeCount += 1
+            return .otherTime
+        }
+        return Self.cycle[(position - 1 - Self.opening.count - otherTimeCount) % Self.cycle.count]
+    }
+
     private mutating func take(_ slot: Slot, known: Int, seed: UInt64) -> (RunSchedule, Purpose)? {
         let single: SingleFaults.Candidate?
         switch slot {
         case .outage: single = outages.popFirst()
+        case .otherTime: single = outages.firstIndex(where: \.isAtOtherTime).map { outages.remove(at: $0) }
         case .request where missed.contains { $0.position < known }: single = missed.removeFirst().candidate
         case .request: single = requestFaults.popFirst()
         case .recovery: return recovery.take(before: known).map { ($0, .recovery) }

@@ -21,6 +21,9 @@ struct SingleFaults {
         var neededDuration: Duration?
         /// The holder, if the fault is an outage of a client that waits for it.
         var holder: ProgramProfile.Client?
+        /// True for the first role's outages right after a renewal, or late. They get their runs soon, whatever their
+        /// priority.
+        var isAtOtherTime = false
         /// Another part of the same event, such as the restart before a request of the program's start.
         var companion: ScheduledFault?
 
@@ -255,6 +258,7 @@ struct SingleFaults {
             else { return }
 
             candidate.needsSameSeed = true
+            candidate.isAtOtherTime = role.client.name == roles.first?.client.name
             outages.append(candidate)
         }
 

@@ -12,13 +12,16 @@ struct SingleFaultTests {
         _ options: FakeConsul.Options = .init(servers: 1, clients: 1),
         runs: Int,
         finds cause: String,
+        checksRules: Bool = true,
         _ body: @escaping @Sendable (FakeConsul.Simulation, _ isBuggy: Bool) async throws -> Void
     ) async {
         for isBuggy in [true, false] {
             let report: String
             do {
                 report = try await FakeConsul.search(options, seeds: 1...runs, parallel: false) {
-                    try await $0.simulate { try await body($0, isBuggy) }
+                    try await $0.simulate(disabledRules: checksRules ? [] : Set(ClientRule.all)) {
+                        try await body($0, isBuggy)
+                    }
                 }
             } catch {
                 report = "\(error)"
