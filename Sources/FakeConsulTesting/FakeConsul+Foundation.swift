@@ -33,7 +33,8 @@ extension ConsulResponse {
 
 extension ConsulAPI {
     /// Calls any endpoint with a value as its JSON body. Otherwise the same as the `call` that takes a text.
-    @discardableResult @_disfavoredOverload
+    @discardableResult
+    @_disfavoredOverload
     public func call(
         _ method: String,
         _ target: String,

@@ -143,7 +143,7 @@ struct PlainTestTests {
         try await consul.send("POST", "/v1/acl/login", body: Data(#"{"BearerToken": "secret-5"}"#.utf8))
         try await consul.send("PUT", "/v1/acl/token", body: Data(#"{"SecretID": "secret-6""#.utf8))
 
-        let request = try await consul.journal.only(.put("/v1/agent/service/register"))
+        let request = try await consul.journal.only(.put("/v1/agent/service/register?replace-existing-checks"))
         try expectEqual(request.decode(Registration.self).name, "web")
         expectEqual(request.header("content-type"), "application/json")
         expectEqual(request.query["replace-existing-checks"], "true")

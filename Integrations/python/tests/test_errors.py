@@ -47,9 +47,23 @@ def send(url, method="GET", body=None):
     return json.load(urlopen(request, timeout=30))
 
 
+@pytest.fixture
+def helpers_as_clients(monkeypatch):
+    """Lets wire rules apply to the requests of the helpers."""
+    monkeypatch.setattr("fake_consul._http._USER_AGENT", "a client")
+
+
 def kill(sim):
     os.killpg(sim._process._process.pid, signal.SIGKILL)
     sim._process._process.wait()
+
+
+def test_the_setup_is_visible_at_once_and_is_no_client():
+    with fake_consul.start(servers=3, paused=True, seed=1) as sim:
+        for number, agent in enumerate(sim.agents.values()):
+            sim.kv["number"] = str(number)
+            assert send(agent.url + "/v1/kv/number?stale&raw") == number
+        assert len(sim.journal.requests()) == 3
 
 
 @pytest.mark.parametrize("seed", range(12))
@@ -103,6 +117,7 @@ def test_a_call_without_a_quorum_raises(consul_agent, call):
 
 @each(AGENT_CALLS)
 @pytest.mark.parametrize("action", [actions.respond(500), actions.reset()], ids=["500", "reset"])
+@pytest.mark.usefixtures("helpers_as_clients")
 def test_a_failed_request_raises(consul_agent, call, action):
     consul_agent.faults.wire(action, allow_inconclusive=True)
     with pytest.raises(FakeConsulError):
@@ -111,6 +126,7 @@ def test_a_failed_request_raises(consul_agent, call, action):
 
 @pytest.mark.parametrize("method", ["PUT", "DELETE"])
 @pytest.mark.parametrize("status, body", [(404, "true"), (200, "false")])
+@pytest.mark.usefixtures("helpers_as_clients")
 def test_a_write_that_is_not_confirmed_raises(consul_agent, method, status, body):
     consul_agent.faults.wire(actions.respond(status, body), method=method, allow_inconclusive=True)
     with pytest.raises(FakeConsulError, match=f"{method} /v1/kv/color: {status} {body}"):

@@ -36,8 +36,11 @@ def test_clients_find_the_simulation(pytester):
 def test_a_failure_shows_how_to_repeat_it(pytester):
     pytester.makepyfile(
         """
+        from urllib.request import urlopen
+
         def test_fails(consul_cluster):
             consul_cluster.kv["color"] = "blue"
+            urlopen(consul_cluster.url + "/v1/kv/color")
             consul_cluster.faults.crash("s2")
             assert False
         """
@@ -52,7 +55,7 @@ def test_a_failure_shows_how_to_repeat_it(pytester):
             "pytest 'test_a_failure_shows_how_to_repeat_it.py::test_fails' --sim-seed=42",
             "Fault: <f1 crash s2>",
             "Last requests:",
-            "*PUT /v1/kv/color*200*",
+            "*GET /v1/kv/color*200*",
         ]
     )
 

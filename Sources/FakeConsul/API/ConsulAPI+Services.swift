@@ -87,7 +87,8 @@ extension ConsulAPI {
     /// Sets the status and the output of any check, on the agent that has it or for an external node.
     ///
     /// A TTL check takes it as a heartbeat. Those from `register` have a TTL of ten years. Any other check ignores its
-    /// probes from now on, until it is registered again or its agent restarts.
+    /// probes from now on, until it is registered again or its agent restarts. Only gossip changes `serfHealth`, so
+    /// crash the agent for that.
     ///
     /// - Throws: Consul's error with the status 404 if the check is unknown, or `invalidArgument` if the receiver
     ///   names no agent and several have the check.

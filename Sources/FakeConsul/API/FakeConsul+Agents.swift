@@ -49,7 +49,7 @@ extension FakeConsul {
         /// The address of the agent's HTTP API, as `host:port`. It is empty if the agent has no port: inside
         /// `simulate`, or in a large cluster before ``FakeConsul/listen(at:)``. `FakeConsulTesting` adds `url`.
         public var address: String {
-            transport.consul.mayHaveNewClient { $0 = true }
+            transport.consul.mayHaveClients { $0 = true }
             return info.address
         }
         /// The port of that address; 0 if there is none.

@@ -38,7 +38,7 @@ extension FakeConsul {
             + (host.clock.missedClient.map { [note(onClientMissedAt: $0.at)] } ?? [])
     }
 
-    private func note(onClientMissedAt time: Instant) -> String {
+    func note(onClientMissedAt time: Instant) -> String {
         "after \(RunTimeline.format(time - host.world.readyAt)), the clock went on without a client that neither slept "
             + "on consul.clock nor waited for a response. Unless it had ended, it has missed that time"
     }

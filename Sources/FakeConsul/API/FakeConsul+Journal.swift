@@ -24,7 +24,11 @@ extension FakeConsul {
         line: Int = #line
     ) throws(FakeConsulError) {
         let result = check(JournalMatch(match, statuses: statuses, since: since, until: until), expectation)
-        guard !result.isPass else { return result.warning.map(Self.warn) ?? () }
+        guard !result.isPass else {
+            // Both can make a count too low.
+            let missed = expectation.isUpperLimit ? host.clock.missedClient : nil
+            return [result.warning, missed.map { note(onClientMissedAt: $0.at) }].compactMap { $0 }.forEach(Self.warn)
+        }
 
         let code: FakeConsulError.Code = result.verdict.isFailure ? .verificationFailed : .inconclusive
         let reason = "\(match.summary): \(result.verdict.reason)" + world.journalReader.nearestRequests(to: match)
@@ -123,6 +127,16 @@ extension FakeConsul {
         /// Removes all entries. The numbering of entries is not reset.
         public func clear() async throws {
             try await consul.run { _ = try $0.runningHost().perform(.clearJournal) }
+        }
+    }
+}
+
+extension JournalExpectation {
+    /// True if it passes more easily with fewer requests.
+    fileprivate var isUpperLimit: Bool {
+        switch self {
+        case .atMost, .atMostPerSecond, .exactly(0), .noIndexOlderThan: true
+        case .atLeast, .exactly: false
         }
     }
 }

@@ -39,19 +39,31 @@ extension FakeConsul {
     public func advance(by duration: Duration, heartbeats: Heartbeats = .lapse) async throws {
         _ = try hostOutsideSimulation("advance")
         if duration > .zero {
-            await expectNewClients()
+            await awaitNewClients(before: duration)
             try await advance(.by(duration), heartbeats, limit: nil)
         }
     }
 
-    /// Gives a client the time for its first request, if the test may have just started one.
-    package func expectNewClients() async {
-        guard remainingStartWaits > 0 else { return }
+    private static let maxStartWait = Duration.milliseconds(250)
 
+    /// Gives a client that the test has just started the time for its first request or sleep.
+    ///
+    /// - Parameter duration: the virtual time that the client would miss. Many short advances must stay fast.
+    package func awaitNewClients(before duration: Duration) async {
         // A task that was created earlier gets its thread first.
         await Task.detached {}.value
-        if mayHaveNewClient({ exchange(&$0, with: false) }) {
-            remainingStartWaits -= 1
+        guard mayHaveClients({ $0 }) else { return }
+        guard exchange(&hasAwaitedClients, with: true) else { return host.clock.expectClient() }
+
+        let requestCount = host.world.cluster.journal.total
+        let deadline = loop.clock.now + min(duration / 50, Self.maxStartWait)
+        var idleChecks = 0
+        while idleChecks < 3, loop.clock.now < deadline {
+            try? await Task.sleep(for: .milliseconds(1))
+            idleChecks = Threads.isAnotherRunnable == false ? idleChecks + 1 : 0
+        }
+
+        if host.world.cluster.journal.total != requestCount {
             host.clock.expectClient()
         }
     }
@@ -113,7 +125,7 @@ extension FakeConsul {
     /// try await consul.advance(by: .seconds(60))          // it wakes up 12 times, and keeps its lock
     /// ```
     public nonisolated var clock: Clock {
-        mayHaveNewClient { $0 = true }
+        mayHaveClients { $0 = true }
         return ownClock
     }
 

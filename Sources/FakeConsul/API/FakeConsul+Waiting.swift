@@ -95,8 +95,8 @@ extension FakeConsul {
         var wait = await Wait(cause: cause, start: now, realStart: loop.clock.now, limit: limit)
         let simulation = loop.simulation
         try simulation?.checkCurrentTask(waitingFor: "a condition", at: nil)
-        if simulation == nil, cause != .clients {
-            await expectNewClients()
+        if simulation == nil, cause != .clients, time({ $0.isPaused }) {
+            await awaitNewClients(before: limit)
         }
 
         let task = SimulatedTask.current.get()?.name ?? "a task"

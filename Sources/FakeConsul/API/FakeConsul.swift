@@ -29,10 +29,9 @@ public actor FakeConsul {
     /// True if `stop` was called during `simulate`.
     private(set) var isStopPending = false
 
-    /// True if the test has asked for the clock or an address since the last advance.
-    nonisolated let mayHaveNewClient = Locked(false)
-    /// Limits the real time that a test loses if it asks for them before each of many advances.
-    var remainingStartWaits = 2
+    /// True if the test has asked for the clock or an address, or has sent a request as a client.
+    nonisolated let mayHaveClients = Locked(false)
+    var hasAwaitedClients = false
 
     /// Gives a secret the same placeholder in all entries of the journal.
     var tokenMask = TokenMask()
@@ -53,7 +52,7 @@ public actor FakeConsul {
             let message = "the cluster of simulate has no ports, so use a transport instead of its URL or address"
             loop.perform { run.fail(.check(message, at: "FakeConsul.url")) }
         }
-        mayHaveNewClient { $0 = true }
+        mayHaveClients { $0 = true }
         return defaultAddress
     }
     private nonisolated let defaultAddress: String

@@ -32,7 +32,7 @@ extension FakeConsul {
             request.isOwn = role == .invariant || role == .body && request.isOwn
 
             if !request.isOwn, origin == nil {
-                consul.mayHaveNewClient { $0 = true }
+                consul.mayHaveClients { $0 = true }
             }
 
             let line = "\(request.method) \(request.target)"
@@ -86,7 +86,8 @@ extension FakeConsul {
             }
 
             guard (200..<300).contains(response.status) || isOptional && response.status == 404 else {
-                throw FakeConsulError(.errorResponse, response.text.trimmingASCIISpaces(), status: response.status)
+                let message = response.body.isEmpty ? "\(method) \(target.prefix { $0 != "?" })" : response.text
+                throw FakeConsulError(.errorResponse, message.trimmingASCIISpaces(), status: response.status)
             }
             return response
         }

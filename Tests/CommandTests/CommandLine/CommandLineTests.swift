@@ -39,7 +39,10 @@ struct CommandLineTests {
         )
         try await expectEqual(completions(of: "fake-consul sim cr"), ["crash"])
         try await expectEqual(completions(of: "fake-consul sim slow leader -la"), ["-latency"])
-        try await expectEqual(completions(of: "fake-consul agent -sim-se"), ["-sim-seed", "-sim-seed-data", "-sim-servers"])
+        try await expectEqual(
+            completions(of: "fake-consul agent -sim-se"),
+            ["-sim-seed", "-sim-seed-data", "-sim-servers"]
+        )
         try await expectEqual(completions(of: "fake-consul sim crash "), [])
     }
 

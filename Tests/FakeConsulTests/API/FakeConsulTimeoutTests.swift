@@ -244,6 +244,24 @@ struct FakeConsulTimeoutTests {
         }
     }
 
+    @Test(arguments: [1, 2])
+    func client_isMissing_onlyAfterItsLastResponse(requestCount: Int) {
+        var sleepers = Sleepers()
+        _ = sleepers.add(Sleepers.Sleep(task: 1, duration: .seconds(5)), until: .latest) { _ in }
+        _ = sleepers.takeNext(upTo: .latest)
+        let requests = (1...requestCount).map { RequestID(.driver, serial: UInt64($0)) }
+        for id in requests {
+            sleepers.requestDidBegin(id, isEarlyQuery: false)
+        }
+
+        for id in requests {
+            sleepers.giveUpWaiting()
+            _ = sleepers.requestDidEnd(id, hasResponse: true)
+            expect(!sleepers.areSettled)
+            expectEqual(sleepers.isClientMissing, id == requests.last)
+        }
+    }
+
     @Test func sleepLoop_wakesUpEverySecondOfAnHour() async throws {
         try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
             let count = Locked(0)

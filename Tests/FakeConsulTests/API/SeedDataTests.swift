@@ -75,6 +75,7 @@ struct SeedDataTests {
         ("x.hcl", "service {\n name = \"a\"\n check { ttl = \"soon\" }\n}"),
         ("x.hcl", "\n\ncheck { name = \"a\"  ttl = \"1s\"  service_id = \"none\" }"),
         ("x.hcl", "\n\nservice { name = a }"),
+        ("x.hcl", "\n\nservice { port = 1 }"),
         ("x.json", "{\n\"service\": {\n \"name\": a}}"),
         ("x.json", "[\n{\"key\": \"a\"},\n{\"key\": \"b\", \"value\": \"not Base64\"}]"),
         ("x.json", "[\n\n{\"value\": \"\"}]"),

@@ -77,7 +77,7 @@ public enum Fault: Hashable, Sendable {
     case scale(String, to: Int, creates: Bool = false)
     /// Replaces instances of services, as an orchestrator does. Undoing the deployment stops it.
     case deploy(AgentSelector, Deployment = Deployment())
-    /// Makes data valid but untidy: `.untidy(.warning, of: "web-2")`. It changes no setting that you have specified, and
+    /// Makes data valid but untidy: `.untidy(.warning, of: "web-2")`. It changes no setting that you have made, and
     /// instances stay reachable. The change and its reversal take effect as soon as the cluster can make them.
     ///
     /// - `of`: the service instances; nil for all, and for variations of other data.

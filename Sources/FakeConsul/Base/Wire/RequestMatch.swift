@@ -42,19 +42,27 @@ public struct RequestMatch: Hashable, Sendable {
     /// A filter that matches every request.
     public static let all = RequestMatch()
 
-    /// Matches `GET` requests for a path, in which `*` stands for any text.
-    public static func get(_ path: String, query: [QueryCondition] = []) -> RequestMatch {
-        RequestMatch(method: "GET", path: PathPattern(path), query: query)
+    /// Matches `GET` requests for a path, in which `*` stands for any text. They need any parameters that it has.
+    public static func get(_ target: String) -> RequestMatch {
+        matching("GET", target)
     }
 
-    /// Matches `PUT` requests for a path, in which `*` stands for any text.
-    public static func put(_ path: String, query: [QueryCondition] = []) -> RequestMatch {
-        RequestMatch(method: "PUT", path: PathPattern(path), query: query)
+    /// Matches `PUT` requests for a path, in which `*` stands for any text. They need any parameters that it has.
+    public static func put(_ target: String) -> RequestMatch {
+        matching("PUT", target)
     }
 
-    /// Matches `DELETE` requests for a path, in which `*` stands for any text.
-    public static func delete(_ path: String, query: [QueryCondition] = []) -> RequestMatch {
-        RequestMatch(method: "DELETE", path: PathPattern(path), query: query)
+    /// Matches `DELETE` requests for a path, in which `*` stands for any text. They need any parameters that it has.
+    public static func delete(_ target: String) -> RequestMatch {
+        matching("DELETE", target)
+    }
+
+    private static func matching(_ method: String, _ target: String) -> RequestMatch {
+        let (path, query) = target.cut(at: "?") ?? (target, "")
+        let conditions = QueryParameters.parse(query).pairs.map {
+            QueryCondition($0.name, $0.value.isEmpty ? .present : .equal($0.value))
+        }
+        return RequestMatch(method: method, path: PathPattern(path), query: conditions)
     }
 
     func matches(_ context: RequestContext) -> Bool {

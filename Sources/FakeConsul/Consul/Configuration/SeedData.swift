@@ -90,6 +90,10 @@ extension ConfigurationSource {
         guard !tree.isForProduction else {
             throw error("this is the file of a production agent; pass it as the cluster's configuration", inLine: 1)
         }
+        // Consul's error has nothing that could identify the file.
+        if let index = tree.records("services").firstIndex(where: { !$0.has("name") }) {
+            throw error("Service name missing", inLine: line(ofFirst: ["services[\(index)]", "service"]))
+        }
         // These are needed before the folder is read.
         if let key = ["seed_data", "from", "consul_version"].first(where: tree.table("simulation").has) {
             throw error("seed data cannot set simulation.\(key)", inLine: line(ofFirst: ["simulation." + key]))

@@ -261,12 +261,19 @@ final class JobQueue: Sendable {
 }
 
 extension Threads {
-    /// True if another thread of this process runs, or waits for a CPU. Only Linux shows that.
-    static var isAnotherRunnable: Bool {
-        let runnable = ((try? Files.names(in: "/proc/self/task")) ?? []).lazy.filter { thread in
+    /// True if another thread of this process runs, or waits for a CPU; nil on systems other than Linux.
+    static var isAnotherRunnable: Bool? {
+        guard let threads = try? Files.names(in: "/proc/self/task"), !threads.isEmpty else { return nil }
+
+        // A thread that has just woken this one may only be waiting to go to sleep.
+        sched_yield()
+        var count = 0
+        return threads.contains { thread in
             let status = (try? Files.read("/proc/self/task/\(thread)/stat")) ?? []
-            return status.lastIndex(of: UInt8(ascii: ")")).map { status[$0...].starts(with: ") R".utf8) } ?? false
+            if let end = status.lastIndex(of: UInt8(ascii: ")")), status[end...].starts(with: ") R".utf8) {
+                count += 1
+            }
+            return count > 1
         }
-        return !runnable.dropFirst().isEmpty
     }
 }

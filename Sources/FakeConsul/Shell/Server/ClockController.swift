@@ -409,7 +409,7 @@ package final class ClockController {
         self.wait = wait
         guard wait.quietTicks >= graceTicks else { return startTick() }
 
-        if sleepers.lacksReaction, loop.clock.now - wait.start < Self.maxWaitForCPU, Threads.isAnotherRunnable {
+        if sleepers.lacksReaction, loop.clock.now - wait.start < Self.maxWaitForCPU, Threads.isAnotherRunnable == true {
             return startTick()
         }
 

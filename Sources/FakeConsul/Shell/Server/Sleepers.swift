@@ -73,7 +73,9 @@ struct Sleepers {
     private var parkedSleeps: [Sleep] = []
     /// The number of responses to parked requests whose clients have not gone back to sleep yet.
     private var responseCount = 0
-    /// The tasks whose latest sleep has followed another one.
+    /// The number of parked requests beyond one for each client.
+    private var concurrentRequestCount = 0
+    /// The tasks whose latest sleep has repeated the one before.
     private var loopingTasks: Set<Int?> = []
     /// True if the clients have reacted to the latest responses.
     private var hasRequestLoops = false
@@ -93,21 +95,26 @@ struct Sleepers {
 
     var hasParkedRequests: Bool { !parkedRequests.isEmpty }
 
-    /// True if a woken client has neither begun a sleep nor sent a request that waits.
-    var isClientMissing: Bool {
-        let reactions = newRequests.count { !$0.isEarlyQuery } + possibleTimeouts.values.count { $0.predecessor == nil }
-        return awake.values.reduce(responseCount) { $0 + $1.count } > reactions
+    private var wakeCount: Int { awake.values.reduce(responseCount) { $0 + $1.count } }
+    private var waitingRequestCount: Int { newRequests.count { !$0.isEarlyQuery } }
+
+    /// The number of wake-ups that have led to neither a sleep nor a request that waits.
+    private var missingReactions: Int {
+        wakeCount - waitingRequestCount - possibleTimeouts.values.count { $0.predecessor == nil }
     }
+
+    /// True if a woken client has not reacted, and no other request of its own can explain that.
+    var isClientMissing: Bool { missingReactions > min(concurrentRequestCount, responseCount) }
 
     /// True if a client has had a reason to act, and no reaction has arrived.
     var lacksReaction: Bool { isClientMissing || isClientActive && possibleTimeouts.isEmpty && newRequests.isEmpty }
 
     var reasonToWait: Reason {
         guard awaitingThread == 0 else { return .thread }
-        guard isClientMissing else { return possibleTimeouts.isEmpty && !isClientActive ? .furtherRequests : .unknown }
+        guard missingReactions > 0 || !possibleTimeouts.isEmpty || isClientActive else { return .furtherRequests }
 
         let isLoop = responseCount > 0 && hasRequestLoops || awake.keys.contains(where: loopingTasks.contains)
-        return isLoop ? .loop : .unknown
+        return isLoop && isClientMissing ? .loop : .unknown
     }
 
     // MARK: Sleeps
@@ -127,17 +134,15 @@ struct Sleepers {
             hasRequestLoops = true
             markAwake(parkedSleeps.remove(at: index))
         }
-        if awake[sleep.task] != nil, loopingTasks.count < Self.maxTracked {
-            loopingTasks.insert(sleep.task)
-        } else {
-            loopingTasks.remove(sleep.task)
-        }
 
         if takeAwake(of: sleep.task, lasting: sleep.duration) == nil {
+            loopingTasks.remove(sleep.task)
             let predecessor = takeAwake(of: sleep.task, lasting: nil) ?? takeAwakeOfAnyTask(lasting: sleep.duration)
             if predecessor == nil || needlessWaits < Self.maxNeedlessWaits {
                 possibleTimeouts[lastNumber] = PossibleTimeout(predecessor: predecessor)
             }
+        } else if loopingTasks.count < Self.maxTracked {
+            loopingTasks.insert(sleep.task)
         }
 
         return id
@@ -207,7 +212,11 @@ struct Sleepers {
             likelyTimeouts.formUnion(possibleTimeouts.keys)
             parkedSleeps += awake.flatMap { task, durations in durations.map { Sleep(task: task, duration: $0) } }
         }
+        if wakeCount > 0 {
+            concurrentRequestCount += max(0, waitingRequestCount - wakeCount) - max(0, missingReactions)
+        }
         parkNewRequests()
+        concurrentRequestCount = max(0, min(concurrentRequestCount, parkedRequests.count - 1))
         parkedSleeps = parkedSleeps.suffix(parkedRequests.count)
 
         responseCount = 0
