@@ -182,6 +182,20 @@ struct PlainTestTests {
         expect(text, contains: "GET /v1/status/leader waits for the manual clock")
     }
 
+    @Test(.fakeConsul(servers: 3, seed: 1, clock: .manual))
+    func requestInAnElection_completes_afterTheWaitForTheLeader() async throws {
+        let consul = try FakeConsul.current
+        try await consul.inject(.noLeader, for: .seconds(1))
+        let write = Task { try await consul.send("PUT", "/v1/kv/k") }
+        defer { write.cancel() }
+        while await consul.journal.entries().isEmpty {
+            await Task.yield()
+        }
+
+        try await consul.wait(for: .leader)
+        await expectEqual(consul.journal.entries().map(\.status), [200])
+    }
+
     @Test(arguments: [true, false])
     func scenario_judgesTheClientBesideIt(isMet: Bool) async throws {
         let scenario = try Scenario(

@@ -63,7 +63,7 @@ def test_the_setup_is_visible_at_once_and_is_no_client():
         for number, agent in enumerate(sim.agents.values()):
             sim.kv["number"] = str(number)
             assert send(agent.url + "/v1/kv/number?stale&raw") == number
-        assert len(sim.journal.requests()) == 3
+        assert len(sim.journal.requests()) == len(sim.agents)
 
 
 @pytest.mark.parametrize("seed", range(12))

@@ -58,7 +58,7 @@ package final class ClockController {
     private var wait: Wait?
     /// The serial number of the current tick, so that late timers of earlier ticks are ignored.
     private var currentTick = 0
-    /// The time of the latest stop of an advance. After the advance, it is kept until the next input.
+    /// The time of the latest stop of an advance. If clients sleep on the clock, it is kept until the next input.
     private var lastStop: Instant?
     /// A time at which an advance has continued without a client: the first for a loop, or else the latest.
     private(set) var missedClient: (at: Instant, isLoop: Bool)?
@@ -320,6 +320,12 @@ package final class ClockController {
     }
 
     private func endAdvance(in simulation: any ClockControllerDelegate, with outcome: Result<Void, FakeConsulError>) {
+        // The test may now await a request, which must then complete by itself.
+        let isStepOfWait = if case .nextEvent? = advances.first?.goal { true } else { false }
+        if isStepOfWait || !sleepers.hasClients {
+            lastStop = nil
+        }
+
         simulation.world.stopHeartbeats()
         simulation.run()
         if !advances.isEmpty {

@@ -93,6 +93,8 @@ struct Sleepers {
     /// True if no client is expected to act before the clock moves.
     var areSettled: Bool { awake.isEmpty && possibleTimeouts.isEmpty && !isClientActive && responseCount == 0 }
 
+    /// True if a client sleeps, or probably will after its response.
+    var hasClients: Bool { !numbers.isEmpty || !parkedSleeps.isEmpty }
     var hasParkedRequests: Bool { !parkedRequests.isEmpty }
 
     private var wakeCount: Int { awake.values.reduce(responseCount) { $0 + $1.count } }
