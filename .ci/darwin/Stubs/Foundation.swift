@@ -69,6 +69,39 @@ open class JSONDecoder: @unchecked Sendable {
     open func decode<Value: Decodable>(_ type: Value.Type, from data: Data) throws -> Value {}
 }
 
+open class JSONEncoder: @unchecked Sendable {
+    public struct OutputFormatting: OptionSet, Sendable {
+        public let rawValue: UInt
+        public init(rawValue: UInt) {}
+        public static var sortedKeys: OutputFormatting {}
+        public static var withoutEscapingSlashes: OutputFormatting {}
+    }
+
+    open var outputFormatting: OutputFormatting
+    public init() {}
+    open func encode(_ value: some Encodable) throws -> Data {}
+}
+
+public class JSONSerialization: NSObject {
+    public struct WritingOptions: OptionSet, Sendable {
+        public let rawValue: UInt
+        public init(rawValue: UInt) {}
+        public static var sortedKeys: WritingOptions {}
+        public static var withoutEscapingSlashes: WritingOptions {}
+    }
+
+    public class func isValidJSONObject(_ object: Any) -> Bool {}
+    public class func data(withJSONObject object: Any, options: WritingOptions = []) throws -> Data {}
+}
+
+public protocol LocalizedError: Error {
+    var errorDescription: String? { get }
+}
+
+extension Error {
+    public var localizedDescription: String {}
+}
+
 // MARK: Text
 
 extension String {

@@ -40,7 +40,7 @@ func serviceDeregistersWhenItStops() async throws {
 @Test(.fakeConsul())
 func transportReturnsEveryStatus_andThrowsWithoutAResponse() async throws {
     let consul = try FakeConsul.current
-    let transport = URLSessionTransport(address: consul.url)
+    let transport = URLSessionTransport(address: consul.address)
     let read = HTTPRequest(method: "GET", target: "/v1/kv/a?raw")
     #expect(try await transport.execute(read).status == 404)
 
