@@ -7,7 +7,7 @@ import Foundation
 import Scenarios
 import Testing
 
-/// What an ordinary test does outside `simulate`. `send` stands for the code under test.
+/// Ordinary tests, which don't use `simulate`. `send` stands for the code under test.
 @Suite(.liveOverlapping.last)
 struct PlainTestTests {
     // MARK: The setup

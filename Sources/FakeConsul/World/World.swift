@@ -25,7 +25,7 @@ package final class World {
     var applicationRequests: [RequestID: String] = [:]
     /// The writes of test helpers that are in flight.
     private var helperWrites: Set<RequestID> = []
-    /// True if one of them has ended, and the driver has yet to call `Cluster.awaitFollowers`.
+    /// True if one of them has ended, and the driver has not yet called `Cluster.awaitFollowers`.
     var hasUnappliedSetup = false
     /// The schedules whose faults a test numbers and lists.
     var playbacks: [FaultID: SchedulePlayback] = [:]

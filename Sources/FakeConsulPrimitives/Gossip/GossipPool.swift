@@ -165,7 +165,7 @@ package struct GossipPool: Sendable {
 
     // MARK: Queries
 
-    /// Returns the status in serf's list of members, which is the one that Consul reads.
+    /// Returns the status in serf's member list. Consul reads this status.
     package func listedStatus(of subject: Int, seenBy observer: Int) -> GossipStatus {
         isPruned(subject, by: observer) ? .none : status(of: subject, seenBy: observer)
     }

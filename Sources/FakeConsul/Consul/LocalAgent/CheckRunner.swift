@@ -117,7 +117,7 @@ struct CheckRunners: Sendable {
     /// True while a change waits for the probe of a runner that it has stopped.
     var isAwaitingProbe: Bool { !stopped.isEmpty && stopped.contains(where: \.isAwaited) }
 
-    /// Returns true if a runner can't start yet, because the one that it replaces is still probing.
+    /// Returns true if a runner can't start yet, because its predecessor is still probing.
     func isBlocked(_ runner: CheckRunner) -> Bool {
         runner.isAwaited
             && stopped.contains { $0.kind == runner.kind && $0.run.checkID.hasSameBytes(as: runner.run.checkID) }

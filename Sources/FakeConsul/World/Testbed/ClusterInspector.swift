@@ -19,7 +19,7 @@ package struct ClusterInspector {
 
     /// The real datacenter that the cluster copies; nil if there is none.
     package var copy: DatacenterCopy? { cluster.agents[0].configuration.simulation.copy }
-    /// The reason why a copy's catalog was not that of its source at the start; nil if it was, or if there is no copy.
+    /// The reason why a copied catalog or the seed data was not in place at the start, or nil.
     package var startError: String? { driver.world.startError }
     /// True if the cluster was built from the files of production agents.
     package var isSite: Bool { cluster.agents[0].configuration.isSite }

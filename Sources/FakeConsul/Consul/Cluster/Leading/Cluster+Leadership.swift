@@ -134,7 +134,7 @@ extension Cluster {
         )
     }
 
-    /// Only a new cluster gets them: not one with data from an earlier process, or one that a fault has wiped.
+    /// Only a new cluster gets them. A cluster that has saved data, or was wiped by a fault, does not.
     private func writeSeedKeys(on agent: Agent, _ server: Server) {
         guard !isSeeded, agent.identity.datacenter == agents[0].identity.datacenter else { return }
 
