@@ -333,7 +333,6 @@ struct MultiProcessTests {
         member.process.loop.perform { [member] in
             let host = member.process.host
             host.transport?.enterWorld(seed: 1, at: host.now)
-            // The metrics are sent at the end of this loop iteration.
             host.loop.later { name.put(host.ownAgent(0).identity.nodeName) }
         }
         expectEqual(name.take(), "m")

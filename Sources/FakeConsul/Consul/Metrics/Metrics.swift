@@ -3,6 +3,7 @@
 /// The counters and summaries of an agent. Gauges are computed from the state when metrics are requested.
 struct Metrics {
     static let interval = Duration.seconds(10)
+    private static let intervalNanoseconds = interval.nanoseconds
     /// The interval at which a server samples its state (Consul's `MetricsReportingInterval`).
     static let reportingInterval = Duration.seconds(9)
     /// The maximum number of series with labels. There must be a limit because some labels come from clients.
@@ -13,9 +14,7 @@ struct Metrics {
     private var filter = MetricsFilter()
     private var random: SeededRandom
 
-    /// The number of the current interval, and its end.
-    private var number: Int64 = 0
-    private var end = Instant(nanoseconds: .min)
+    /// The number of the interval in which the process started.
     private let firstNumber: Int64
 
     var lastWrite: Instant?
@@ -23,13 +22,12 @@ struct Metrics {
     var failures: [Int: Instant] = [:]
     private var activities = [Stopwatch](repeating: Stopwatch(), count: Activity.allCases.count)
 
-    /// Events for statsd and similar servers, until the shell takes them.
-    private var events: [MetricsEvent] = []
-    private var keepsEvents = false
+    /// Receives each new value, if the agent has a statsd server or a similar one.
+    var onEvent: ((MetricsEvent) -> Void)?
     /// See `AgentConfiguration.isObserved`.
     private var isObserved = true
-    /// The maximum number of buffered events. If the shell does not take them in time, further events are lost.
-    private static let maxBufferedEvents = 16_384
+    /// The maximum number of samples that stand for a stretch of periodic work.
+    private static let maxPeriodicSamples = 16
 
     init(startingAt now: Instant, isServer: Bool = false, random: SeededRandom) {
         self.random = random
@@ -40,7 +38,6 @@ struct Metrics {
 
     mutating func adopt(_ configuration: AgentConfiguration) {
         filter = MetricsFilter(configuration.telemetry, missing: configuration.missingMetrics)
-        keepsEvents = configuration.telemetry.sendsMetrics
         isObserved = configuration.isObserved
         for series in all {
             series.isAllowed = filter.allows(series.key.name)
@@ -49,6 +46,13 @@ struct Metrics {
 
     mutating func set(_ activity: Activity, _ isRunning: Bool, at now: Instant) {
         activities[activity.rawValue].set(isRunning, at: now)
+    }
+
+    /// Suspends or resumes all activities, because a frozen process does no periodic work.
+    mutating func setFrozen(_ isFrozen: Bool, at now: Instant) {
+        for index in activities.indices {
+            activities[index].setSuspended(isFrozen, at: now)
+        }
     }
 
     func isOngoing(_ activity: Activity) -> Bool {
@@ -65,10 +69,6 @@ struct Metrics {
 
     func exists(_ metric: Metric) -> Bool {
         filter.exists(metric.name)
-    }
-
-    mutating func takeEvents() -> [MetricsEvent] {
-        events.takeAll()
     }
 
     // MARK: Counting
@@ -105,11 +105,7 @@ struct Metrics {
                 continue
             }
 
-            if times == 1 {
-                add(1, to: series, at: time)
-            } else {
-                series.add(1, times: times, at: time, in: Self.number(of: time))
-            }
+            add(1, times: times, to: series, at: time)
         }
     }
 
@@ -130,41 +126,39 @@ struct Metrics {
     }
 
     /// Raises a series of periodic work to its count at the given time, which is now or slightly earlier.
-    mutating func raise(_ key: MetricsKey, to count: Int, value: Double, at time: Instant) {
-        guard count > 0,
-            let series = series(key, at: time),
-            series.isAllowed,
-            count > series.count
-        else {
-            return
-        }
+    ///
+    /// - Parameters:
+    ///   - includesEvents: false if the count is in addition to the events that the simulation has measured.
+    ///   - delay: maps a fraction from 0 to 1 to the milliseconds that a sample has in addition to `value`.
+    mutating func raise(
+        _ key: MetricsKey,
+        to count: Int,
+        includesEvents: Bool,
+        value: Double,
+        at time: Instant,
+        delay: (Double) -> Double
+    ) {
+        guard count > 0, let series = series(key, at: time), series.isAllowed else { return }
 
-        let interval = Self.number(of: time)
-        if key.metric.kind == .summary {
-            // Add some separate samples, so that the quantiles differ.
-            for _ in 1..<min(count - series.count, 16) {
-                series.add(jittered(value), at: time, in: interval)
-            }
-        }
+        let missing = count - (includesEvents ? series.count : series.periodicCount)
+        guard missing > 0 else { return }
 
-        let last = key.metric.kind == .summary ? jittered(value) : value
-        series.add(last, times: count - series.count, at: time, in: interval)
+        series.periodicCount += missing
+        guard key.metric.kind == .summary else { return add(value, times: missing, to: series, at: time) }
+
+        let samples = min(missing, Self.maxPeriodicSamples)
+        for number in 0..<samples {
+            let fraction = (Double(number) + nextFraction()) / Double(samples)
+            let sample = Double(Float(jittered(value) + delay(fraction)))
+            add(sample, times: (missing + number) / samples, to: series, at: time)
+        }
     }
 
-    private mutating func add(_ value: Double, to series: MetricsSeries, at now: Instant) {
+    private func add(_ value: Double, times: Int = 1, to series: MetricsSeries, at time: Instant) {
         guard series.isAllowed else { return }
 
-        if now >= end {
-            number = Self.number(of: now)
-            end = Self.start(of: number + 1)
-        }
-
-        series.add(value, at: now, in: number)
-        guard keepsEvents, events.count < Self.maxBufferedEvents else { return }
-
-        for name in series.key.names {
-            events.append(MetricsEvent(name: name, key: series.key, value: value))
-        }
+        series.add(value, times: times, at: time, in: Self.number(of: time))
+        onEvent?(MetricsEvent(key: series.key, value: value, times: times))
     }
 
     // MARK: Series
@@ -211,8 +205,12 @@ struct Metrics {
     /// Returns 60 % to 160 % of a value, and occasionally up to four times as much.
     private mutating func jittered(_ value: Double) -> Double {
         guard value > 0 else { return value }
-        let fraction = Double(random.next() >> 40) / Double(1 << 24)
+        let fraction = nextFraction()
         return Double(Float(value * (0.6 + fraction + (fraction > 0.98 ? 120 * (fraction - 0.98) : 0))))
+    }
+
+    private mutating func nextFraction() -> Double {
+        Double(random.next() >> 40) / Double(1 << 24)
     }
 
     // MARK: Intervals
@@ -227,7 +225,7 @@ struct Metrics {
     }
 
     static func number(of time: Instant) -> Int64 {
-        let (quotient, remainder) = time.nanoseconds.quotientAndRemainder(dividingBy: interval.nanoseconds)
-        return remainder < 0 ? quotient - 1 : quotient
+        let quotient = time.nanoseconds / intervalNanoseconds
+        return time.nanoseconds % intervalNanoseconds < 0 ? quotient - 1 : quotient
     }
 }

@@ -58,13 +58,6 @@ struct MetricsFilter: Sendable, Equatable {
     }
 }
 
-struct MetricsEvent: Sendable {
-    /// Without the prefix. A series may have two names.
-    let name: String
-    let key: MetricsKey
-    let value: Double
-}
-
 /// The storage format of a server's Raft log. Each format has its own metrics.
 package enum LogFormat: Sendable {
     case boltDB, wal

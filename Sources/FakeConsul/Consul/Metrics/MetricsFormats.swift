@@ -1,5 +1,22 @@
 // SPDX-License-Identifier: MIT
 
+/// The way in which the host's name affects the names of gauges.
+enum GaugeNaming: Equatable {
+    case plain
+    case host(String)
+    /// go-metrics' DogStatsD sink removes the host's name from an array that it shares with the later sinks. They see
+    /// the last part of the name twice.
+    case repeatedSuffix
+
+    func apply(to name: String) -> String {
+        switch self {
+        case .plain: name
+        case .host(let host): "\(host).\(name)"
+        case .repeatedSuffix: "\(name).\(name.split(separator: ".").last ?? "")"
+        }
+    }
+}
+
 /// Metrics in the text format of Prometheus 0.0.4.
 struct MetricsPrometheus {
     static let contentType = "text/plain; version=0.0.4; charset=utf-8"
@@ -10,7 +27,7 @@ struct MetricsPrometheus {
     private struct Family {
         let kind: Metric.Kind
         let help: String
-        var lines: [[String]: String] = [:]
+        var lines: [[String]: (labels: [Label], lines: [Line])] = [:]
     }
 
     init(prefix: String = "consul") {
@@ -28,12 +45,23 @@ struct MetricsPrometheus {
                     : a.key.count < b.key.count
             }
 
-            for (_, lines) in ordered {
-                text += lines
+            for (_, series) in ordered {
+                for line in series.lines {
+                    text += Self.text(name + line.suffix, series.labels + line.labels, line.value)
+                }
             }
         }
 
         return text
+    }
+
+    /// Returns the labels and the value of each line with this name, in no particular order.
+    func samples(named name: String) -> [(labels: [Label], value: Double)] {
+        families.flatMap { familyName, family in
+            family.lines.values.flatMap { labels, lines in
+                lines.filter { familyName + $0.suffix == name }.map { (labels + $0.labels, $0.value) }
+            }
+        }
     }
 
     /// Adds the zero-valued series that Consul declares at startup. Most have no labels.
@@ -61,13 +89,11 @@ struct MetricsPrometheus {
         }
     }
 
-    /// - Parameter hostname: A prefix for the name; empty for none.
-    mutating func add(_ reading: GaugeReading, of metric: Metric, hostname: String) {
+    mutating func add(_ reading: GaugeReading, of metric: Metric, naming: GaugeNaming) {
         let key = MetricsKey(metric, reading.values)
-        let host = hostname.isEmpty ? "" : hostname + "."
         let labels = key.labels.sorted { $0.0 < $1.0 }
         for name in key.names {
-            put(metric, host + name, labels, [("", [], reading.value)])
+            put(metric, naming.apply(to: name), labels, [("", [], reading.value)])
         }
     }
 
@@ -98,9 +124,7 @@ struct MetricsPrometheus {
         _ labels: [Label],
         _ lines: [Line]
     ) {
-        families[name, default: Family(kind: kind, help: help)].lines[labels.map(\.value)] = lines.map {
-            Self.text(name + $0.suffix, labels + $0.labels, $0.value)
-        }.joined()
+        families[name, default: Family(kind: kind, help: help)].lines[labels.map(\.value)] = (labels, lines)
     }
 
     private static func summary(_ samples: [Double], sum: Double, count: Int) -> [Line] {
@@ -145,19 +169,17 @@ struct MetricsPrometheus {
 package struct MetricsSummary: JSONWritable {
     var start: Instant
     var prefix = "consul"
-    /// Follows the prefix in the names of gauges; empty with `telemetry.disable_hostname`.
-    var hostname = ""
+    var gaugeNaming = GaugeNaming.plain
     var gauges: [(key: MetricsKey, value: Double)] = []
     var series: [(key: MetricsKey, values: MetricsAggregate)] = []
     /// True if a value was NaN at the end of the interval, which JSON cannot represent.
     var hasNaN = false
 
     func write(to json: inout JSONWriter) {
-        let host = hostname.isEmpty ? "" : hostname + "."
         json.object { json in
             json.member("Timestamp", Timestamp.goString(nanoseconds: start.nanoseconds))
             write("Gauges", gauges, to: &json) { json, name, value in
-                json.member("Name", "\(prefix).\(host)\(name)")
+                json.member("Name", "\(prefix).\(gaugeNaming.apply(to: name))")
                 json.member("Value", value)
             }
 

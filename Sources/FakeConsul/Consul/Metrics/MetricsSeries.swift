@@ -14,6 +14,8 @@ final class MetricsSeries {
     private let isSummary: Bool
     var isAllowed: Bool
     private(set) var count = 0
+    /// The part of `count` that is `PeriodicWork`.
+    var periodicCount = 0
     private(set) var sum = 0.0
     private(set) var updated: Instant
     private var window: [(time: Instant, value: Double)] = []
@@ -30,19 +32,25 @@ final class MetricsSeries {
         updated = now
     }
 
-    /// - Parameter interval: The number of the interval that contains `now`.
+    /// - Parameter interval: The number of the interval that contains `now`. Periodic work can be in the past.
     func add(_ value: Double, times: Int = 1, at now: Instant, in interval: Int64) {
-        if interval != self.interval {
+        if interval > self.interval || count == 0 {
             previous = interval == self.interval + 1 ? current : MetricsAggregate()
             current = MetricsAggregate()
             self.interval = interval
         }
 
-        current.add(value, times: times)
-        current.updated = now
+        if interval == self.interval {
+            current.add(value, times: times)
+            current.updated = now
+            updated = now
+        } else if interval == self.interval - 1 {
+            previous.add(value, times: times)
+            previous.updated = now
+        }
+
         count += times
         sum += value * Double(times)
-        updated = now
         guard isSummary else { return }
 
         if window.count < Self.windowCapacity {

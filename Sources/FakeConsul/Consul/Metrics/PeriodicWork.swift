@@ -13,6 +13,9 @@ struct PeriodicWork: Sendable {
         /// Once for each entry that the server read from its log.
         case entryRead
         case garbageCollection
+        /// Once for each batch of coordinates that a real leader would write during an activity. Simulated agents don't
+        /// send unchanged coordinates, so these entries exist only in the metrics.
+        case coordinateBatch(while: Activity)
     }
 
     let event: Metric.Event
@@ -24,6 +27,11 @@ struct PeriodicWork: Sendable {
     var format: LogFormat?
     /// Nil for the typical value of the metric.
     var value: Double?
+
+    /// True if the work's count includes the events that the simulation has measured.
+    var includesEvents: Bool {
+        if case .coordinateBatch = frequency { false } else { true }
+    }
 
     private static func gossip(
         _ event: Metric.Event,
@@ -103,7 +111,20 @@ struct PeriodicWork: Sendable {
     }
 
     /// The intervals are those of memberlist, serf and hashicorp/raft, or were measured.
-    static let all: [PeriodicWork] = gossipWork() + runtimeAndRaftWork() + fileStatistics() + wal()
+    static let all: [PeriodicWork] = gossipWork() + runtimeAndRaftWork() + fileStatistics() + wal() + coordinateWork()
+
+    private static func coordinateWork() -> [PeriodicWork] {
+        [
+            PeriodicWork(event: .raftApply, frequency: .coordinateBatch(while: .leading), value: 1),
+            PeriodicWork(event: .raftCommitTime, frequency: .coordinateBatch(while: .leading)),
+            PeriodicWork(event: .raftDispatchLog, frequency: .coordinateBatch(while: .leading)),
+            PeriodicWork(event: .raftEnqueue, frequency: .coordinateBatch(while: .leading)),
+            PeriodicWork(event: .raftAppendEntriesStore, frequency: .coordinateBatch(while: .following)),
+            PeriodicWork(event: .raftAppendEntriesProcess, frequency: .coordinateBatch(while: .following)),
+            PeriodicWork(event: .raftFSMApply, frequency: .coordinateBatch(while: .replicating)),
+            PeriodicWork(event: .fsmCoordinates, frequency: .coordinateBatch(while: .replicating)),
+        ]
+    }
 
     private static func gossipWork() -> [PeriodicWork] {
         let listening: (Activity, Activity) = (.running, .listeningOnWAN)
@@ -170,6 +191,7 @@ enum Activity: Int, CaseIterable, Sendable {
     case inLAN, inWAN
     /// The agent is a server whose WAN port is enabled.
     case listeningOnWAN
+    case leading
     /// The server leads a group of several servers.
     case leadingOthers
     case following
@@ -179,13 +201,24 @@ enum Activity: Int, CaseIterable, Sendable {
 struct Stopwatch: Sendable {
     private var total = Duration.zero
     private var since: Instant?
-
-    var isRunning: Bool { since != nil }
+    private var isSuspended = false
+    private(set) var isRunning = false
 
     mutating func set(_ isRunning: Bool, at now: Instant) {
-        guard isRunning != self.isRunning else { return }
+        self.isRunning = isRunning
+        update(at: now)
+    }
+
+    mutating func setSuspended(_ isSuspended: Bool, at now: Instant) {
+        self.isSuspended = isSuspended
+        update(at: now)
+    }
+
+    private mutating func update(at now: Instant) {
+        let counts = isRunning && !isSuspended
+        guard counts != (since != nil) else { return }
         total = elapsed(at: now)
-        since = isRunning ? now : nil
+        since = counts ? now : nil
     }
 
     func elapsed(at time: Instant) -> Duration {

@@ -145,7 +145,7 @@ package final class LockstepServer {
         guard let assignment else { return ["trace": trace, "rule": rule, "progress": progress, "found": found] }
 
         var configuration = self.configuration
-        configuration.isObserved = test.simulatesTelemetry
+        configuration.isObserved = test.simulatesTelemetry || configuration.telemetry.sendsMetrics
         if test.hasPrivateAddresses {
             configuration.addresses.move(to: .firstPrivateMachine)
         } else {

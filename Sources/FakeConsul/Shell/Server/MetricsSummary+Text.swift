@@ -7,9 +7,9 @@ extension MetricsSummary {
     package func lines(since processStart: Instant) -> [String] {
         let time = Timestamp.goString(nanoseconds: start.nanoseconds)
         func lines(_ kind: Character, _ key: MetricsKey, _ value: String) -> [String] {
-            let namePrefix = kind == "G" && !hostname.isEmpty ? "\(prefix).\(hostname)" : prefix
-            return key.names.map { name in
-                let flatName = MetricsLine.sanitize(([namePrefix, name] + key.labelValues).joined(separator: "."))
+            let naming = kind == "G" ? gaugeNaming : .plain
+            return key.names.map(naming.apply).map { name in
+                let flatName = MetricsLine.sanitize(([prefix, name] + key.labelValues).joined(separator: "."))
                 return "[\(time)][\(kind)] '\(flatName)': \(value)"
             }
         }

@@ -69,7 +69,7 @@ struct MetricsTests {
         two.updated = start + .milliseconds(1500)
         let summary = MetricsSummary(
             start: start,
-            hostname: "vm",
+            gaugeNaming: .host("vm"),
             gauges: [(MetricsKey(.raftLastContact), 1.5)],
             series: [(MetricsKey(.healthQuery, ["service", "a b"]), one), (MetricsKey(.kvsApply), two)]
         )

@@ -55,6 +55,7 @@ extension Cluster {
     /// The maximum number of coordinates in a log entry, and of log entries in a batch.
     private static let batchSize = 128
     private static let maxBatches = 5
+    static let coordinateBatchPeriod = Duration.seconds(5)
 
     /// Schedules updates from all agents, because a change of the links' quality changes the coordinates.
     func linkQualitiesChanged() {
@@ -79,7 +80,7 @@ extension Cluster {
         guard let server = leader.server else { return }
         server.pendingCoordinates[CatalogKey.of(update.node, update.segment)] = update
         guard server.pendingCoordinates.count == 1 else { return }
-        let period = leader.configuration.isDevMode ? Duration.milliseconds(100) : .seconds(5)
+        let period = leader.configuration.isDevMode ? Duration.milliseconds(100) : Self.coordinateBatchPeriod
         let due = server.autopilot.nextTick(of: period, after: now) - now
         runAfter(due, at: leader) { cluster in cluster.logCoordinates(on: leader, server) }
     }

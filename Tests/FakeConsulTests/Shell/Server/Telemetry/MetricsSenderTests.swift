@@ -69,9 +69,9 @@ struct MetricsSenderTests {
 
         let configuration = try load(["-dev", "-hcl=\(hcl)"]).configuration
         let host = Host(loop: loop, plan: WorldPlan(configuration, seed: 1))
-        host.startAuditAndMetrics(configuration)
         let request = try require(Request(method: "GET", target: "/v1/kv/a", headers: [], body: []))
         host.send(request) { _ in }
+        host.world.cluster.advance(to: host.now + .seconds(11))
         let isDone = {
             collectors.allSatisfy { $0.text.contains("api.http") && $0.text.contains("server.isLeader") }
         }

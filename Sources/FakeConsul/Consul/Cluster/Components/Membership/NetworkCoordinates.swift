@@ -68,7 +68,7 @@ final class NetworkCoordinates {
     }
 
     /// Returns the average round-trip time in seconds.
-    private func roundTripTime(between a: Agent, and b: Agent) -> Double {
+    func roundTripTime(between a: Agent, and b: Agent) -> Double {
         let there = links.quality(from: a.machine, to: b.machine)
         let back = links.quality(from: b.machine, to: a.machine)
         return (there.latency + there.jitter / 2 + back.latency + back.jitter / 2).seconds
