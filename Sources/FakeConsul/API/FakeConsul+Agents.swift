@@ -88,7 +88,7 @@ extension FakeConsul {
         Agent(info: agentInfos[number], transport: Transport(consul: self, agent: number))
     }
 
-    private nonisolated func number(ofAgent name: String) throws(FakeConsulError) -> Int {
+    nonisolated func number(ofAgent name: String) throws(FakeConsulError) -> Int {
         let names = agentInfos.map(\.name)
         guard let number = names.count == 1 && name == "s1" ? 0 : names.firstIndex(of: name) else {
             let list = names.prefix(20).joined(separator: ", ") + (names.count > 20 ? " and others" : "")

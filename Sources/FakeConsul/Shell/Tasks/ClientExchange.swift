@@ -107,14 +107,11 @@ final class ClientExchange {
         }
     }
 
-    /// Rejects a request for logs or metrics that the agents have not collected. It also fails the run, because the
-    /// code under test may ignore the error.
+    /// Rejects a request for logs or metrics that the agents have not collected.
     private func checkTelemetry(for parsed: Request) throws(FakeConsulError) {
-        guard host.world.lacksTelemetry(for: parsed) else { return }
-
-        let message = "to read \(parsed.rawPath) from the cluster of simulate, set the option simulatesTelemetry"
-        host.loop.simulation?.fail(.check(message, at: "FakeConsul.Options"))
-        throw FakeConsulError(message)
+        if host.world.lacksTelemetry(for: parsed) {
+            throw host.failForMissingTelemetry(reading: parsed.rawPath)
+        }
     }
 
     /// Returns where the request goes, and its path with the query.
@@ -183,5 +180,15 @@ final class ClientExchange {
             host.clock.requestDidEnd(sent, hasResponse: false)
             host.run()
         }
+    }
+}
+
+extension Host {
+    /// Returns the error for logs or metrics that the agents have not collected. It also fails the run, because the
+    /// code under test may ignore the error.
+    func failForMissingTelemetry(reading subject: String) -> FakeConsulError {
+        let message = "to read \(subject) from the cluster of simulate, set the option simulatesTelemetry"
+        loop.simulation?.fail(.check(message, at: "FakeConsul.Options"))
+        return FakeConsulError(message)
     }
 }
