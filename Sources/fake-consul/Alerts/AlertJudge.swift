@@ -47,7 +47,8 @@ struct AlertJudge {
                 gaps.append(mismatch.reason)
             }
             if violation != nil, gaps.isEmpty, mismatch == nil, alert.warning == nil {
-                gaps += alert.inputs.selectors.indices.compactMap(metricGap).prefix(1)
+                let selectors = alert.inputs.selectors.indices
+                gaps += (selectors.compactMap(metricGap) + selectors.compactMap(loadGap)).prefix(1)
             }
         }
 
@@ -189,7 +190,8 @@ struct AlertJudge {
 
         let sign = alert.rule.comparison?.sign ?? ""
         if violation(of: .silentBeforeFault) != nil {
-            let isUnused = fidelity != .health && !activities.contains(where: \.hasNonzeroSamples)
+            let early = zip(runs, activities).filter { run, _ in run.firesEarly(number) }.map(\.1)
+            let isUnused = fidelity != .health && !early.contains(where: \.hasNonzeroSamples)
             let isSmall = (fidelity == .volume || name.hasSuffix("_index")) && ["<", "<=", "=="].contains(sign)
             guard isUnused || isSmall else { return nil }
             return "it fires in the healthy cluster, which may lack the data, traffic or feature that raises \(name) "
@@ -222,6 +224,66 @@ struct AlertJudge {
         return options.checksEachScenario
             ? "none of these scenarios moves \(series) on the scraped agents; omit -scenario to try the built-in ones"
             : "no built-in scenario moves \(series) on the scraped agents; pass a -scenario file that does"
+    }
+
+    // MARK: The load of built-in scenarios
+
+    /// Returns why a violation may be due to the instances and clients of built-in scenarios, which are not the user's.
+    private func loadGap(ofSelector index: Int) -> String? {
+        guard runs.allSatisfy(\.isBuiltIn), !runs.allSatisfy({ $0.activities[number][index].isFiltered }),
+            let name = runs.flatMap({ $0.activities[number][index].names }).min(),
+            let dependence = LoadDependence(ofSeries: name, catalog),
+            let requirement = Requirement.allCases.first(where: { violation(of: $0) != nil }),
+            canLoadViolate(requirement, dependence), let violation = violation(of: requirement)
+        else { return nil }
+
+        return "\(name) depends on the nodes, instances and load, so pass a -scenario file with yours. "
+            + "With the built-in ones, it \(violation)"
+    }
+
+    private func canLoadViolate(_ requirement: Requirement, _ dependence: LoadDependence) -> Bool {
+        switch requirement {
+        case .silentBeforeFault:
+            // Our clients have only just started, which matters to a comparison with earlier or other traffic.
+            if dependence == .values, alert.inputs.selectors.count > 1 {
+                return true
+            }
+
+            // An inverted comparison fires wherever its series exist.
+            let complete = runs.filter { $0.activities[number].allSatisfy(\.hasHealthySamples) }
+            return dependsOnScale(dependence) || complete.isEmpty || complete.contains { !$0.firesEarly(number) }
+        case .silentWithoutFault:
+            return true
+        case .fires, .firesReliably:
+            // Unless the user has chosen the outage, no scenario may have the event that the alert is for.
+            return !discardsAllSeries && (dependsOnScale(dependence) || !options.checksEachScenario)
+        case .survivesDiscovery, .passesLint:
+            return false
+        }
+    }
+
+    /// Returns true if the threshold suits only sites of a certain size, unlike a test for "any" or for a share.
+    private func dependsOnScale(_ dependence: LoadDependence) -> Bool {
+        guard let comparison = alert.rule.comparison else { return false }
+
+        let results = [1, comparison.number.magnitude, .infinity].filter { $0 >= 1 }.map {
+            RuleLint.holds($0, comparison.sign, comparison.number)
+        }
+        switch dependence {
+        case .series:
+            return alert.inputs.isCount && (Set(results).count > 1 || comparison.number < 0)
+        case .values:
+            return comparison.number != 0 || results.contains(false)
+        }
+    }
+
+    /// True if the compared value is empty although its series exist, as when the labels of two operands don't match.
+    private var discardsAllSeries: Bool {
+        guard let (left, _, right) = alert.rule.query.comparison, left.comparison == nil, right.comparison == nil else {
+            return false
+        }
+        return runs.allSatisfy { $0.alerts[number].values == nil }
+            && runs.contains { $0.activities[number].allSatisfy(\.hasNonzeroSamples) }
     }
 
     // MARK: Explanations

@@ -23,6 +23,8 @@ struct RuleInputs: Sendable {
     let foreignMetrics: [String]
     /// The longest time from a change in the cluster until the rule's state no longer depends on the time before it.
     let reactionTime: Duration
+    /// True if the rule counts series or their changes, and doesn't turn the result into a ratio.
+    let isCount: Bool
     /// The settings of Prometheus that matter to the rule, but are not simulated.
     let configurationGaps: [String]
     /// Further reasons why a simulation can't show when the rule fires.
@@ -57,6 +59,8 @@ struct RuleInputs: Sendable {
         jobs = scraping.jobs.filter { names.contains($0.name) }
         foreignMetrics = foreign.sorted()
         reactionTime = rule.query.lookback + recordedLookback + rule.forDuration + rule.keepFiringFor
+        let functions = Set(rules.flatMap(\.query.functions))
+        isCount = !functions.isDisjoint(with: ["sum", "count", "changes"]) && !functions.contains("/")
         configurationGaps = scraping.gaps + jobs.flatMap(\.gaps)
         simulationGaps = gaps(in: rules, scraping)
     }
@@ -124,7 +128,9 @@ struct RuleInputs: Sendable {
             }
 
             let series = names.flatMap { stored[$0] ?? [] }
-            let ownLabels = names.flatMap { catalog.metric(ofSeries: $0)?.labels ?? [] }
+            let ownLabels = names.flatMap {
+                catalog.metric(ofSeries: $0)?.labels ?? catalog.exporterMetric($0)?.labels ?? []
+            }
             for matcher in selector.matchers {
                 let values = Set(series.map { $0[matcher.label] ?? "" })
                 let isOwn = ownLabels.contains(matcher.label)
@@ -143,7 +149,7 @@ struct RuleInputs: Sendable {
                 let isMisspelled =
                     matcher.value.contains("/")
                     || values.contains { $0.lowercased() == matcher.value.lowercased() && !$0.isEmpty }
-                if flags == nil, isOwn, !isMisspelled {
+                if flags == nil, isOwn, !isMisspelled || matcher.sign.hasPrefix("!") {
                     flags = "a -scenario that produces it"
                 }
                 return Mismatch(reason: reason + (flags.map { "; add \($0)" } ?? ""), isAboutSite: flags != nil)
@@ -172,6 +178,10 @@ struct RuleInputs: Sendable {
     private static func flags(toSet matcher: PromQL.Matcher) -> String? {
         guard !matcher.sign.hasPrefix("!") else { return nil }
 
+        if matcher.namesMaintenanceCheck {
+            return "a -scenario that turns on maintenance mode"
+        }
+
         let name = matcher.sign == "=" ? matcher.value : "NAME"
         switch matcher.label {
         case "datacenter", "dc", "exported_datacenter": return "-datacenters \(name)=3+2 or -from"
@@ -183,12 +193,12 @@ struct RuleInputs: Sendable {
 }
 
 extension PromQL {
-    /// The names of all functions and aggregations in the expression.
+    /// The names of all functions, aggregations and operators in the expression.
     fileprivate var functions: [String] {
         switch kind {
         case .number, .text, .selector: []
         case .call(let name, let arguments): [name] + arguments.flatMap(\.functions)
-        case .binary(_, let left, let right): left.functions + right.functions
+        case .binary(let sign, let left, let right): [sign] + left.functions + right.functions
         }
     }
 

@@ -42,6 +42,11 @@ extension RuleLint {
     }
 
     private func wrongThreshold(in query: PromQL) -> Finding? {
+        if let threshold = Threshold(query), !Self.holds(0, threshold.sign, threshold.number),
+            let reason = Self.selector(in: threshold.series, through: Self.keepsZero).flatMap(unusedStatus)
+        {
+            return (.neverFires, reason)
+        }
         if let threshold = Threshold(query), let name = Self.selector(in: threshold.series)?.metric {
             return outOfRange(threshold, of: name) ?? wrongUnit(threshold, of: name)
                 ?? wrongEquality(threshold, of: name)
@@ -224,7 +229,7 @@ extension RuleLint {
 
     private static func flagMetric(_ query: PromQL) -> String? {
         guard case .selector(let selector) = query.kind, let name = selector.metric else { return nil }
-        return isFlag(name) ? name : nil
+        return isFlag(name) && !selector.isOfMaintenanceCheck ? name : nil
     }
 
     private static func isFlag(_ name: String) -> Bool {
@@ -233,7 +238,7 @@ extension RuleLint {
 }
 
 extension PromQL.VectorSelector {
-    fileprivate func allows(_ value: String, for label: String) -> Bool {
+    func allows(_ value: String, for label: String) -> Bool {
         matchers.allSatisfy { $0.label != label || $0.matches(value) }
     }
 }

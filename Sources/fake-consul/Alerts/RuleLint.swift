@@ -72,7 +72,7 @@ struct RuleLint {
                 recording.outcome = outcome
             }
             if let labels = labels(of: rule.query, &findings) {
-                recording.labels = .with(Set(rule.labels), labels)
+                recording.labels = .with(Set(rule.labels.keys), labels)
             }
 
             recorded[rule.name] = recording
@@ -201,7 +201,7 @@ struct RuleLint {
         }
     }
 
-    private static let keepsZero: Set<String> = [
+    static let keepsZero: Set<String> = [
         "sum", "min", "max", "avg", "topk", "bottomk", "quantile", "-", "abs", "ceil", "floor", "round", "sqrt", "sort",
         "sort_desc", "rate", "irate", "increase", "delta", "idelta", "deriv", "changes", "resets", "avg_over_time",
         "min_over_time", "max_over_time", "sum_over_time", "last_over_time", "quantile_over_time", "label_replace",
@@ -334,12 +334,13 @@ struct RuleLint {
                 return .nothing("\(name) comes from consul_exporter, not from the scraped agents")
             }
 
-            return finding(
-                of: selector,
-                named: name,
-                labels: metric.labels,
-                isSummary: false
-            ).map { .nothing($0) } ?? .unknown
+            let finding = finding(of: selector, named: name, labels: metric.labels, isSummary: false)
+            if let reason = finding ?? missingCheck(in: selector) {
+                return .nothing(reason)
+            }
+
+            guard !selector.isOfMaintenanceCheck, let reason = unusedStatus(in: selector) else { return .unknown }
+            return .constant(0, reason)
         }
 
         if !scraping.hidesHostname, catalog.gauge(afterHostIn: name) != nil {

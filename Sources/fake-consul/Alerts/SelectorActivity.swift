@@ -8,6 +8,7 @@ struct SelectorActivity: Sendable {
     private(set) var names: [String] = []
     private(set) var hasSamples = false
     private(set) var hasNonzeroSamples = false
+    private(set) var hasHealthySamples = false
     /// True if the values changed after the healthy period.
     private(set) var hasMoved = false
     /// True if the user's settings keep the series from Prometheus, as they would in production.
@@ -32,6 +33,7 @@ struct SelectorActivity: Sendable {
             let values = series.joined().map(\.value)
             hasSamples = hasSamples || !values.isEmpty
             hasNonzeroSamples = hasNonzeroSamples || values.contains { $0 != 0 }
+            hasHealthySamples = hasHealthySamples || series.joined().contains(where: \.isHealthy)
             guard !hasMoved else { continue }
 
             let kind = catalog.kind(ofSeries: name)
@@ -50,8 +52,9 @@ struct SelectorActivity: Sendable {
     }
 
     private static func changes(_ series: [[ScrapeLog.Sample]], isCounter: Bool) -> Bool {
-        // A gauge that a new leader reports with the old value has not changed.
-        let known = isCounter ? [0] : Set(series.joined().filter(\.isHealthy).map(\.value))
+        // A gauge that a new leader reports with the old value has not changed. Neither has one that starts at 0.
+        let healthy = Set(series.joined().filter(\.isHealthy).map(\.value))
+        let known = isCounter || healthy.isEmpty ? [0] : healthy
         return series.contains { samples in
             if let first = samples.first, !first.isHealthy, !known.contains(first.value) {
                 return true
@@ -77,6 +80,27 @@ struct SelectorActivity: Sendable {
 extension PromQL.VectorSelector {
     func matches(name: String) -> Bool {
         (metric == nil || metric == name) && matchers.allSatisfy { $0.label != "__name__" || $0.matches(name) }
+    }
+}
+
+/// How a metric depends on a scenario's nodes, instances and clients.
+enum LoadDependence {
+    /// It has series for each node, instance or check.
+    case series
+    /// Its values count data or requests.
+    case values
+
+    /// Returns nil for a metric that doesn't.
+    init?(ofSeries name: String, _ catalog: MetricCatalog) {
+        let fidelity = MetricFidelity(ofSeries: name, catalog)
+        let countsEvents = fidelity == .feature && catalog.kind(ofSeries: name) == .counter
+        if fidelity == .volume || countsEvents || name.hasSuffix("_index") {
+            self = .values
+        } else if catalog.exporterMetric(name)?.labels.isEmpty == false {
+            self = .series
+        } else {
+            return nil
+        }
     }
 }
 

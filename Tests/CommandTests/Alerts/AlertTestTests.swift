@@ -217,7 +217,8 @@ struct AlertTestTests {
                 "never fires",
                 "never fires",
                 "never fires",
-                "never fires",
+                "consul_raft_wal_log_appends depends on the nodes, instances and load, so pass a -scenario file with "
+                    + "yours. With the built-in ones, it never fires",
             ]
         )
 
@@ -236,7 +237,7 @@ struct AlertTestTests {
 
         // The reason is there once, whatever the number of scenarios.
         expectEqual(report.description.split(separator: "fires before the fault").count, 2)
-        expect(report.junit, contains: #"tests="10" failures="7""#)
+        expect(report.junit, contains: #"tests="10" failures="6""#)
         expect(report.description, contains: "s1:8500 = server s1")
     }
 

@@ -74,6 +74,32 @@ struct AlertVerdictTests {
         expectNil(report.alerts[0].scenarios[0].firesAfter)
     }
 
+    @Test func builtInLoad_failsOnlyBrokenAlerts() throws {
+        let sound = [
+            #"consul_health_service_status{status="warning"} == 1"#,
+            #"count(consul_health_service_status{status="warning"} == 1) > 0"#,
+            #"sum(consul_health_service_status{status="critical"}) > 50"#,
+            #"consul_health_node_status{check!="serfHealth",status="critical"} == 1"#,
+            "sum by (service_name) (consul_catalog_service_node_healthy) < 5",
+            "absent(consul_health_service_status)",
+            "delta(consul_catalog_services[1m]) < -5",
+            "rate(consul_raft_apply[1m]) > 0.01",
+        ]
+        let broken = [
+            #"consul_health_service_status{status="passing"} == 1"#,
+            "sum(consul_catalog_service_node_healthy) > 0",
+            "consul_up == 1",
+        ]
+        let rules = (sound + broken).enumerated().map { "{alert: A\($0), expr: '\($1)'}" }.joined(separator: ", ")
+        let file = try RuleFile(parsing: Array("groups: [{name: a, rules: [\(rules)]}]".utf8), name: "a.yml")
+        var options = AlertTest.Options(Scraping(hasExporter: true))
+        options.outage = .seconds(30)
+
+        let scenarios = try ["acl-not-found", "agent-restart-with-locks"].map { try Scenario(named: $0) }
+        let report = try AlertTest(file, options).run(scenarios, seeds: 1...1)
+        expectEqual(zip(sound + broken, report.alerts).filter { $1.verdict.isFailure }.map(\.0), broken)
+    }
+
     private static let totalOutage = #"step { at = "1s"  crash = "servers"  for = "30s" }"#
     static let down = #"up{job="consul"} == 0"#
     private static let missing = #"sum(up{job="consul"}) < 3"#

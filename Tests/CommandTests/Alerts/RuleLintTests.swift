@@ -44,6 +44,26 @@ struct RuleLintTests {
         expectEqual(try lint(expression, Scraping(hidesHostname: true)), "")
     }
 
+    @Test(arguments: [
+        (#"consul_health_node_status{status="maintenance"} == 1"#, #"use {check="_node_maintenance","#),
+        (#"sum(consul_health_service_status{status=~"maint.*"}) > 0"#, #"use {check=~"_service_maintenance:.+","#),
+        (#"consul_up == 0 unless on() consul_health_node_status{status="maintenance"} == 1"#, "may not work"),
+        (#"consul_health_node_status{check="_node_maintenance",status="maintenance"} == 1"#, "never fires"),
+        (#"consul_health_node_status{check="_node_maintenance",status="warning"} > 0"#, "always critical"),
+        (#"consul_health_node_status{check="serfHealth",status="warning"} == 1"#, "always passing or critical"),
+        (#"consul_health_service_status{check="serfHealth",status="critical"} == 1"#, "only consul_health_node"),
+        (#"consul_health_service_status{check="_service_maintenance"} == 1"#, "ends with the service's ID"),
+        (#"consul_health_node_status{check="_node_maintenance",status="critical"} == 1"#, ""),
+        (#"consul_health_node_status{check="_node_maintenance",status="passing"} == 0"#, ""),
+        (#"count(consul_health_service_status{check=~"_service_maintenance:.+"}) > 0"#, ""),
+        (#"consul_health_node_status{status=~"critical|maintenance"} == 1"#, ""),
+        (#"consul_health_node_status{check=~"serfHealth|disk",status="warning"} == 1"#, ""),
+    ])
+    func statusesThatACheckNeverHas(_ expression: String, _ finding: String) throws {
+        let found = try lint(expression, Scraping(hasExporter: true))
+        expect(finding.isEmpty ? found.isEmpty : found.contains(finding), "\(found)")
+    }
+
     @Test func gaugeOfRateLimitedCertificates_existsSinceConsul2() throws {
         let expression = "consul_leaf_certs_consecutive_rate_limit_errors > 3"
         var scraping = Scraping(hidesHostname: true)
