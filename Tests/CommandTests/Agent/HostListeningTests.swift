@@ -163,6 +163,57 @@ struct HostListeningTests {
         served.stop()
     }
 
+    // MARK: Catalog addresses
+
+    /// Returns the response to `/v1/agent/self` at an address and the first agent's port; empty if it is refused.
+    private func response(at ip: String, of served: RunningHost) throws -> String {
+        let address = try require(SocketAddress(ip: ip, port: served.ports[0]))
+        guard let client = try? TestClient(to: address), (try? client.sendRequest("GET /v1/agent/self")) != nil else {
+            return ""
+        }
+        return client.readToEnd()
+    }
+
+    @Test(.enabled(if: TestSystem.isLinux))
+    func catalogAddress_followsItsOwnAgent() throws {
+        let served = try RunningHost(["-sim-servers=3"])
+        defer { served.stop() }
+        _ = served.onLoop { try? $0.perform(.inject(Injection(.crash("s1")))) }
+
+        for reason in [AgentListeners.CloseReason.process, .wire] {
+            _ = served.onLoop { $0.refuseConnections(to: 1, because: reason) }
+            try expectEqual(response(at: "127.0.0.2", of: served), "")
+            try expect(response(at: "127.0.0.3", of: served), contains: #""NodeName": "s3""#)
+
+            _ = served.onLoop { $0.listeners.reopen(1, clearing: reason) }
+            try expect(response(at: "127.0.0.2", of: served), contains: #""NodeName": "s2""#)
+        }
+    }
+
+    @Test(.enabled(if: TestSystem.isLinux))
+    func catalogAddress_opensOnDemand_unlessItIsTaken() throws {
+        let served = try RunningHost(["-http-port=0", "-sim-clients=60"])
+        defer { served.stop() }
+        let taken = try ListenAddress.tcp(ip: "127.0.0.60", port: served.ports[0]).open()
+        defer { closeDescriptor(taken) }
+        try expectEqual(response(at: "127.0.0.61", of: served), "")
+
+        expectEqual(served.onLoop { $0.listen(onDemand: [59, 60]).status.code }, 200)
+        try expect(response(at: "127.0.0.61", of: served), contains: #""NodeName": "c60""#)
+    }
+
+    @Test func foreignHostHeader_isRejectedByEveryAgent_whenALocalOneIsRequired() throws {
+        let served = try RunningHost(["-sim-servers=2"])
+        defer { served.stop() }
+        _ = served.onLoop { $0.listeners.requiresLocalHost = true }
+
+        for port in served.ports {
+            let client = try TestClient(port: port)
+            try client.send("GET /v1/agent/self HTTP/1.1\r\nHost: example.com\r\nConnection: close\r\n\r\n")
+            expect(client.readToEnd(), hasPrefix: "HTTP/1.1 403")
+        }
+    }
+
     // MARK: The control API's address
 
     @Test func control_outlivesFaultsAndResets() throws {

@@ -34,6 +34,8 @@ package final class AgentListeners {
         let service: Service
         /// The address with the actual port, so that the listener reopens on the same one.
         let address: ListenAddress
+        /// True for an additional listener at the agent's address in the catalog.
+        var isAtCatalogAddress = false
 
         func isClosed(by reasons: Set<CloseReason>) -> Bool {
             reasons.contains(.process) || reasons.contains(service == .dns ? .joiningWorld : .wire)
@@ -117,6 +119,31 @@ package final class AgentListeners {
         deferred[agent] = nil
     }
 
+    /// Makes an agent also serve HTTP and HTTPS at its address in the catalog, on the first agent's ports. Does nothing
+    /// if that is not an available loopback address.
+    func openCatalogAddress(_ ip: IPAddress, of agent: Int) {
+        guard ip.isLoopback, ip != .loopbackV4 else { return }
+
+        for first in entries[0]?.ports ?? [] where first.service != .dns {
+            // Only one cluster can have a port at 127.0.0.1, so clusters never compete for the other addresses.
+            guard case .tcp("127.0.0.1", let number) = first.address,
+                let entry = entries[agent], entry.ports.contains(where: { $0.service == first.service })
+            else { continue }
+
+            let address = ListenAddress.tcp(ip: ip.description, port: number)
+            let port = Port(service: first.service, address: address, isAtCatalogAddress: true)
+            do throws(IOError) {
+                try address.checkAvailability(listenerCount: 1)
+                if !port.isClosed(by: entry.closedBy) {
+                    _ = try open(port, as: ListenerID(agent: agent, number: entry.ports.count), entry.options)
+                }
+                entries[agent]?.ports.append(port)
+            } catch {
+                // The agent still has its own port.
+            }
+        }
+    }
+
     /// Stores an agent's addresses without opening listeners.
     func deferOpening(_ addresses: Addresses, of agent: Int) {
         deferred[agent] = addresses
@@ -129,7 +156,7 @@ package final class AgentListeners {
 
     /// Returns an agent's addresses as `host:port` or the path of a socket, even while a fault keeps them closed.
     package func addresses(of agent: Int, for service: Service = .http) -> [String] {
-        entries[agent]?.ports.filter { $0.service == service }.map(\.address.text) ?? []
+        entries[agent]?.ports.filter { $0.service == service && !$0.isAtCatalogAddress }.map(\.address.text) ?? []
     }
 
     /// Returns the response that rejects a request to an agent because of its `Host` header; nil if it is allowed.
@@ -137,7 +164,7 @@ package final class AgentListeners {
         guard requiresLocalHost, let host = request.headers[.host], !SimAccess.isLoopback(host) else { return nil }
 
         // A browser can't reach a Unix socket, and other clients make up a name for it.
-        if case .unix? = entries[listener.agent]?.ports[listener.number].address {
+        if case .unix? = entries[listener.agent]?.ports[listener.portIndex].address {
             return nil
         }
 
@@ -328,6 +355,7 @@ extension ListenerID {
     }
 
     var agent: Int { number >> 16 }
+    fileprivate var portIndex: Int { number & 0xffff }
 }
 
 extension ListenAddress {

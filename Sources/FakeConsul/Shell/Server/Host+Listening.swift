@@ -41,6 +41,18 @@ extension Host {
 
         try listenForInstances()
         try listeners.openControl(settings, httpPort: httpPort)
+
+        // These come last, because the others need their addresses and file descriptors.
+        for agent in plan.agents.indices where listeners.deferredAddresses(of: agent) == nil {
+            listenAtCatalogAddress(of: agent)
+        }
+    }
+
+    /// Lets monitors reach an agent that they have found in the catalog. A single agent listens only as configured.
+    private func listenAtCatalogAddress(of agent: Int) {
+        if plan.agents.count > 1, let ip = IPAddress(plan.agents[agent].identity.address) {
+            listeners.openCatalogAddress(ip, of: agent)
+        }
     }
 
     /// Opens an agent's listeners.
@@ -62,6 +74,7 @@ extension Host {
     func listen(onDemand agent: Int) throws(IOError) {
         if let addresses = listeners.deferredAddresses(of: agent) {
             try listen(to: addresses, of: agent)
+            listenAtCatalogAddress(of: agent)
         }
     }
 
