@@ -10,19 +10,41 @@ import Testing
 struct ProcessLogTests {
     private let folder = TemporaryDirectory()
 
-    /// A new cluster simulates its first seconds in the past, so that it has a leader immediately.
-    @Test func lines_areInOrder_andNoneIsOlderThanTheProcess() throws {
-        let start = WallClock().now
+    private func startupLog(_ settings: String = "", release: String = "1.22.0") throws -> [Substring] {
         let configuration = try AgentConfiguration.development(
-            #"log_file = "\#(folder.path)/agent.log" simulation { servers = 3 }"#
+            """
+            log_file = "\(folder.path)/agent.log"
+            simulation { servers = 3  consul_version = "\(release)" }
+            \(settings)
+            """
         )
         let host = Host(loop: try EventLoop(), plan: WorldPlan(configuration, seed: 1))
         defer { host.close() }
         let log = try ProcessLog(of: host, configuration)
         log.writesToOutput = false
         log.flush()
+
         let file = try require(Files.names(in: folder.path).first)
-        let lines = String(decoding: folder.content(file), as: UTF8.self).split(separator: "\n")
+        return String(decoding: folder.content(file), as: UTF8.self).split(separator: "\n")
+    }
+
+    @Test(arguments: [("1.16.1", "agent-"), ("1.16.2", "agent.log"), ("1.22.0", "agent.log")])
+    func fileName_dependsOnTheRelease(_ release: String, _ prefix: String) throws {
+        _ = try startupLog(release: release)
+        try expect(require(Files.names(in: folder.path).first), hasPrefix: prefix)
+    }
+
+    @Test func jsonLines_haveNumbersAndObjects() throws {
+        let log = try startupLog("log_json = true").joined()
+        for member in [#""tally":2,"term":2"#, #""leader":{}"#, #""peer":{"Suffrage":0,"ID":""#] {
+            expect(log, contains: member)
+        }
+    }
+
+    /// A new cluster simulates its first seconds in the past, so that it has a leader immediately.
+    @Test func lines_areInOrder_andNoneIsOlderThanTheProcess() throws {
+        let start = WallClock().now
+        let lines = try startupLog()
         expect(lines.contains { $0.contains("agent: Consul agent running!") })
 
         // After the agent's name: `[s1] 2026-12-17T09:05:09.348Z`.

@@ -10,19 +10,28 @@ import Testing
 struct SyslogTests {
     private let folder = TemporaryDirectory()
 
-    @Test func lines_areSentWithTheirPriority() throws {
+    @Test(arguments: [
+        ("2006-01-02T15:04:05.000Z [ERROR] agent: a", 155, "agent: a"),
+        ("2006-01-02T15:04:05.000Z [WARN]  agent: [ERROR] a", 156, "agent: [ERROR] a"),
+        ("2006-01-02T15:04:05.000Z [INFO]  agent: a", 157, "agent: a"),
+        ("2006-01-02T15:04:05.000Z [DEBUG] agent: a", 158, "agent: a"),
+        ("2006-01-02T15:04:05.000Z [TRACE] agent: a", 159, "agent: a"),
+        (#"{"@level":"error"}"#, 157, #"{"@level":"error"}"#),
+        (#"{"@level":"info","servers":"[]"}"#, 157, "}"),
+    ])
+    func lines_areSentWithTheirPriority(_ line: String, _ priority: Int, _ message: String) throws {
         let path = folder.path + "/log"
         let address = try require(SocketAddress(unixPath: path))
         let receiver = try Sockets.open(address.family, .datagram)
         defer { closeDescriptor(receiver) }
         try Sockets.bind(receiver, to: address)
         let syslog = try Syslog(facility: "local3", paths: ["/absent", path])
-        syslog.write("hello", at: Instant(nanoseconds: 1_136_214_245_000_000_000))
+        syslog.write(Array("\(line)\n".utf8), prefix: "[s1] ", at: Instant(nanoseconds: 1_136_214_245_000_000_000))
         var buffer = [UInt8](repeating: 0, count: 1000)
         let count = try buffer.withUnsafeMutableBytes { try Sockets.receive(receiver, into: $0) }
         let text = String(decoding: buffer.prefix(count), as: UTF8.self)
-        expect(text, hasPrefix: "<157>Jan  2 15:04:05 consul[")
-        expect(text, hasSuffix: "]: hello")
+        expect(text, hasPrefix: "<\(priority)>Jan  2 15:04:05 consul[")
+        expect(text, hasSuffix: "]: [s1] \(message)\n")
     }
 
     @Test(arguments: ["LOCAL8", "LOCALX", "NOTHING", ""])

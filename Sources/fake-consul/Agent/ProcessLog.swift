@@ -9,6 +9,15 @@ import FakeConsulLibC
 ///
 /// If the log file cannot be written, it is closed, and the process continues.
 final class ProcessLog: EventLoop.Participant {
+    private struct Line {
+        let time: Instant
+        /// The agent's name in brackets, if a text log has several agents.
+        let prefix: String
+        let content: [UInt8]
+
+        var bytes: [UInt8] { prefix.utf8 + content }
+    }
+
     private let host: Host
     /// False if standard output belongs to a command that the process runs.
     var writesToOutput = true
@@ -41,7 +50,8 @@ final class ProcessLog: EventLoop.Participant {
         let limits = RotatingFile.Limits(
             bytes: settings.rotateBytes,
             age: age,
-            files: settings.rotateMaxFiles
+            files: settings.rotateMaxFiles,
+            hasTimestampInName: !host.plan.agents[0].identity.release.has(.plainLogName)
         )
 
         let clock = host.loop.clock
@@ -60,7 +70,7 @@ final class ProcessLog: EventLoop.Participant {
     }
 
     func flush() {
-        var lines: [(time: Instant, bytes: [UInt8])] = []
+        var lines: [Line] = []
         let agents = host.ownAgents
         for (index, last) in cursors.enumerated() where last.number < agents.count {
             write(agents[agents.startIndex + last.number], index, to: &lines)
@@ -80,8 +90,8 @@ final class ProcessLog: EventLoop.Participant {
 
         if let syslog {
             let time = host.loop.clock.now
-            for (_, line) in lines {
-                syslog.write(String(decoding: line.dropLast(), as: UTF8.self), at: time)
+            for line in lines {
+                syslog.write(line.content, prefix: line.prefix, at: time)
             }
         }
     }
@@ -107,7 +117,7 @@ final class ProcessLog: EventLoop.Participant {
         }
     }
 
-    private func write(_ agent: Agent, _ index: Int, to lines: inout [(time: Instant, bytes: [UInt8])]) {
+    private func write(_ agent: Agent, _ index: Int, to lines: inout [Line]) {
         let last = cursors[index]
         // A restarted agent starts a new log. A checkpoint replaces the agent object, but keeps its log.
         let isResumed = last.agent.startedAt == agent.startedAt && last.count <= agent.log.count
@@ -134,18 +144,13 @@ final class ProcessLog: EventLoop.Participant {
                 line: logged.line
             )
 
-            var line: [UInt8]
-            if json {
-                line = entry.json
-                if !name.isEmpty {
-                    line.replaceSubrange(0..<1, with: Array(#"{"@agent":"\#(name)","#.utf8))
-                }
-            } else {
-                line = (name.isEmpty ? [] : Array("[\(name)] ".utf8)) + entry.bytes
+            var line = json ? entry.json : entry.bytes
+            if json, !name.isEmpty {
+                line.replaceSubrange(0..<1, with: Array(#"{"@agent":"\#(name)","#.utf8))
             }
 
             line.append(UInt8(ascii: "\n"))
-            lines.append((logged.time, line))
+            lines.append(Line(time: logged.time, prefix: json || name.isEmpty ? "" : "[\(name)] ", content: line))
         }
     }
 }

@@ -6,7 +6,7 @@ import FakeConsulLibC
 /// Sends lines to syslog as datagrams (`enable_syslog`). Lines that it does not accept are lost.
 final class Syslog {
     private let descriptor: Int32
-    private let priority: Int
+    private let facility: Int
 
     static let paths = ["/dev/log", "/var/run/syslog", "/var/run/log"]
     /// The error that Consul reports after retrying for a minute. Here, it is reported immediately.
@@ -16,13 +16,14 @@ final class Syslog {
         "KERN", "USER", "MAIL", "DAEMON", "AUTH", "SYSLOG", "LPR", "NEWS", "UUCP", "CRON", "AUTHPRIV", "FTP",
     ]
 
-    private static let noticeLevel = 5
+    private static let notice = 5
+    private static let severities = ["ERROR": 3, "WARN": 4, "INFO": notice, "DEBUG": 6, "TRACE": 7]
 
     /// - Parameter facility: `DAEMON`, `LOCAL0` ...
     init(facility: String, paths: [String] = Syslog.paths) throws(IOError) {
         guard let number = Self.number(of: facility) else { throw IOError(Self.failure) }
 
-        priority = number * 8 + Self.noticeLevel
+        self.facility = number
         for path in paths {
             guard let address = SocketAddress(unixPath: path),
                 let opened = try? Sockets.open(address.family, .datagram)
@@ -45,10 +46,24 @@ final class Syslog {
         closeDescriptor(descriptor)
     }
 
+    /// Sends a line without its time and level.
+    ///
+    /// Consul takes the first text in brackets for the level, even in JSON. So every JSON line is a notice, and loses
+    /// its beginning if it contains brackets.
+    ///
     /// - Parameter time: the real time.
-    func write(_ line: String, at time: Instant) {
-        let message = "<\(priority)>\(Self.timestamp(time)) consul[\(getpid())]: \(line)"
-        _ = try? Sockets.send(descriptor, Array(message.utf8))
+    func write(_ line: [UInt8], prefix: String = "", at time: Instant) {
+        var severity = Self.notice
+        var message = line[...]
+        if let start = line.firstIndex(of: UInt8(ascii: "[")),
+            let end = line[start...].firstIndex(of: UInt8(ascii: "]"))
+        {
+            severity = Self.severities[String(decoding: line[(start + 1)..<end], as: UTF8.self)] ?? severity
+            message = line[end...].dropFirst(2).drop { $0 == UInt8(ascii: " ") }
+        }
+
+        let header = "<\(facility * 8 + severity)>\(Self.timestamp(time)) consul[\(getpid())]: \(prefix)"
+        _ = try? Sockets.send(descriptor, Array(header.utf8) + message)
     }
 
     private static func number(of facility: String) -> Int? {

@@ -53,7 +53,7 @@ extension ConnectProxy {
                     failures += 1
                     let delay = min(5 * failures * failures, 180)
                     loop.perform { [self] in
-                        let retry = GoDuration.format(.seconds(delay))
+                        let retry = Duration.seconds(delay)
                         log(
                             .error,
                             "Watch errored",

@@ -69,7 +69,7 @@ final class ConnectProxy: @unchecked Sendable {
     func log(
         _ level: LogLevel,
         _ message: String,
-        _ values: KeyValuePairs<String, String> = [:],
+        _ values: AgentLog.Values = [:],
         component: String = ""
     ) {
         guard level >= self.level else { return }

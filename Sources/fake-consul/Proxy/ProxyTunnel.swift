@@ -203,7 +203,7 @@ final class ProxyTunnel {
         end("failed to dial", ["error": reason], component: component)
     }
 
-    private func end(_ message: String, _ values: KeyValuePairs<String, String>, component: String) {
+    private func end(_ message: String, _ values: AgentLog.Values, component: String) {
         if !hasEnded {
             proxy.log(.error, message, values, component: component)
         }

@@ -63,7 +63,7 @@ enum CommandLog {
     static func warning(
         _ component: String,
         _ message: String,
-        _ values: KeyValuePairs<String, String>
+        _ values: AgentLog.Values
     ) -> String {
         let line = AgentLog.Line(component, message, values)
         return AgentLog.Entry(time: WallClock().now, level: .warn, line: line).text

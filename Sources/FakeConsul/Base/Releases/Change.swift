@@ -11,7 +11,7 @@ package enum Change: Int, CaseIterable, Sendable {
     // Agent configuration
     case dnsToken, defaultsVerifyServerHostname, intentionPolicy, logStoreChoice, serviceLocality,
         tenancyMetricsSetting, preVote, datacenterWarning, validationTexts, newSettings, virtualRanges, federationPause,
-        noCloudSettings, connectionLimit, featureGates
+        noCloudSettings, connectionLimit, featureGates, plainLogName
     // Services, nodes and checks
     case namedPorts, serviceNameRequired, checksFollowSessions, readableNodesOnly, catalogOfPeers, samenessGroups,
         passingAtServers, hostRewrite, exportedServices, importedServices, aliasInErrors, meshPorts, portAddresses,

@@ -48,8 +48,12 @@ extension DNSResponder {
     private func logRecursionFailure(of pending: PendingDNSRequest) {
         guard pending.agent.configuration.isObserved, let question = pending.question else { return }
 
-        let values: KeyValuePairs = [
-            "question": "{\(question.name.text) \(question.type.rawValue) \(question.questionClass)}",
+        let text = "{\(question.name.text) \(question.type.rawValue) \(question.questionClass)}"
+        let members: JSONMembers = [
+            "Name": question.name.text, "Qtype": question.type.rawValue, "Qclass": question.questionClass,
+        ]
+        let values: AgentLog.Values = [
+            "question": FormattedLogValue(text, json: members.document),
             "client": pending.client,
             "client_network": pending.isTCP ? "tcp" : "udp",
         ]

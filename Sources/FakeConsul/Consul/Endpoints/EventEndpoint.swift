@@ -25,7 +25,7 @@ enum EventEndpoint: Endpoint {
             let authorizer = try view.authorizer()
             if !authorizer.allows(.write, .event(event.name)) {
                 let id = Authorizer.logName(ofAccessor: authorizer.accessorID)
-                let values: KeyValuePairs = ["event": event.name, "accessorID": id]
+                let values: AgentLog.Values = ["event": event.name, "accessorID": id]
                 let line = AgentLog.Line("agent.server.internal", "user event blocked by ACLs", values)
                 view.cluster.log(.warn, line, of: view.agent)
             }

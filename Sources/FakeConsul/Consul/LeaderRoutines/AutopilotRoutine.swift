@@ -133,7 +133,7 @@ final class AutopilotRoutine: LeaderRoutine {
         let displaced = group.servers.filter { $0.address == address && $0.id != id }
         let voters = group.servers.count { $0.suffrage == .voter }
         if displaced.count(where: { $0.suffrage == .voter }) > voters - group.quorum {
-            let values: KeyValuePairs = [
+            let values: AgentLog.Values = [
                 "member": member.nodeName, "partition": "default", "error": Self.instabilityMessage,
             ]
             return leader.log(.error, AgentLog.Line("agent.server", "failed to reconcile member", values))

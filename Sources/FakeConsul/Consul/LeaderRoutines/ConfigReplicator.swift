@@ -80,7 +80,7 @@ final class ConfigReplicator: LeaderRoutine {
         guard !errors.isEmpty else { return endRound(at: index) }
 
         let message = "replication error (will retry if still leader)"
-        let values: KeyValuePairs = ["error": GoMultiError.text(errors)]
+        let values: AgentLog.Values = ["error": GoMultiError.text(errors)]
         leader.log(.warn, AgentLog.Line("agent.server.replication.config_entry", message, values))
         endRound(at: nil)
     }

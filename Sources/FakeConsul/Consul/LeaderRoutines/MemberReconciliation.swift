@@ -119,18 +119,18 @@ final class MemberReconciliation: LeaderRoutine {
 
         let message =
             "Two nodes are in bootstrap mode. Only one node should be in bootstrap mode, not adding Raft peer."
-        let values: KeyValuePairs = ["node_to_add": member.nodeName, "other": other.identity.nodeName]
+        let values: AgentLog.Values = ["node_to_add": member.nodeName, "other": other.identity.nodeName]
         leader.log(.error, AgentLog.Line("agent.server", message, values))
         return true
     }
 
     private func propose(_ command: RegisterCommand?, for member: AgentIdentity, _ message: String) {
         guard let command else { return }
-        let values: KeyValuePairs = ["member": member.nodeName, "partition": "default"]
+        let values: AgentLog.Values = ["member": member.nodeName, "partition": "default"]
         leader.log(.info, AgentLog.Line("agent.server", message, values))
         leader.propose(.register(command), owner: self) { routine, outcome in
             guard case .success(.rejected(let error)) = outcome else { return }
-            let values: KeyValuePairs = ["member": member.nodeName, "partition": "default", "error": error]
+            let values: AgentLog.Values = ["member": member.nodeName, "partition": "default", "error": error]
             routine.leader.log(.error, AgentLog.Line("agent.server", "failed to reconcile member", values))
         }
     }
@@ -149,7 +149,7 @@ final class MemberReconciliation: LeaderRoutine {
 
         guard leader.store.catalog.node(named: member.nodeName) != nil else { return }
 
-        let values: KeyValuePairs = ["member": member.nodeName, "partition": "default", "reason": reason]
+        let values: AgentLog.Values = ["member": member.nodeName, "partition": "default", "reason": reason]
         leader.log(.info, AgentLog.Line("agent.server", "deregistering member", values))
         leader.propose(.deregister(DeregisterCommand(node: member.nodeName)))
     }

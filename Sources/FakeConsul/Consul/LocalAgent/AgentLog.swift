@@ -2,6 +2,8 @@
 
 /// The last lines that an agent logged, for `/v1/agent/monitor`, the log file and tests.
 package struct AgentLog: Sendable {
+    package typealias Values = KeyValuePairs<String, any LogValue>
+
     /// A log line without its timestamp: the module that logged it, the message and its values.
     package struct Line: Equatable, Sendable {
         /// The logger's name, such as `agent`, `agent.server` or `agent.anti_entropy`.
@@ -13,13 +15,19 @@ package struct AgentLog: Sendable {
 
         struct Value: Equatable, Sendable {
             let name: String
-            let text: String
+            let content: any LogValue
+
+            var text: String { content.logText }
+
+            static func == (a: Self, b: Self) -> Bool {
+                a.name == b.name && a.text == b.text
+            }
         }
 
-        package init(_ module: String, _ message: String, _ values: KeyValuePairs<String, String> = [:]) {
+        package init(_ module: String, _ message: String, _ values: Values = [:]) {
             self.module = module
             self.message = message
-            self.values = values.map { Value(name: $0.key, text: $0.value) }
+            self.values = values.map { Value(name: $0.key, content: $0.value) }
         }
     }
 
@@ -99,8 +107,9 @@ extension AgentLog.Entry {
             bytes.append(UInt8(ascii: " "))
             bytes += value.name.utf8
             bytes.append(UInt8(ascii: "="))
-            if !value.text.isEmpty || !line.hasBareValues {
-                bytes += Self.quoted(value.text).utf8
+            let text = value.text
+            if !text.isEmpty || !line.hasBareValues {
+                bytes += Self.quoted(text).utf8
             }
         }
 
@@ -109,7 +118,7 @@ extension AgentLog.Entry {
 
     package var json: [UInt8] {
         var json = JSONWriter()
-        var members = line.values.map { (name: $0.name, text: $0.text) }
+        var members = line.values.map { (name: $0.name, content: $0.content) }
         members += [
             ("@level", level.name),
             ("@message", line.message),
@@ -120,7 +129,7 @@ extension AgentLog.Entry {
         json.object { json in
             for member in members.sorted(by: { $0.name.precedesInBytes($1.name) }) {
                 json.key(member.name)
-                json.string(member.text)
+                json.document(member.content.logJSON)
             }
         }
 

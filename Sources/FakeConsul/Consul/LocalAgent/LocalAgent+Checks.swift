@@ -134,7 +134,11 @@ extension LocalAgent {
 
         stopRunners(of: check.id, kind)
         if kind != .ttl && kind != .alias && type.interval < CheckRunner.minInterval {
-            log(.warn, "check has interval below minimum", ["check": check.id, "minimum_interval": "1s"])
+            log(
+                .warn,
+                "check has interval below minimum",
+                ["check": check.id, "minimum_interval": Duration.seconds(1)]
+            )
             type.interval = CheckRunner.minInterval
         }
 
@@ -240,7 +244,7 @@ extension LocalAgent {
         log(
             .warn,
             "check has deregister interval below minimum",
-            ["check": id, "minimum_interval": GoDuration.format(minimum)]
+            ["check": id, "minimum_interval": minimum]
         )
 
         return minimum
@@ -328,9 +332,9 @@ extension LocalAgent {
                 [
                     "check": id,
                     "status": status.name,
-                    "failure_count": String(runner.threshold.failures),
-                    "warning_threshold": String(runner.threshold.failuresBeforeWarning),
-                    "failure_threshold": String(runner.threshold.failuresBeforeCritical),
+                    "failure_count": runner.threshold.failures,
+                    "warning_threshold": runner.threshold.failuresBeforeWarning,
+                    "failure_threshold": runner.threshold.failuresBeforeCritical,
                 ]
             )
         case nil:
@@ -340,8 +344,8 @@ extension LocalAgent {
                 [
                     "check": id,
                     "status": status.name,
-                    "success_count": String(runner.threshold.successes),
-                    "success_threshold": String(runner.threshold.successBeforePassing),
+                    "success_count": runner.threshold.successes,
+                    "success_threshold": runner.threshold.successBeforePassing,
                 ]
             )
         }

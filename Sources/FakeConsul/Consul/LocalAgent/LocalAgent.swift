@@ -70,7 +70,7 @@ package struct LocalAgent: Sendable {
     mutating func log(
         _ level: LogLevel,
         _ message: String,
-        _ values: KeyValuePairs<String, String> = [:]
+        _ values: AgentLog.Values = [:]
     ) {
         guard settings.isObserved else { return }
         emit(.log(level, AgentLog.Line("agent", message, values)))

@@ -134,7 +134,7 @@ final class AutoTLS {
     private func failed(_ error: ConsulError) {
         let method = agent.configuration.autoConfig.isEnabled ? "AutoConfig.InitialConfiguration" : "AutoEncrypt.Sign"
         let message = agent.autoTLSCertificate == nil ? "\(method) RPC failed" : "error in handling cache update event"
-        let values: KeyValuePairs = ["error": error.message]
+        let values: AgentLog.Values = ["error": error.message]
         let line =
             agent.identity.isServer
             ? AgentLog.Line("agent.server.cert-manager", "failed to handle cache update event", values)

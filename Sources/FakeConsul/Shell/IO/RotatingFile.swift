@@ -12,7 +12,8 @@ package final class RotatingFile {
         var age: Duration
         /// The number of older files to keep. Zero for all, negative for none.
         var files: Int
-        /// True if the name of the current file contains the time at which it was created.
+        /// True if the name of the current file contains the time at which it was created. Otherwise, a file
+        /// gets a timestamp when it is rotated.
         var hasTimestampInName: Bool
         var mode: mode_t
 
@@ -32,6 +33,7 @@ package final class RotatingFile {
     }
 
     private let folder: String
+    private let plainPath: String
     private let stem: String
     private let suffix: String
     private let limits: Limits
@@ -39,11 +41,12 @@ package final class RotatingFile {
     private var descriptor: Int32 = -1
     private var openedAt = Instant(nanoseconds: 0)
     private var written = 0
+    private var lastTimestamp: Int64 = 0
 
-    /// Opens the file, and removes old ones.
+    /// Opens the file, and removes old ones. Its directory must exist.
     ///
     /// - Parameters:
-    ///   - path: a path that ends in a slash is a directory; a name without an extension gets `.log`.
+    ///   - path: a path that ends in a slash is a directory. A name without an extension gets `.log` after a timestamp.
     ///   - defaultName: the file name to use in such a directory.
     package init(
         _ path: String,
@@ -63,8 +66,8 @@ package final class RotatingFile {
 
         let dot = name.lastIndex(of: ".")
         stem = dot.map { String(name[..<$0]) } ?? name
-        suffix = dot.map { String(name[$0...]) } ?? (limits.hasTimestampInName ? ".log" : "")
-        try Files.makeDirectories(folder.isEmpty ? "." : folder, mode: 0o755)
+        suffix = dot.map { String(name[$0...]) } ?? ".log"
+        plainPath = folder + name
         try prune()
         try openNewFile()
     }
@@ -82,10 +85,7 @@ package final class RotatingFile {
             if needsRotation(after: waiting.count) {
                 try put(waiting)
                 waiting = []
-                closeDescriptor(descriptor)
-                descriptor = -1
-                try prune()
-                try openNewFile()
+                try rotate()
             }
 
             waiting += line
@@ -98,7 +98,7 @@ package final class RotatingFile {
         if bytes.isEmpty {
             return
         }
-        try Files.write(descriptor, bytes, folder + stem + suffix)
+        try Files.write(descriptor, bytes, plainPath)
         written += bytes.count
     }
 
@@ -109,18 +109,44 @@ package final class RotatingFile {
         return limits.age > .zero && now() - openedAt >= limits.age
     }
 
+    private func rotate() throws(IOError) {
+        closeDescriptor(descriptor)
+        descriptor = -1
+        if !limits.hasTimestampInName {
+            try Files.rename(plainPath, to: nextTimestampedPath())
+        }
+
+        try prune()
+        try openNewFile()
+    }
+
+    private func nextTimestampedPath() -> String {
+        // Two rotations can happen within one tick of the clock.
+        lastTimestamp = max(now().nanoseconds, lastTimestamp + 1)
+        return "\(folder)\(stem)-\(lastTimestamp)\(suffix)"
+    }
+
     private func openNewFile() throws(IOError) {
         openedAt = now()
         written = 0
-        let path = folder + stem + (limits.hasTimestampInName ? "-\(openedAt.nanoseconds)" : "") + suffix
+        let path = limits.hasTimestampInName ? nextTimestampedPath() : plainPath
         let flags = O_WRONLY | O_CREAT | (limits.hasTimestampInName ? O_TRUNC : O_APPEND)
         descriptor = try Files.open(path, flags, mode: limits.mode)
+
+        // After a restart, Consul counts a file's age from its last change, and its size from zero.
+        var status = stat()
+        if fstat(descriptor, &status) == 0, status.st_size > 0 {
+            let changed = Platform.modificationTime(of: status)
+            if (0...Int(openedAt.nanoseconds / 1_000_000_000)).contains(changed.tv_sec) {
+                openedAt = Instant(nanoseconds: Int64(changed.tv_sec) * 1_000_000_000 + Int64(changed.tv_nsec))
+            }
+        }
     }
 
     private func prune() throws(IOError) {
-        guard limits.files != 0, limits.hasTimestampInName else { return }
+        guard limits.files != 0, let names = try? Files.names(in: folder.isEmpty ? "." : folder) else { return }
 
-        let found = try Files.names(in: folder.isEmpty ? "." : folder).filter {
+        let found = names.filter {
             $0.utf8.count > stem.utf8.count + suffix.utf8.count && $0.hasPrefix(stem + "-") && $0.hasSuffix(suffix)
         }
         for name in found.prefix(limits.files < 0 ? found.count : max(0, found.count - limits.files)) {

@@ -22,12 +22,16 @@ final class AuditLog: EventLoop.Participant {
         let limits = RotatingFile.Limits(
             bytes: sink.rotateBytes,
             age: sink.rotateDuration,
-            files: sink.rotateMaxFiles,
+            files: rotates ? sink.rotateMaxFiles : 0,
             hasTimestampInName: rotates,
             mode: .init(truncatingIfNeeded: sink.mode)
         )
 
         do throws(IOError) {
+            if let slash = sink.path.lastIndex(of: "/") {
+                try Files.makeDirectories(String(sink.path[...slash]), mode: 0o755)
+            }
+
             let file = try RotatingFile(sink.path, defaultName: "audit.json", limits) { clock.now }
             sinks.append((sink.name, file))
         } catch {

@@ -64,7 +64,7 @@ extension Host {
     package func writeLog(
         _ level: LogLevel,
         _ message: String,
-        _ values: KeyValuePairs<String, String> = [:],
+        _ values: AgentLog.Values = [:],
         at agent: Int = 0
     ) {
         world.cluster.log(level, AgentLog.Line("agent", message, values), of: ownAgent(agent))

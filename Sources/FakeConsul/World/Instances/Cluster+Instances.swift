@@ -273,7 +273,7 @@ extension Cluster {
                 try cluster.register(instance, status: status, with: agent)
                 instance.registrationError = nil
             } catch {
-                let values: KeyValuePairs = ["service": instance.serviceID, "error": error.message]
+                let values: AgentLog.Values = ["service": instance.serviceID, "error": error.message]
                 cluster.withLocal(of: agent) { $0.log(.warn, "failed to register instance", values) }
                 instance.registrationError = error.message
             }

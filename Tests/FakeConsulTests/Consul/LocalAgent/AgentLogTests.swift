@@ -31,6 +31,16 @@ struct AgentLogTests {
         )
     }
 
+    @Test func values_keepTheirTypes_inJSON() {
+        let values: AgentLog.Values = ["check": "7", "found": true, "index": 7, "time": Duration.milliseconds(500)]
+        let entry = AgentLog.Entry(time: Self.time, level: .info, line: AgentLog.Line("x", "y", values))
+        expect(entry.text, hasSuffix: "check=7 found=true index=7 time=500ms")
+        expect(
+            String(decoding: entry.json, as: UTF8.self),
+            hasSuffix: #""check":"7","found":true,"index":7,"time":500000000}"#
+        )
+    }
+
     @Test func oldestEntries_areRemoved_beyond512() {
         var log = AgentLog()
         for number in 0..<600 {

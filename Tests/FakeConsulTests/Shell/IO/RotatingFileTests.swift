@@ -82,18 +82,37 @@ struct RotatingFileTests {
         try expect(names(), contains: "other-1.log")
     }
 
+    @Test(arguments: [(0, ["a\n", "b\n"]), (1, ["b\n"]), (-1, [])])
+    func plainName_hasTheLatestLines_afterRotations(_ most: Int, _ older: [String]) throws {
+        let limits = RotatingFile.Limits(bytes: 1, files: most, hasTimestampInName: false)
+        let file = try RotatingFile(folder.path + "/app", limits) { Instant(nanoseconds: 1_000) }
+        try file.write(["a", "b", "c"].map(line))
+
+        try expectEqual(names(), ["app"] + ["app-1000.log", "app-1001.log"].suffix(older.count))
+        try expectEqual(names().map(content), ["c\n"] + older)
+    }
+
+    @Test(arguments: [(0, "old\nnew\n"), (48, "new\n")])
+    func existingFile_keepsItsAge_butNotItsSize(_ hours: Int, _ expected: String) throws {
+        folder.write(line("old"), to: "consul.log")
+        let limits = RotatingFile.Limits(bytes: 2, age: .seconds(86_400), hasTimestampInName: false)
+        let file = try RotatingFile(folder.path + "/", limits) { WallClock().now + .seconds(hours * 3_600) }
+        try file.write([line("new")])
+        expectEqual(content("consul.log"), expected)
+    }
+
     @Test func plainName_isAppendedTo_whereNothingRotates() throws {
         var limits = RotatingFile.Limits()
         limits.hasTimestampInName = false
 
         for _ in 0..<2 {
-            let file = try RotatingFile(folder.path + "/deep/audit", limits) { Instant(nanoseconds: 0) }
+            let file = try RotatingFile(folder.path + "/audit", limits) { Instant(nanoseconds: 0) }
             try file.write([line("x")])
         }
 
-        expectEqual(content("deep/audit"), "x\nx\n")
+        expectEqual(content("audit"), "x\nx\n")
         #expect(throws: IOError.self) {
-            _ = try RotatingFile(folder.path + "/deep/audit/x", limits) { Instant(nanoseconds: 0) }
+            _ = try RotatingFile(folder.path + "/missing/x", limits) { Instant(nanoseconds: 0) }
         }
     }
 }

@@ -114,7 +114,7 @@ extension Cluster {
             return work.begin(event)
         }
 
-        let values: KeyValuePairs = ["event_name": event.name, "event_id": event.id]
+        let values: AgentLog.Values = ["event_name": event.name, "event_id": event.id]
         log(.debug, AgentLog.Line("agent", "new event", values), of: agent)
         agent.events.append(event)
         parked.touch(.events(agent: agent.number))

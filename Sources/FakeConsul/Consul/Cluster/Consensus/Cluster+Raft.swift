@@ -346,8 +346,8 @@ extension Cluster {
 
         server.snapshotState = server.store.snapshot
         countSnapshot(of: agent)
-        logRaft(.info, "starting snapshot up to", ["index": String(server.lastApplied)], of: agent)
-        logRaft(.info, "snapshot complete up to", ["index": String(server.lastApplied)], of: agent)
+        logRaft(.info, "starting snapshot up to", ["index": server.lastApplied], of: agent)
+        logRaft(.info, "snapshot complete up to", ["index": server.lastApplied], of: agent)
 
         for effect in server.raft.takeEffects() {
             persist(effect, of: agent, server)

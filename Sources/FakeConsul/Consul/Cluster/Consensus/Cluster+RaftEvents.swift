@@ -3,7 +3,7 @@
 /// The log lines about Raft's votes, replication and connections (`hashicorp/raft`).
 extension Cluster {
     func logRaftEvent(_ event: RaftEvent, of agent: Agent, _ server: Server) {
-        func write(_ level: LogLevel, _ message: String, _ values: KeyValuePairs<String, String> = [:]) {
+        func write(_ level: LogLevel, _ message: String, _ values: AgentLog.Values = [:]) {
             logRaft(level, message, values, of: agent)
         }
 
@@ -16,21 +16,21 @@ extension Cluster {
             let reason = "not part of a stable configuration or a non-voter"
             write(.warn, "heartbeat timeout reached, \(reason), not triggering a leader election")
         case .preVoteWon:
-            let votes = String(server.raft.membership.latest.quorum)
-            let values: KeyValuePairs = ["term": String(server.raft.term), "tally": votes, "votesNeeded": votes]
+            let votes = server.raft.membership.latest.quorum
+            let values: AgentLog.Values = ["term": server.raft.term, "tally": votes, "votesNeeded": votes]
             write(.info, "pre-vote successful, starting election", values)
         case .voteRejected(let request, let candidate, let rejection):
             let (reason, values) = describe(rejection, of: request, from: address(of: candidate))
             write(.warn, "rejecting \(request.isPreVote ? "pre-vote" : "vote") request since \(reason)", values)
         case .previousEntryMissing(let index, let last):
-            let values: KeyValuePairs = [
-                "previous-index": "\(index)", "last-index": "\(last)", "error": "log not found",
+            let values: AgentLog.Values = [
+                "previous-index": index, "last-index": last, "error": "log not found",
             ]
             write(.warn, "failed to get previous log", values)
         case .previousTermDiffers(let ours, let remote):
-            write(.warn, "previous log term mis-match", ["ours": String(ours), "remote": String(remote)])
+            write(.warn, "previous log term mis-match", ["ours": ours, "remote": remote])
         case .suffixCleared(let range):
-            write(.warn, "clearing log suffix", ["from": String(range.lowerBound), "to": String(range.upperBound)])
+            write(.warn, "clearing log suffix", ["from": range.lowerBound, "to": range.upperBound])
         case .appendFailed(let reason):
             write(.error, "failed to append to logs", ["error": reason])
         case .snapshotInstalled:
@@ -41,7 +41,7 @@ extension Cluster {
         case .peerAdded(let id):
             write(.info, "added peer, starting replication", ["peer": id.name])
         case .peerRemoved(let id):
-            let index = String(server.raft.log.lastIndex)
+            let index = server.raft.log.lastIndex
             write(.info, "removed peer, stopping replication", ["peer": id.name, "last-index": index])
         case .pipelineStarted(let id):
             write(.info, "pipelining replication", ["peer": describe(id, on: server)])
@@ -49,11 +49,11 @@ extension Cluster {
             write(.info, "aborting pipeline replication", ["peer": describe(id, on: server)])
         case .entriesRejected(let id, let next):
             let peer = describe(id, on: server)
-            write(.warn, "appendEntries rejected, sending older logs", ["peer": peer, "next": String(next)])
+            write(.warn, "appendEntries rejected, sending older logs", ["peer": peer, "next": next])
         case .newerTerm(let id):
             write(.error, "peer has newer term, stopping replication", ["peer": describe(id, on: server)])
         case .noContact(let id, let silence):
-            write(.warn, "failed to contact", ["server-id": id.name, "time": GoDuration.format(silence)])
+            write(.warn, "failed to contact", ["server-id": id.name, "time": silence])
         case .quorumLost:
             write(.warn, "failed to contact quorum of nodes, stepping down")
             agent.metrics.count(.raftLeaseTimeout, at: now)
@@ -74,7 +74,7 @@ extension Cluster {
         guard status == .failed || status == .left else { return }
 
         let id = connection.peerID.name
-        let values: KeyValuePairs = [
+        let values: AgentLog.Values = [
             "id": id,
             "fallback": connection.peer.serverAddress,
             "error": "Could not find address for server id \(id)",
@@ -95,15 +95,15 @@ extension Cluster {
 
         switch connection.request {
         case .requestVote(let request)?:
-            let values: KeyValuePairs = ["target": peer, "error": error, "term": String(request.term)]
+            let values: AgentLog.Values = ["target": peer, "error": error, "term": request.term]
             logRaft(.error, "failed to make requestVote RPC", values, of: agent)
         case .installSnapshot?:
             logRaft(.error, "failed to send snapshot to", ["peer": peer, "error": error], of: agent)
         case .appendEntries? where connection.purpose == .heartbeat:
             let failures = max(1, progress?.heartbeatFailures ?? 0)
             let backoff = RaftTimings.backoff(after: failures, atMost: server.raft.timings.heartbeatTimeout / 2)
-            let values: KeyValuePairs = [
-                "peer": target.serverAddress, "backoff time": GoDuration.format(backoff), "error": error,
+            let values: AgentLog.Values = [
+                "peer": target.serverAddress, "backoff time": backoff, "error": error,
             ]
             logRaft(.error, "failed to heartbeat to", values, of: agent)
         case .appendEntries? where failure == .timeout && progress?.isPipelining == true:
@@ -145,20 +145,21 @@ extension Cluster {
         agentsByServerID[id].map { agents[$0].identity.serverAddress } ?? ""
     }
 
-    private func describe(_ id: ServerID, on server: Server) -> String {
+    private func describe(_ id: ServerID, on server: Server) -> RaftServer {
         let member = server.raft.membership.latest.server(id)
-        return (member ?? RaftServer(suffrage: .voter, id: id, address: address(of: id))).goDescription
+        return member ?? RaftServer(suffrage: .voter, id: id, address: address(of: id))
     }
 
-    private func describe(_ change: MembershipChange, on server: Server) -> KeyValuePairs<String, String> {
-        let (command, id, address) =
+    private func describe(_ change: MembershipChange, on server: Server) -> AgentLog.Values {
+        let (name, number, id, address) =
             switch change {
-            case .addVoter(let id, let address): ("AddVoter", id, address)
-            case .addNonvoter(let id, let address): ("AddNonvoter", id, address)
-            case .demoteVoter(let id): ("DemoteVoter", id, "")
-            case .remove(let id): ("RemoveServer", id, "")
+            case .addVoter(let id, let address): ("AddVoter", 0, id, address)
+            case .addNonvoter(let id, let address): ("AddNonvoter", 1, id, address)
+            case .demoteVoter(let id): ("DemoteVoter", 2, id, "")
+            case .remove(let id): ("RemoveServer", 3, id, "")
             }
 
+        let command = FormattedLogValue(name, json: number.document)
         let servers = server.raft.membership.latest.servers.map(\.goText).joined(separator: " ")
         return ["command": command, "server-id": id.name, "server-addr": address, "servers": "[\(servers)]"]
     }
@@ -167,7 +168,7 @@ extension Cluster {
         _ rejection: RaftEvent.VoteRejection,
         of request: VoteRequest,
         from candidate: String
-    ) -> (reason: String, values: KeyValuePairs<String, String>) {
+    ) -> (reason: String, values: AgentLog.Values) {
         switch rejection {
         case .notInConfiguration:
             ("node is not in configuration", ["from": candidate])
@@ -178,12 +179,12 @@ extension Cluster {
         case .lastTermIsGreater(let term):
             (
                 "our last term is greater",
-                ["candidate": candidate, "last-term": "\(term)", "last-candidate-term": "\(request.lastTerm)"]
+                ["candidate": candidate, "last-term": term, "last-candidate-term": request.lastTerm]
             )
         case .lastIndexIsGreater(let index):
             (
                 "our last index is greater",
-                ["candidate": candidate, "last-index": "\(index)", "last-candidate-index": "\(request.lastIndex)"]
+                ["candidate": candidate, "last-index": index, "last-candidate-index": request.lastIndex]
             )
         }
     }

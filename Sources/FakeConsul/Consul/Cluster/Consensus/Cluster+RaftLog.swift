@@ -10,7 +10,7 @@ extension Cluster {
         logRaft(
             .info,
             "initial configuration",
-            ["index": String(membership.latestIndex), "servers": "[\(servers)]"],
+            ["index": membership.latestIndex, "servers": "[\(servers)]"],
             of: agent
         )
 
@@ -20,7 +20,7 @@ extension Cluster {
     func logRole(_ role: RaftRole, term: Term, of agent: Agent, _ server: Server) {
         guard agent.configuration.isObserved else { return }
 
-        let node = "Node at \(agent.identity.serverAddress) [\(role.name)]"
+        let node = FormattedLogValue("Node at \(agent.identity.serverAddress) [\(role.name)]", json: .object([]))
         switch role {
         case .follower:
             logRaft(
@@ -45,10 +45,10 @@ extension Cluster {
                 )
             }
 
-            logRaft(.info, "entering candidate state", ["node": node, "term": String(term)], of: agent)
+            logRaft(.info, "entering candidate state", ["node": node, "term": term], of: agent)
         case .leader:
-            let votes = String(server.raft.membership.latest.quorum)
-            logRaft(.info, "election won", ["term": String(term), "tally": votes], of: agent)
+            let votes = server.raft.membership.latest.quorum
+            logRaft(.info, "election won", ["term": term, "tally": votes], of: agent)
             logRaft(.info, "entering leader state", ["leader": node], of: agent)
         }
     }
@@ -56,7 +56,7 @@ extension Cluster {
     func logRaft(
         _ level: LogLevel,
         _ message: String,
-        _ values: @autoclosure () -> KeyValuePairs<String, String> = [:],
+        _ values: @autoclosure () -> AgentLog.Values = [:],
         of agent: Agent
     ) {
         guard agent.configuration.isObserved else { return }
@@ -69,6 +69,7 @@ extension Cluster {
     /// Updates the gauges that depend on a server's role.
     func recordRole(_ role: RaftRole, of agent: Agent, _ server: Server, at time: Instant) {
         server.countedRole = role
+        agent.metrics.set(.leading, role == .leader, at: time)
         server.leaderGauge.changed(to: role == .leader, at: time)
         server.expiryGauge.changed(to: role == .leader && agent.configuration.connect.isEnabled, at: time)
     }

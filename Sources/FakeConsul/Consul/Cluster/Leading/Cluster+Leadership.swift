@@ -29,7 +29,7 @@ extension Cluster {
                         guard server.raft.term == term else { return }
                         cluster.establish(agent, server)
                     } else {
-                        let values: KeyValuePairs = ["error": "leadership lost while committing log"]
+                        let values: AgentLog.Values = ["error": "leadership lost while committing log"]
                         cluster.log(
                             .error,
                             AgentLog.Line("agent.server", "failed to wait for barrier", values),
@@ -45,7 +45,7 @@ extension Cluster {
     private func logLostLeadership(of agent: Agent) {
         guard agent.configuration.isObserved else { return }
 
-        let watch: KeyValuePairs = [
+        let watch: AgentLog.Values = [
             "controller": "consul.io/reaper-controller",
             "managed_type": "internal.v1.Tombstone",
             "error": "rpc error: code = Canceled desc = context canceled",
@@ -126,7 +126,7 @@ extension Cluster {
         guard !leadership.hasEnded else { return }
 
         restoreProvidedTokens(on: agent, server)
-        let duration = GoDuration.format(now - (leadership.restoredAt ?? leadership.since))
+        let duration = now - (leadership.restoredAt ?? leadership.since)
         log(
             .debug,
             AgentLog.Line("agent.server", "successfully established leadership", ["duration": duration]),
@@ -164,7 +164,7 @@ extension Cluster {
 
             cluster.transferLeadership(from: agent, to: nil) { cluster, error in
                 guard error != nil else { return }
-                let values: KeyValuePairs = ["error": "failed to transfer leadership in 3 attempts"]
+                let values: AgentLog.Values = ["error": "failed to transfer leadership in 3 attempts"]
                 cluster.log(.error, AgentLog.Line("agent.server", "failed to transfer leadership", values), of: agent)
             }
         }

@@ -116,7 +116,7 @@ extension Cluster: MembershipDelegate {
             : "Member has a conflicting expect value. All nodes should expect the same number."
         var member = peer.member
         member.status = membership.status(of: peer, seenBy: agent)
-        log(.error, AgentLog.Line("agent.server", message, ["member": member.logText]), of: agent)
+        log(.error, AgentLog.Line("agent.server", message, ["member": member]), of: agent)
     }
 
     /// Returns true if a server sees all the servers that it waits for.

@@ -380,11 +380,11 @@ extension Cluster {
 
         let isEnforced = agent.limits.mode == .enforcing
         let limit = call.kind == .write ? "global/write" : "global/read"
-        let values: KeyValuePairs = [
+        let values: AgentLog.Values = [
             "rpc": call.name,
-            "source_addr": replyTarget.caller.agent.identity.serverAddress,
+            "source_addr": replyTarget.caller.agent.identity.loggedServerAddress,
             "limit_type": limit,
-            "limit_enforced": "\(isEnforced)",
+            "limit_enforced": isEnforced,
         ]
 
         let line = AgentLog.Line("agent.server.rpc-rate-limit", "RPC exceeded allowed rate limit", values)

@@ -31,7 +31,7 @@ extension Cluster {
                 hasFailed = true
                 let dialErrors = failure == .refused ? [error(.refused, from: agent, to: peer).message] : []
                 for error in dialErrors + ["context deadline exceeded"] {
-                    let values: KeyValuePairs = ["server": peer.identity.nodeName, "error": error]
+                    let values: AgentLog.Values = ["server": peer.identity.nodeName, "error": error]
                     log(.warn, AgentLog.Line("agent", "error getting server health from server", values), of: agent)
                 }
             }
@@ -67,7 +67,7 @@ extension Cluster {
         // The error names the token. Resolving it again would change the agent's ACL cache.
         let accessor =
             error.message.contains("AccessorID '") ? error.message.split(separator: "'").dropFirst().first : nil
-        let values: KeyValuePairs = ["accessorID": String(accessor ?? "anonymous token")]
+        let values: AgentLog.Values = ["accessorID": String(accessor ?? "anonymous token")]
         log(.warn, AgentLog.Line("agent", "Coordinate update blocked by ACLs", values), of: agent)
     }
 

@@ -13,8 +13,8 @@ extension Cluster {
         guard agent.configuration.isObserved else { return }
 
         let message = isRetried ? "Retrying RPC to server" : "RPC failed to server"
-        let values: KeyValuePairs = [
-            "method": method(), "server": server.identity.serverAddress, "error": error.message,
+        let values: AgentLog.Values = [
+            "method": method(), "server": server.identity.loggedServerAddress, "error": error.message,
         ]
         log(isRetried ? .warn : .error, AgentLog.Line("agent.client", message, values), of: agent)
     }
@@ -46,8 +46,8 @@ extension Cluster {
         guard request.agent.configuration.isObserved, let datacenter = request.operation.datacenter else { return }
 
         let message: String
-        let values: KeyValuePairs<String, String>
-        if let address = server?.identity.serverAddress {
+        let values: AgentLog.Values
+        if let address = server?.identity.loggedServerAddress {
             message = "RPC failed to server in DC"
             values = ["server": address, "datacenter": datacenter, "method": request.method, "error": error.message]
         } else if error == .noPathToDatacenter {
@@ -67,9 +67,9 @@ extension Cluster {
         let text =
             error.status == .serviceUnavailable
             ? "rpc error: code = Unavailable desc = " + error.message : error.message
-        let values: KeyValuePairs = [
+        let values: AgentLog.Values = [
             "err": text,
-            "failure_count": String(view.failures + 1),
+            "failure_count": view.failures + 1,
             "key": streaming.service,
             "topic": streaming.topic,
         ]

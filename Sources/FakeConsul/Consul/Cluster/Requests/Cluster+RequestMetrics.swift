@@ -67,7 +67,7 @@ extension Cluster {
         guard let client = caller.client, isDebugLoggingEnabled(caller.agent) else { return }
         let latency = AgentLog.Line.Value(
             name: "latency",
-            text: GoDuration.format(now - caller.startedAt)
+            content: GoDuration.format(now - caller.startedAt)
         )
         log(.debug, line("Request finished", of: caller, client, latency), of: caller.agent)
     }
@@ -75,7 +75,7 @@ extension Cluster {
     func logRequestError(_ error: ConsulError, _ caller: Caller) {
         guard caller.agent.configuration.isObserved else { return }
         guard let client = caller.client else { return }
-        let reason = AgentLog.Line.Value(name: "error", text: error.message)
+        let reason = AgentLog.Line.Value(name: "error", content: error.message)
         log(.error, line("Request error", of: caller, client, reason), of: caller.agent)
     }
 

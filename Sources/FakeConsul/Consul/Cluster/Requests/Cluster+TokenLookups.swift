@@ -20,7 +20,7 @@ extension Cluster {
         resolve(secret, at: agent) { [start = now] cluster, result in
             agent.metrics.measure(.aclResolveToken, since: start, at: cluster.now)
             if case .failure(let error) = result, error.status != .forbidden {
-                let values: KeyValuePairs = ["error": "Error communicating with the ACL Datacenter: " + error.message]
+                let values: AgentLog.Values = ["error": "Error communicating with the ACL Datacenter: " + error.message]
                 cluster.log(
                     .error,
                     AgentLog.Line("agent.\(agent.kind).acl", "Error resolving token", values),

@@ -155,7 +155,7 @@ final class Joins {
 
     private func logFailedJoin(of agent: Agent, wan: Bool, _ error: String) {
         let message = wan ? "(WAN) couldn't join" : "(LAN) couldn't join"
-        delegate.log(.warn, AgentLog.Line("agent", message, ["number_of_nodes": "0", "error": error]), of: agent)
+        delegate.log(.warn, AgentLog.Line("agent", message, ["number_of_nodes": 0, "error": error]), of: agent)
     }
 
     /// Like `join`, but calls `completion` with only the reason for a failure.
@@ -384,7 +384,7 @@ final class Joins {
     }
 
     private func joined(_ agent: Agent, _ plan: RetryJoin, count: Int) {
-        let values: KeyValuePairs = ["cluster": plan.cluster, "num_agents": String(count)]
+        let values: AgentLog.Values = ["cluster": plan.cluster, "num_agents": count]
         delegate.log(
             .info,
             AgentLog.Line("agent", "Join cluster completed. Synced with initial agents", values),
@@ -403,9 +403,9 @@ final class Joins {
             return
         }
 
-        let values: KeyValuePairs = [
+        let values: AgentLog.Values = [
             "cluster": plan.cluster,
-            "retry_interval": GoDuration.format(plan.interval),
+            "retry_interval": plan.interval,
             "error": error,
         ]
 

@@ -13,7 +13,7 @@ extension Cluster {
         guard !hasDialed else { return }
 
         let caller = agents[peer.machine.number].identity.address.withPort(peer.localPort)
-        let values: KeyValuePairs = ["conn": "from=" + caller, "error": "keepalive timeout"]
+        let values: AgentLog.Values = ["conn": "from=" + caller, "error": "keepalive timeout"]
         log(.error, AgentLog.Line("agent.server.rpc", "multiplex conn accept failed", values), of: agent)
     }
 

@@ -23,7 +23,7 @@ final class RemoteExec {
     /// Starts the job that a client's event announces, if the agent allows it.
     func begin(_ event: UserEvent) {
         if agent.configuration.agent.disableRemoteExec {
-            let values: KeyValuePairs = ["event_name": event.name, "event_id": event.id]
+            let values: AgentLog.Values = ["event_name": event.name, "event_id": event.id]
             return agent.log(
                 .info,
                 AgentLog.Line("agent", "ignoring remote exec event, disabled.", values)
