@@ -73,7 +73,7 @@ let package = Package(
         .executableTarget(
             name: "fake-consul",
             dependencies: ["FakeConsul", "FakeConsulExam", "FakeConsulLibC", "FakeConsulTracer", "Scenarios"],
-            exclude: ["commands.txt", "client-types.json", "snapshot-requests.json"],
+            exclude: ["commands.txt", "snapshot-requests.json"],
             swiftSettings: .lean
         ),
 

@@ -42,30 +42,23 @@ struct WatchPlanTests {
         expectEqual(watch.errors, ["exit status 3"])
     }
 
-    @Test func serviceOfAnAgent_isFollowedByItsHash() throws {
+    @Test func watch_backsOffLikeConsul_andRepeatsItsCall() throws {
         let testbed = try EmbeddedTestbed(simulation: ["servers": .number(1)], configuration: "", seed: 1)
-        let subject = try WatchSubject("agent_service", ["service_id": "web-1"], tags: [])
-        let watch = SimulatedPlanRunner(WatchPlan(subject: subject, hasHandler: true), on: testbed)
-        var ports: [String] = []
-        watch.onStart = { input, variables in
-            expectEqual(variables, ["CONSUL_INDEX=0"])
-            ports.append(JSONValue.reading(Array((input ?? "").utf8))?.text("Port") ?? "")
+        let watch = SimulatedPlanRunner(WatchPlan(subject: try Self.service(), hasHandler: true), on: testbed)
+        var inputs: [String?] = []
+        watch.onStart = { input, _ in
+            inputs.append(input)
             return .init()
         }
 
         watch.handle(.started)
-        testbed.advance(by: .seconds(2))
-        expect(ports.isEmpty)
-        expect(!watch.errors.isEmpty)
+        testbed.advance(by: .seconds(10))
+        testbed.inject(Injection(.crash("s1"), lifetime: .seconds(500)))
+        testbed.advance(by: .seconds(700))
 
-        for port in ["81", "81", "82"] {
-            let body = #"{"ID":"web-1","Name":"web","Port":\#(port)}"#
-            expectEqual(testbed.request("PUT", "/v1/agent/service/register", body)?.status, 200)
-            testbed.advance(by: .seconds(200))
-        }
-
-        expectEqual(ports, ["81", "82"])
-        expectLessThan(watch.requests, 30)
+        let delays = watch.errors.compactMap { $0.cut(at: "retry=")?.1 }
+        expectEqual(delays, ["5s", "20s", "45s", "1m20s", "2m5s", "3m0s", "3m0s"])
+        expectEqual(inputs, ["[]\n", "[]\n"])
     }
 
     @Test(arguments: [
@@ -96,6 +89,6 @@ struct WatchPlanTests {
         testbed.request("DELETE", "/sim/v1/faults", to: nil)
         testbed.advance(by: .seconds(40))
         expectEqual(testbed.request("PUT", "/v1/kv/counter", "2")?.status, 200)
-        expect(testbed.advance(within: .seconds(70)) { values.last == "2" })
+        expect(testbed.advance(within: .seconds(330)) { values.last == "2" })
     }
 }

@@ -40,7 +40,7 @@ extension World {
         case .checksCritical:
             cluster.agents.contains { $0.local.runners.all.contains { $0.kind == .ttl } } ? nil : "TTL check"
         case .watchesAbandoned:
-            cluster.requests.open.isEmpty ? "blocking query" : nil
+            cluster.requests.external.isEmpty ? "blocking query" : nil
         default:
             nil
         }

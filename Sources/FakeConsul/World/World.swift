@@ -34,13 +34,15 @@ package final class World {
     /// Called for each request on a socket to an agent. The first one has the number of the client's idle connections.
     var onConnectionUse: ((_ process: String?, _ address: String, _ idleCount: Int?) -> Void)?
     private(set) lazy var variations = VariationReconciler(self)
+    private(set) lazy var watches = AgentWatches(self)
     /// The history of the cluster, for diagrams.
     let history: History
     /// Nil unless a report may need the timeline.
     var timeline: TimelineRecorder?
     /// The time at which the world was ready for its first client.
     package var readyAt: Instant
-    /// The reason why the catalog was not that of a copy's source or of the seed data at that time, if any.
+    /// The reason why the catalog was not that of a copy's source or of the seed data at that time, or why a watch
+    /// could not start, if any.
     package private(set) var startError: String?
     /// Receives every input before it takes effect.
     private(set) var recorder: Recorder?
@@ -58,6 +60,8 @@ package final class World {
 
     /// The application process that sends an agent's requests over real sockets, which don't show their sender.
     var socketClients: [Int: String] = [:]
+    /// The receivers of watches' HTTP handlers that are part of the simulation, by lowercase host name.
+    var webhooks: [String: (Request) -> Response] = [:]
 
     /// How often a waiting request calls `isReadyForRequest`.
     private static let readinessInterval = Duration.milliseconds(2)
@@ -127,6 +131,12 @@ package final class World {
         if let seedData = plan.agents.first?.configuration.simulation.seedData {
             startError = startError ?? cluster.agents.compactMap(\.local.definitionError).first.map(seedData.locate)
         }
+        startError = startError ?? watches.configurationError
+        watches.begin()
+        if cluster.agents.contains(where: { !$0.configuration.watches.isEmpty }) {
+            cluster.settle()
+        }
+
         history.begin(cluster)
         recorder = plan.recording.map { Recorder(plan, $0, of: cluster) }
     }
@@ -140,6 +150,8 @@ package final class World {
         wireRandom = new.random.fork("wire")
         wire = Wire()
         variations = VariationReconciler(self)
+        watches = AgentWatches(self)
+        watches.begin()
         observeApplications()
         history.begin(new)
         recorder?.cluster = new
@@ -211,6 +223,8 @@ package final class World {
             dns.exchangeCompleted(number, answer)
         case .probe(let id, let result):
             cluster.probed(id, result)
+        case .handlerEnded(let id, let result):
+            watches.handlerEnded(id, with: result)
         case .command(let id, let event):
             cluster.commandReported(id, event)
         case .relay(let id, let answer?) where id.isFrom(.tunnel):
@@ -258,7 +272,7 @@ package final class World {
             _ = try? perform(operation, for: request)
         case .driverRequest(let request, let id):
             receivedControl(request, id: id)
-        case .dns, .resolverAnswer, .probe, .command, .relay, .fetched, .effectCompleted, .listenFailed:
+        case .dns, .resolverAnswer, .probe, .handlerEnded, .command, .relay, .fetched, .effectCompleted, .listenFailed:
             report(input)
         case .hangUp(let id):
             _ = clientHungUp(id)
@@ -376,7 +390,7 @@ package final class World {
     }
 
     private func handle(_ request: Request, id: RequestID, at agent: Agent) {
-        if isReadyForRequest?(access(of: request, at: agent.number)) == false {
+        if !id.isFrom(.watch), isReadyForRequest?(access(of: request, at: agent.number)) == false {
             return cluster.received(id, at: agent, .stall(Self.readinessInterval)) { [weak self] in
                 self?.handle(request, id: id, at: agent)
             }
@@ -508,17 +522,21 @@ package final class World {
     func performEffects(_ perform: (Effect) -> Void) {
         while !cluster.effects.isEmpty {
             for effect in takeEffects() {
+                if case .callHandler(let id, let call) = effect, deliverToWebhook(call, as: id) {
+                    continue
+                }
                 perform(effect)
             }
         }
     }
 
-    /// Performs an effect as if nothing existed outside the simulation. Health checks keep their status.
+    /// Performs an effect as if nothing existed outside the simulation. Health checks keep their status, and watches
+    /// keep waiting for their handlers.
     ///
     /// - Returns: false if the effect concerns the simulation itself.
     func performIsolated(_ effect: Effect) -> Bool {
         switch effect {
-        case .probe:
+        case .probe, .sendMetrics, .callHandler:
             break
         case .queryResolver(let call):
             report(.resolverAnswer(call.number, nil))

@@ -282,8 +282,10 @@ extension World {
     static let maxEventsPerAdvance = 3_000_000
     /// The number of events to run before their effects are performed.
     private static let batch = 1_024
+    /// A report to statsd takes about as long as this many other events.
+    private static let eventsPerMetricsReport = 100
 
-    /// Runs everything that is due until a time, in order.
+    /// Runs everything that is due until a time, in order. Stops early if a watch's handler must be called.
     ///
     /// - Parameter flush: performs the pending effects.
     /// - Returns: the number of events.
@@ -296,14 +298,15 @@ extension World {
     ) throws(FakeConsulError) -> Int {
         var eventCount = 0
         while let next = cluster.machines.nextDeadline, next <= target {
-            if eventCount == limit {
+            if eventCount >= limit {
                 throw .tooManyEvents(limit, stoppedAt: cluster.now)
             }
 
-            eventCount += 1
             cluster.advance(to: next)
+            eventCount += cluster.effects.hasMetrics ? Self.eventsPerMetricsReport : 1
+            guard !cluster.effects.hasHandlerCall else { return eventCount }
 
-            if eventCount % Self.batch == 0 || cluster.effects.hasPortCheck {
+            if eventCount % Self.batch == 0 || cluster.effects.hasMetrics || cluster.effects.hasPortCheck {
                 flush()
             }
         }

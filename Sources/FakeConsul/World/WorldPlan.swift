@@ -255,6 +255,9 @@ package struct ClusterPlan {
 
     // MARK: Configurations
 
+    /// The limit for each datacenter. In a large cluster, one change would otherwise start thousands of handlers.
+    private static let maxClientsWithWatches = 100
+
     package func configuration(of member: Member, from common: AgentConfiguration) -> AgentConfiguration {
         let role = common.role(isServer: member.isServer, in: member.datacenter, position: member.position)
         var own = member.number == 0 ? common : role ?? common
@@ -292,7 +295,10 @@ package struct ClusterPlan {
         placeSeedDefinitions(of: common, in: &own, at: member)
         guard member.number > 0 else { return own }
 
-        own.watches = []
+        if !member.isServer, member.position >= max(Self.maxClientsWithWatches, common.simulation.roles.count) {
+            own.watches = []
+        }
+
         own.addresses.move(to: Self.address(of: member.number, first: common.addresses.advertiseLAN))
         own.ports.http = Self.port(own.ports.http, of: member.number)
         own.ports.https = Self.port(own.ports.https, of: member.number)
@@ -339,7 +345,7 @@ package struct ClusterPlan {
     }
 
     /// Returns the address at which the other agents know a member: 127.0.0.2 for the second agent and so on, without
-    /// those that end in .0 or .255. No socket listens on it. After 10.127.0.1, they continue in that network.
+    /// those that end in .0 or .255. After 10.127.0.1, they continue in that network.
     static func address(of number: Int, first: IPAddress) -> IPAddress {
         if number == 0 {
             return first

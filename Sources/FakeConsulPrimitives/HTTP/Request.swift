@@ -195,6 +195,8 @@ package struct RequestID: FastHashable, Sendable {
         case tunnel = -4
         /// Requests that produce or end a failure mode. Their responses are ignored.
         case failureMode = -5
+        /// The queries of the watches in the agents' configuration.
+        case watch = -6
     }
 
     package init(_ source: Source, serial: UInt64) {

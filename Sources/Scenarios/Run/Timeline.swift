@@ -43,6 +43,9 @@ struct Timeline {
     var loads: [Int: Duration] = [:]
     /// The locks, with the client in place of the agents.
     private(set) var locks: [Span] = []
+    /// The first calls and errors of the agents' watches.
+    private(set) var watchEvents: [(at: Duration, text: String)] = []
+    private static let maxWatchEvents = 10_000
     /// The leader of each datacenter and term.
     private var leaders: [String: [UInt64: Int]] = [:]
     private var electionCounts: [String: Int] = [:]
@@ -105,6 +108,12 @@ struct Timeline {
 
     mutating func recordStep(_ step: Int, at time: Duration) {
         steps.append((step, time))
+    }
+
+    mutating func recordWatchEvent(_ text: String, of agent: Int, at time: Duration) {
+        if watchEvents.count < Self.maxWatchEvents, agents.indices.contains(agent) {
+            watchEvents.append((time, "\(agents[agent].name): \(text)"))
+        }
     }
 
     /// Records the start of a fault or another disruption. Returns its index, for `recordEnd`.

@@ -14,9 +14,6 @@ final class AgentProcess {
     private let reload: () throws -> AgentConfiguration
     /// The configuration files and directories that `auto_reload_config` watches.
     let configurationPaths: [String]
-    let watchStarter: WatchStarter?
-    var stopWatches: (() -> Void)?
-    private(set) lazy var handlers = ExternalTasks(loop: loop, tls: host.probeTLS)
     private(set) var exitStatus: Int32 = 0
     /// True once a signal has made the agent leave its cluster.
     private var isLeaving = false
@@ -33,7 +30,6 @@ final class AgentProcess {
     ///   - warnings: warnings about the configuration, for the log.
     ///   - scenarios: the scenarios that the web UI offers.
     ///   - configurationPaths: the configuration files and directories.
-    ///   - watchStarter: starts the configuration's watches.
     ///   - replicationTimeouts: how long to wait for the other processes of the cluster.
     ///   - reload: reads the configuration again, for SIGHUP.
     init(
@@ -41,7 +37,6 @@ final class AgentProcess {
         warnings: [String] = [],
         scenarios: ScenarioLibrary? = nil,
         configurationPaths: [String] = [],
-        watchStarter: WatchStarter? = nil,
         replicationTimeouts: ReplicationTimeouts = .init(),
         reload: @escaping () throws -> AgentConfiguration
     ) throws(FakeConsulError) {
@@ -50,7 +45,6 @@ final class AgentProcess {
         self.configuration = configuration
         self.reload = reload
         self.configurationPaths = configurationPaths
-        self.watchStarter = watchStarter
         // `-sim-seed` must accept the seed that the process prints, and takes only 63 bits.
         seed = configuration.simulation.seed ?? SystemRandomNumberGenerator.seed() >> 1
         cluster = ClusterPlan(configuration, seed: seed)
@@ -64,7 +58,8 @@ final class AgentProcess {
             throw FakeConsulError(.startFailed, error.message)
         }
 
-        if let error = host.world.startError {
+        // Consul reports an invalid watch after its banner.
+        if let error = host.world.startError, error != configuration.watchError {
             throw FakeConsulError(.startFailed, error)
         }
 
@@ -77,7 +72,7 @@ final class AgentProcess {
             throw FakeConsulError(.startFailed, "Failed to start listeners: \(error.message)\(hint)")
         }
 
-        host.startAuditAndMetrics(configuration)
+        host.startAudit(configuration)
         host.onFailure = { [weak self] reason in
             self?.writeLog(.error, reason)
             self?.stop(with: 1)
@@ -252,18 +247,27 @@ final class AgentProcess {
         }
     }
 
-    /// Starts the watches and the file handling. Returns an error message if the configuration is invalid.
+    /// Starts the file handling. Returns an error message if the configuration is invalid.
     func startBackgroundWork() -> String? {
         if let errorMessage = configuration.startupError ?? host.ownAgents.first?.local.definitionError {
             return errorMessage
         }
 
         do {
-            try startWatches(configuration)
+            try Self.checkWatches(of: configuration)
             try startFileHandling()
             return nil
         } catch {
             return Self.errorMessage(of: error)
+        }
+    }
+
+    private static func checkWatches(of configuration: AgentConfiguration) throws(FormatError) {
+        if !configuration.watches.isEmpty, configuration.addresses.http.isEmpty, configuration.addresses.https.isEmpty {
+            throw FormatError("watch plans require an HTTP or HTTPS endpoint")
+        }
+        if let error = configuration.watchError {
+            throw FormatError(error)
         }
     }
 
@@ -286,7 +290,7 @@ final class AgentProcess {
     func writeLog(
         _ level: LogLevel,
         _ message: String,
-        _ values: KeyValuePairs<String, String> = [:],
+        _ values: AgentLog.Values = [:],
         at agent: Int = 0
     ) {
         host.writeLog(level, message, values, at: agent)
@@ -300,14 +304,14 @@ final class AgentProcess {
             return signal == SIGUSR1 ? printMetrics() : ()
         }
 
-        writeLog(.info, "Caught", ["signal": Self.name(of: signal)])
+        writeLog(.info, "Caught", ["signal": Self.logValue(of: signal)])
         if signal == SIGHUP {
             _ = reloadConfiguration()
             return
         }
 
         if isLeaving {
-            writeLog(.info, "Caught second signal, Exiting", ["signal": Self.name(of: signal)])
+            writeLog(.info, "Caught second signal, Exiting", ["signal": Self.logValue(of: signal)])
             return shutDown(status: 1)
         }
 
@@ -367,12 +371,14 @@ final class AgentProcess {
         loop.stop()
     }
 
-    private static func name(of signal: Int32) -> String {
-        switch signal {
-        case SIGINT: "interrupt"
-        case SIGTERM: "terminated"
-        default: "hangup"
-        }
+    private static func logValue(of signal: Int32) -> FormattedLogValue {
+        let name =
+            switch signal {
+            case SIGINT: "interrupt"
+            case SIGTERM: "terminated"
+            default: "hangup"
+            }
+        return FormattedLogValue(name, json: .number(String(signal)))
     }
 
     // MARK: Reloading
@@ -419,7 +425,9 @@ final class AgentProcess {
             }
 
             do {
-                try startWatches(new)
+                for member in members {
+                    try Self.checkWatches(of: cluster.configuration(of: member, from: new))
+                }
             } catch {
                 throw FormatError("Failed reloading watches: \(Self.errorMessage(of: error))")
             }

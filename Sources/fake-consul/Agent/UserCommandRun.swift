@@ -78,7 +78,7 @@ final class UserCommandRun {
         if configuration.simulation.copy != nil, !configuration.simulation.recording.isEmpty {
             Self.printNotice(DatacenterCopy.recordingWarning)
         }
-        if !configuration.watches.isEmpty {
+        if configuration.watches.count > configuration.productionWatchCount {
             Self.printNotice("the configuration has watches, whose handlers run on this machine")
         }
     }

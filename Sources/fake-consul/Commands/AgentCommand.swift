@@ -77,8 +77,7 @@ enum AgentCommand {
             configuration,
             warnings: warnings + ConfigurationLoader.bindWarnings(for: configuration),
             scenarios: .library,
-            configurationPaths: flags.configurationPaths,
-            watchStarter: AgentWatches.start
+            configurationPaths: flags.configurationPaths
         ) { try ConfigurationLoader.load(flags, copy: configuration.simulation.copy).configuration }
 
         process.randomFaults = flags.randomFaultsDuration.map { duration in

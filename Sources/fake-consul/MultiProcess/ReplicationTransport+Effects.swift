@@ -32,8 +32,11 @@ extension ReplicationTransport {
     func localEffect(of effect: Effect) -> Effect? {
         guard core.phase.isShared else { return effect }
 
-        if case .probe(let id, _) = effect, mode == .replaying || host.ownAgents.isEmpty {
-            deferredProbes[id] = effect
+        if mode == .replaying || host.ownAgents.isEmpty {
+            switch effect {
+            case .probe(let id, _), .callHandler(let id, _): deferredProbes[id] = effect
+            default: break
+            }
         }
         if mode == .replaying {
             return nil
@@ -92,8 +95,10 @@ extension ReplicationTransport {
             return localAgentNumber(agent).map { .wipe(agent: $0) }
         case .stop(let agent, let status):
             return localAgentNumber(agent).map { .stop(agent: $0, status: status) }
-        case .probe, .fetch, .command(_, .run):
+        case .probe, .callHandler, .fetch, .command(_, .run):
             return host.world.agent(running: effect).flatMap(localAgentNumber) == nil ? nil : effect
+        case .sendMetrics(let agent, _, _):
+            return localAgentNumber(agent) == nil ? nil : effect
         case .connectToProcess(_, let agent, _, _):
             if localAgentNumber(agent) != nil {
                 return effect

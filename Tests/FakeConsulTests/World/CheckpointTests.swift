@@ -239,4 +239,14 @@ struct CheckpointTests {
         expectNil(try? world.world.resume(from: saved))
         expectEqual(world.cluster.agents.count, 5)
     }
+
+    @Test func watches_continue_withoutRepeatingACall() throws {
+        try start(#""watches":[{"type":"key","key":"a","args":["true"]}]"#)
+        let log = HandlerLog(world)
+        try pass(seconds: 6)
+        request("PUT", "/v1/kv/a", "1")
+        world.advance(by: .seconds(1))
+        try pass(seconds: 6)
+        expectEqual(["s1", "s2", "s3", "c1", "c2"].map { log.inputs(at: $0).count }, [2, 2, 2, 2, 2])
+    }
 }

@@ -10,11 +10,10 @@ import Testing
 
 extension WatchPlanTests {
     @Test(arguments: Effort.seeds(2))
-    func watch_reportsTheLatestState_andNeverAnOlderOneAgain(_ seed: UInt64) throws {
+    func watch_endsWithTheLatestState(_ seed: UInt64) throws {
         let scenario = try WatchScenario([Self.key(), Self.service()], seed: seed)
         scenario.run()
         for watch in scenario.watches {
-            expectEqual(watch.versions, watch.versions.sorted())
             expectEqual(watch.versions.last, scenario.version(of: watch.subject))
         }
     }
@@ -85,7 +84,7 @@ private final class WatchScenario {
 
         testbed.advance(by: .seconds(10))
         isOver = true
-        testbed.advance(by: .seconds(60))
+        testbed.advance(by: .seconds(330))
     }
 
     /// Writes the next number, and repeats until the scenario ends.

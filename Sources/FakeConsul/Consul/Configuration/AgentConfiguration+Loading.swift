@@ -324,6 +324,7 @@ extension AgentConfiguration {
     /// Adopts the watches, the limit for HTTP connections, and the DNS settings except for the domains.
     mutating func reloadListenerSettings(from new: AgentConfiguration) {
         watches = new.watches
+        productionWatchCount = new.productionWatchCount
         limits.httpMaxConnectionsPerClient = new.limits.httpMaxConnectionsPerClient
 
         let old = dns

@@ -47,8 +47,10 @@ package struct AgentConfiguration: Sendable, ConfigurationPart {
     var nodeChecks: [JSONValue] = []
     /// The node that this agent stands in for, if the simulation is a copy of a real datacenter.
     @Boxed var sourceNode: SourceNode? = nil
-    /// The watches, as configured. `AgentProcess` runs them.
+    /// The watches, as configured. `AgentWatches` runs them.
     package internal(set) var watches: [JSONValue] = []
+    /// The number of leading `watches` that are from production files.
+    package internal(set) var productionWatchCount = 0
 
     var settings = ConfigurationTree()
     var environment = ConfigurationEnvironment(hostName: "", interfaces: NetworkInterfaces(addresses: []))

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Identifies one run of a probe, from the core's request to the result.
+/// Identifies one run of a probe or of a watch's handler, from the core's request to the result.
 package struct ProbeID: Hashable, Sendable {
     let number: UInt64
 

@@ -40,6 +40,8 @@ package final class EventLoop: @unchecked Sendable {
         var dnsIdle = DNSOverTCP.idleTimeout
         /// How long a partial chunk of a command's output waits for more.
         var commandOutput = Duration.milliseconds(500)
+        /// How long an advance of the clock waits for a watch's handler.
+        var watchHandler = Duration.seconds(15)
         /// How long a finished run of `simulate` waits for tasks that are outside its executor.
         var escapedTasks = Duration.seconds(2)
     }

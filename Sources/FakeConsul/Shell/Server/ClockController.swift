@@ -56,6 +56,8 @@ package final class ClockController {
     private var lastAdvanceID = 0
     /// Nil while the clock is not waiting for clients.
     private var wait: Wait?
+    /// The running handlers of watches that an advance waits for, with the timers that limit the wait.
+    private var handlers: [ProbeID: EventID] = [:]
     /// The serial number of the current tick, so that late timers of earlier ticks are ignored.
     private var currentTick = 0
     /// The time of the latest stop of an advance. If clients sleep on the clock, it is kept until the next input.
@@ -199,6 +201,36 @@ package final class ClockController {
         }
     }
 
+    // MARK: Handlers of watches
+
+    /// Makes advances wait for a handler, so that it takes no virtual time and its watch sees every change.
+    ///
+    /// - Parameter onTimeout: called if an advance continues without the handler.
+    func handlerDidStart(_ id: ProbeID, onTimeout: @escaping () -> Void) {
+        stopWaiting(forHandler: id)
+        handlers[id] = loop.schedule(after: loop.timeouts.watchHandler, owner: self) { controller in
+            if controller.isAdvancing {
+                onTimeout()
+            }
+            controller.stopWaiting(forHandler: id)
+        }
+    }
+
+    func stopWaiting(forHandler id: ProbeID) {
+        guard let timer = handlers.removeValue(forKey: id) else { return }
+
+        loop.cancel(timer)
+        if handlers.isEmpty, isAdvancing {
+            loop.later(owner: self) { $0.continueAdvance() }
+        }
+    }
+
+    func stopWaitingForHandlers() {
+        for id in Array(handlers.keys) {
+            stopWaiting(forHandler: id)
+        }
+    }
+
     // MARK: Advancing the clock
 
     /// The number of events after which an advance yields to the event loop, for requests, signals and cancellation.
@@ -257,7 +289,7 @@ package final class ClockController {
 
     private func continueAdvance() {
         var budget = Self.eventsPerSlice
-        while let simulation = delegate, let advance = advances.first, wait == nil {
+        while let simulation = delegate, let advance = advances.first, wait == nil, handlers.isEmpty {
             guard sleepers.areSettled else { return waitForSleepers() }
 
             guard let target = advance.target else {
@@ -286,7 +318,7 @@ package final class ClockController {
 
             lastStop = virtual.isPaused ? min(now, target) : nil
             simulation.run()
-            if advances.first?.id == advance.id, now >= target, sleepers.areSettled {
+            if advances.first?.id == advance.id, now >= target, sleepers.areSettled, handlers.isEmpty {
                 endAdvance(in: simulation, with: .success(()))
             }
         }
@@ -353,6 +385,8 @@ package final class ClockController {
         {
             eventCount += 1
             simulation.world.cluster.advance(to: next)
+            guard !simulation.world.cluster.effects.hasHandlerCall else { return eventCount }
+
             flush()
             guard sleepers.areSettled else { return eventCount }
         }

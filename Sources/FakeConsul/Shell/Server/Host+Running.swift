@@ -170,10 +170,7 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
         }
 
         notifyClock(of: effect)
-        if requests.perform(effect, of: world) || isIsolated && performIsolated(effect) {
-            return
-        }
-        if tunnels.perform(effect) {
+        if requests.perform(effect, of: world) || isIsolated && performIsolated(effect) || tunnels.perform(effect) {
             return
         }
 
@@ -206,6 +203,8 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
             listeners.http[id]?.hangUp(mode, response)
         case .probe(let id, let request):
             externalTasks.start(request, as: id) { [weak self] in self?.report(.probe(id, $0)) }
+        case .callHandler(let id, let call):
+            start(call, as: id)
         case .cancelProbe(let id):
             externalTasks.cancel(.probe(id))
         case .command(let id, let command):
@@ -230,6 +229,8 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
                 guard let self, self.world === world else { return }
                 report(.effectCompleted(number, reason))
             }
+        case .sendMetrics(_, let collector, let packets):
+            metricsSender(for: collector).send(packets)
         case .respondDNS(let id, let bytes):
             listeners.dns.respond(id, bytes)
         case .queryResolver(let call):
@@ -258,6 +259,28 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
             reload(agent, forEffect: number)
         case .stop(let agent, let status):
             stop(agent, status)
+        }
+    }
+
+    private func start(_ call: HandlerCall, as id: ProbeID) {
+        guard !call.isFromProduction || call.handler.isOnLoopback else {
+            let error =
+                "fake-consul doesn't run this handler from a production file: to run it, pass the watch with -hcl"
+            return world.report(.handlerEnded(id, HandlerResult(error: error)))
+        }
+
+        clock.handlerDidStart(id) { [weak self] in
+            guard let cluster = self?.world.cluster else { return }
+            let message = "The clock no longer waits for a watch handler, so its watch may skip changes"
+            cluster.log(
+                .warn,
+                AgentLog.Line("agent", message, ["watch": call.handler.name]),
+                of: cluster.agents[call.agent]
+            )
+        }
+        externalTasks.start(call, as: id) { [weak self] result in
+            self?.report(.handlerEnded(id, result))
+            self?.clock.stopWaiting(forHandler: id)
         }
     }
 

@@ -30,6 +30,7 @@ package final class Host {
     /// The directory in which agents without storage look for operator-provided files; nil for none.
     let operatorDirectory: String?
     private(set) var audit: AuditLog?
+    private var metricsSenders: [MetricsCollector: MetricsSender] = [:]
     private var participants: [any EventLoop.Participant] = []
     /// A socket that keeps other simulations from using the same addresses for their instances; -1 for none.
     private var instanceAddressLock: Int32 = -1
@@ -112,19 +113,19 @@ package final class Host {
         }
     }
 
-    /// Opens the audit log and starts sending metrics, if they are configured.
-    package func startAuditAndMetrics(_ configuration: AgentConfiguration) {
+    /// Opens the audit log, if it is configured.
+    package func startAudit(_ configuration: AgentConfiguration) {
         if configuration.audit.isEnabled && !configuration.audit.sinks.isEmpty {
             let log = AuditLog(of: self, configuration.audit)
             audit = log
             addParticipant(log)
         }
+    }
 
-        guard configuration.telemetry.sendsMetrics else { return }
-
-        for agent in plan.agents.indices {
-            addParticipant(MetricsSender(of: self, agent: agent))
-        }
+    func metricsSender(for collector: MetricsCollector) -> MetricsSender {
+        let sender = metricsSenders[collector] ?? MetricsSender(to: collector, on: loop)
+        metricsSenders[collector] = sender
+        return sender
     }
 
     /// Returns true if a datacenter has a running leader that has replayed its log.
@@ -170,6 +171,7 @@ package final class Host {
 
     /// Switches to another world. The pending work of the current one must have been cancelled.
     package func replaceWorld(with new: World) {
+        new.webhooks = world.webhooks
         new.timeline = world.timeline.take()
         new.timeline?.follow(new.cluster)
         world = new
@@ -205,6 +207,7 @@ package final class Host {
         // Cleared only now, because the participants need it to find this process's agents.
         replication = nil
         audit = nil
+        metricsSenders = [:]
         listeners.closeAll()
 
         if instanceAddressLock >= 0 {
@@ -231,6 +234,7 @@ package final class Host {
     /// - Parameter keepingClients: true to keep the connections of clients whose response has not started.
     package func cancelPendingWork(keepingClients: Bool = false) {
         externalTasks.cancelAll()
+        clock.stopWaitingForHandlers()
         listeners.dns.dropAll()
         requests.dropAll()
         requests.dropQuestions()

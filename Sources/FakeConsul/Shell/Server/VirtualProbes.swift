@@ -1,24 +1,32 @@
 // SPDX-License-Identifier: MIT
 
-/// Runs the agents' HTTP and TCP checks on the `ClientNetwork`.
+/// Runs the agents' HTTP and TCP checks and HTTP watch handlers on the `ClientNetwork`, and sends their metrics.
 final class VirtualProbes {
     fileprivate let network: ClientNetwork
     private let evidence: SimulationEvidence?
+    private let metrics: VirtualMetricsSender
     /// The advice for a check whose target is not in the simulation.
     var advice: String
     private var running: [ProbeID: any ExternalTask] = [:]
     /// The targets that have refused a check.
-    fileprivate var refusedTargets: Set<VirtualAddress> = []
+    private var refusedTargets: Set<VirtualAddress> = []
     /// The first check that could not run, with its agent.
     private var skipped: String?
     /// True to run gRPC and HTTP/2 checks as TCP checks, which `notes` then says.
     var approximatesHTTP2 = false
     private(set) var notes: [String] = []
     /// The completions of the probes that belong to no check. Their IDs count down, to differ from the core's.
-    fileprivate var fetches: [ProbeID: (ProbeResult) -> Void] = [:]
+    private var fetches: [ProbeID: (ProbeResult) -> Void] = [:]
     private var lastFetch = UInt64.max
+    /// The addresses that handlers have dialed.
+    private var handlerTargets: Set<VirtualAddress> = []
+    /// The first handler that could not run, with its agent.
+    private var skippedHandler: String?
+    private var isClosed = false
 
     private static let limits = "only HTTP and TCP checks without TLS are simulated: use fake-consul exam -real-time"
+    private static let handlerLimits =
+        "scripts and HTTPS need real time: use an HTTP handler, or fake-consul run"
 
     fileprivate var driver: any WorldDriver { network.driver }
 
@@ -26,12 +34,16 @@ final class VirtualProbes {
         self.network = network
         self.evidence = evidence
         self.advice = advice
+        metrics = VirtualMetricsSender(on: network)
     }
 
     /// Performs an effect if it concerns a probe. Otherwise returns false.
     func perform(_ effect: Effect) -> Bool {
+        metrics.observe(effect)
         switch effect {
         case .probe(let id, let request): start(request, as: id, by: driver.world.cluster.probes.purpose(of: id)?.agent)
+        // The first calls may be due before the test has set up its receivers.
+        case .callHandler(let id, let call): driver.after(.zero) { [weak self] in self?.start(call, as: id) }
         case .cancelProbe(let id): cancel(id)
         default: return false
         }
@@ -47,7 +59,15 @@ final class VirtualProbes {
     private func start(_ request: ProbeRequest, as id: ProbeID, by agent: Int?) {
         guard let agent else { return }
 
-        let context = Context(id, by: agent, timeout: request.effectiveTimeout, in: self)
+        let context = Context<ProbeResult>(by: agent, timeout: request.effectiveTimeout, in: self) { probes, event in
+            switch event {
+            case .needsTLS: probes.skip(id)
+            case .refused(let address) where probes.fetches[id] == nil: probes.refusedTargets.insert(address)
+            case .finished(let result): probes.report(result, of: id)
+            case .dialing, .refused: break
+            }
+        }
+
         switch request.kind {
         case .http(let probe): running[id] = HTTPProbeRun(probe, request.outputMaxSize, context)
         case .tcp(let address, let tls): running[id] = TCPProbe(address, tls, context)
@@ -77,7 +97,9 @@ final class VirtualProbes {
 
     /// Cancels all probes. Any gap makes the run inconclusive.
     func close() {
-        for gap in gaps {
+        metrics.close()
+        isClosed = true
+        for gap in gaps + watchGaps {
             evidence?.recordLimitation(gap)
         }
 
@@ -85,7 +107,7 @@ final class VirtualProbes {
     }
 
     /// Ends a probe that can't run. Its check keeps its status, and its output says why.
-    fileprivate func skip(_ id: ProbeID) {
+    private func skip(_ id: ProbeID) {
         cancel(id)
         guard fetches[id] == nil else {
             return report(ProbeResult(status: .critical, output: "HTTPS is not simulated"), of: id)
@@ -102,7 +124,7 @@ final class VirtualProbes {
         }
     }
 
-    fileprivate func report(_ result: ProbeResult, of id: ProbeID) {
+    private func report(_ result: ProbeResult, of id: ProbeID) {
         // A probe may end during `start`, while the world's effects are being performed.
         driver.after(.zero) { [self] in
             running[id] = nil
@@ -115,12 +137,67 @@ final class VirtualProbes {
     }
 }
 
-private final class Context: TaskContext {
+/// The handlers of watches. Those from production files leave no gap, because no mode lets them reach their targets.
+extension VirtualProbes {
+    /// The reasons why some watch's calls have not arrived.
+    var watchGaps: [String] {
+        let invalid = driver.world.watches.configurationError.map { "a watch is invalid: \($0)" }
+        let skipped = skippedHandler.map { "a watch's handler did not run (\($0)), because \(Self.handlerLimits)" }
+        let unknown = handlerTargets.filter { !network.hasHadServer(at: $0) }.map(\.text).sorted().map {
+            "a watch's handler failed because nothing in the simulation ever listened at \($0): "
+                + "use the address of a server in the test, or the name of a scenario's receiver"
+        }
+        return [invalid, skipped].compactMap { $0 } + unknown
+    }
+
+    private func start(_ call: HandlerCall, as id: ProbeID) {
+        guard !isClosed, running[id] == nil, driver.world.watches.agent(awaiting: id) != nil else { return }
+        guard !driver.world.deliverToWebhook(call, as: id) else { return }
+        guard case .http(let request, let timeout) = call.handler else { return skip(call, as: id) }
+
+        let context = Context<FetchResult>(by: call.agent, timeout: timeout, in: self) { probes, event in
+            switch event {
+            case .needsTLS: probes.skip(call, as: id)
+            case .dialing(let address) where !call.isFromProduction: probes.handlerTargets.insert(address)
+            case .finished(let result): probes.report(HandlerResult(result), of: id)
+            case .dialing, .refused: break
+            }
+        }
+
+        let task = FetchRun(call.completing(request), keepsAlive: false, context)
+        running[id] = task
+        task.start()
+    }
+
+    private func skip(_ call: HandlerCall, as id: ProbeID) {
+        cancel(id)
+        if skippedHandler == nil, !call.isFromProduction {
+            skippedHandler = "\(call.handler.name) on \(driver.world.cluster.name(of: call.agent))"
+        }
+        report(HandlerResult(error: Self.handlerLimits), of: id)
+    }
+
+    private func report(_ result: HandlerResult, of id: ProbeID) {
+        driver.after(.zero) { [self] in
+            running[id] = nil
+            driver.world.report(.handlerEnded(id, result))
+        }
+    }
+}
+
+private final class Context<Result>: TaskContext {
+    enum Event {
+        case needsTLS
+        case dialing(VirtualAddress)
+        case refused(VirtualAddress)
+        case finished(Result)
+    }
+
     let timeout: Duration
     let environment: (String) -> String? = { _ in nil }
     let gotPlainHTTP = false
 
-    private let id: ProbeID
+    private let notify: (VirtualProbes, Event) -> Void
     private let agent: Int
     /// Nil once the probe has ended.
     private var probes: VirtualProbes?
@@ -129,8 +206,8 @@ private final class Context: TaskContext {
     private var source: VirtualAddress?
     private var target = ""
 
-    init(_ id: ProbeID, by agent: Int, timeout: Duration, in probes: VirtualProbes) {
-        self.id = id
+    init(by agent: Int, timeout: Duration, in probes: VirtualProbes, notify: @escaping (VirtualProbes, Event) -> Void) {
+        self.notify = notify
         self.agent = agent
         self.timeout = timeout
         self.probes = probes
@@ -145,7 +222,7 @@ private final class Context: TaskContext {
 
     func connect(_ dial: Dial, failed: @escaping (String) -> Void, _ onEvent: @escaping (SocketStream.Event) -> Void) {
         guard let probes else { return }
-        guard dial.tls == nil else { return probes.skip(id) }
+        guard dial.tls == nil else { return notify(probes, .needsTLS) }
 
         let address: VirtualAddress
         do {
@@ -156,6 +233,7 @@ private final class Context: TaskContext {
         }
 
         target = address.text
+        notify(probes, .dialing(address))
         socket = probes.network.connect(to: address, as: .init(agent: agent, isOwn: true)) { [self] event in
             switch event {
             case .connected(let from):
@@ -163,8 +241,8 @@ private final class Context: TaskContext {
                 dial.firstBytes.map { socket?.send(.data($0)) }
                 onEvent(.ready)
             case .failed(let failure) where source == nil:
-                if failure == .refused, probes.fetches[id] == nil {
-                    probes.refusedTargets.insert(address)
+                if failure == .refused {
+                    notify(probes, .refused(address))
                 }
                 failed("dial tcp \(target): connect: \(failure.rawValue)")
             case .data(let bytes):
@@ -183,8 +261,10 @@ private final class Context: TaskContext {
         source = nil
     }
 
-    func finish(_ result: ProbeResult) {
-        probes?.report(result, of: id)
+    func finish(_ result: Result) {
+        if let probes {
+            notify(probes, .finished(result))
+        }
         end()
     }
 

@@ -127,6 +127,9 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
         for (id, request) in host.waitingProbes.sorted(by: { $0.key.number < $1.key.number }) {
             host.perform(.probe(id, request))
         }
+        for effect in host.world.watches.pendingCalls {
+            host.perform(effect)
+        }
 
         spawn("the body at \(callSite)", as: .body) {
             try await body()

@@ -101,7 +101,7 @@ final class History {
             if !cluster.agents[agent].identity.isServer {
                 recordState(of: cluster.agents[agent], in: cluster)
             }
-        case .followed, .sawDatacenter, .receivedRequest:
+        case .followed, .sawDatacenter, .receivedRequest, .watch:
             break
         }
     }

@@ -89,11 +89,12 @@ package struct AgentRecord: BinaryRecord {
     var data = AgentData()
     /// The tokens that were set through the API, encoded as in their file.
     var tokens: [UInt8] = []
+    private var watchStates: [WatchState] = []
 
     mutating func fields(_ io: inout some BinaryFields) {
         io(&configuration, &nodeID, &httpAddress)
         io(&listeners, &nameClaim, &data)
-        io(&tokens)
+        io(&tokens, &watchStates)
     }
 
     /// Returns the settings and data to start the agent with, as on the first start of its process.
@@ -105,6 +106,7 @@ package struct AgentRecord: BinaryRecord {
         plan.identity.listeners = listeners
         plan.identity.nameClaim = nameClaim
         plan.registrations = data.files
+        plan.watchStates = watchStates
 
         if plan.identity.isServer {
             plan.durable = try data.durable()
@@ -127,6 +129,7 @@ extension AgentRecord {
     package init(_ agent: Agent) {
         self.init(withoutDataOf: agent)
         data = AgentData(agent)
+        watchStates = agent.watchStates
         tokens = agent.tokens.file
     }
 }

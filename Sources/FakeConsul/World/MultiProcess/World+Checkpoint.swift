@@ -22,7 +22,7 @@ extension World {
             cluster.advance(to: next)
         }
 
-        guard cluster.isQuiescent, let checkpoint = try checkpoint() else { return nil }
+        guard cluster.isQuiescent, watches.pendingCalls.isEmpty, let checkpoint = try checkpoint() else { return nil }
 
         try resume(from: checkpoint)
         return checkpoint
@@ -45,7 +45,7 @@ extension World {
             scheduleCount: cluster.faults.scheduleCount
         )
 
-        for (id, event) in cluster.parked.clientDeadlines {
+        for (id, event) in cluster.parked.clientDeadlines where !id.isFrom(.watch) {
             guard let (request, agent) = wire.waiting[id],
                 let deadline = deadlines[event]
             else {
@@ -127,7 +127,7 @@ extension World {
 extension Cluster {
     /// True if every datacenter has a leader, and only blocking queries are in flight.
     fileprivate var isQuiescent: Bool {
-        guard requests.open.count == parked.waiterCount,
+        guard requests.external.count == parked.waiterCount,
             !requests.isAwaitingEffectResults,
             !membership.hasEventsInTransit
         else {

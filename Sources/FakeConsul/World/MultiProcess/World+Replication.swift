@@ -304,10 +304,11 @@ extension World {
         cluster.membership.areFederated(datacenter, other)
     }
 
-    /// Returns the agent that is waiting for the result of a probe, a fetch or a command, or nil if none is.
+    /// Returns the agent that is waiting for the result of a probe, a handler, a fetch or a command, or nil.
     package func agent(running effect: Effect) -> Int? {
         switch effect {
         case .probe(let id, _): cluster.probes.purpose(of: id)?.agent
+        case .callHandler(let id, _): watches.agent(awaiting: id)
         case .fetch(let agent, _): agent
         case .command(let id, _): cluster.agent(of: id)
         default: nil

@@ -40,6 +40,7 @@ package final class TimelineRecorder {
     package var origin: Instant?
     private let log = DetailLog()
     private var events = Buffer()
+    private var watchEvents = Buffer()
     private var notes = Buffer()
     private var evidence = Buffer()
     /// The requests from before the journal was cleared or replaced.
@@ -147,10 +148,11 @@ package final class TimelineRecorder {
         }
 
         let requests = allRequests(until: end, marking: mark)
+        let rows = [events.rows, watchEvents.rows, noteRows, requests.rows].joined()
         return RunTimeline(
-            rows: (events.rows + noteRows + requests.rows).sorted { ($0.time, $0.order) < ($1.time, $1.order) },
+            rows: rows.sorted { ($0.time, $0.order) < ($1.time, $1.order) },
             duration: end - start,
-            droppedCount: events.droppedCount + notes.droppedCount + requests.droppedCount,
+            droppedCount: events.droppedCount + watchEvents.droppedCount + notes.droppedCount + requests.droppedCount,
             secrets: log.secrets,
             placeOfViolation: mark.flatMap { cluster.journal.record($0.request)?.details?.place }
         ).ending(at: end - start)
@@ -243,6 +245,8 @@ package final class TimelineRecorder {
                 freezes =
                     freezes.suffix(Self.maxSpans) + [(cluster.name(of: number), since..<cluster.now, log.nextOrder())]
             }
+        case .watch(let number, let event):
+            watchEvents.append(makeRow(event, from: cluster.name(of: number), kind: nil, .change))
         case .sawDatacenter(let number, let datacenter, let status):
             record(status, of: datacenter, seenBy: cluster.agents[number])
         default:

@@ -11,6 +11,7 @@ package indirect enum Input {
     case dns([UInt8], RequestID, agent: Int, isTCP: Bool, client: String)
     case resolverAnswer(UInt64, [UInt8]?)
     case probe(ProbeID, ProbeResult)
+    case handlerEnded(ProbeID, HandlerResult)
     case command(CommandID, RemoteCommandEvent)
     case relay(RequestID, Response?)
     /// The shell has fetched a document for an agent, or could not.
@@ -79,6 +80,8 @@ extension Input: BinaryCodable {
             writer.enumCase(32, id.number, result.status, result.output, result.interruption)
         case .probe(let id, let result):
             writer.enumCase(3, id.number, result.status, result.output)
+        case .handlerEnded(let id, let result):
+            writer.enumCase(33, id.number, result)
         case .command(let id, .output(let bytes)):
             writer.enumCase(4, id.number, bytes)
         case .command(let id, .exit(let status)):
@@ -156,6 +159,8 @@ extension Input: BinaryCodable {
             var result = ProbeResult(status: try reader.value(), output: try reader.value())
             result.interruption = try reader.value(ProbeResult.Interruption?.self)
             self = .probe(id, result)
+        case 33:
+            self = .handlerEnded(ProbeID(try reader.value()), try reader.value())
         case 4:
             self = .command(CommandID(number: try reader.value()), .output(try reader.value()))
         case 5:

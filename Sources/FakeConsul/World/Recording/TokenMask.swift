@@ -71,7 +71,7 @@ struct TokenMask {
             .checkpoint(saved.map { masked($0) })
         case .control(.inject(let injection), let id):
             .control(.inject(masked(injection)), id)
-        case .control, .driverRequest, .fetched:
+        case .control, .driverRequest, .fetched, .handlerEnded:
             input
         case .dns, .resolverAnswer, .probe, .command, .relay, .hangUp, .effectCompleted, .heartbeats, .file,
             .processExited, .processHung,

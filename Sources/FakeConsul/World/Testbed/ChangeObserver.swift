@@ -8,6 +8,8 @@ package final class ChangeObserver {
 
     /// Called once after all events of one moment, if they may have changed the cluster.
     package var onChange: () -> Void = {}
+    /// Called when one of an agent's watches calls its handler, or fails.
+    package var onWatchEvent: (_ agent: Int, _ text: String) -> Void = { _, _ in }
     /// The data changes that trigger `onChange`. Changes of processes and leaders always do.
     package var watchedData = WatchedData.all
     /// True if completed requests trigger `onChange`.
@@ -42,6 +44,8 @@ package final class ChangeObserver {
                 if self?.watchesRequests == true {
                     self?.changed()
                 }
+            case .watch(let agent, let event):
+                self?.onWatchEvent(agent, event)
             case .saw, .sawDatacenter, .receivedRequest, .fault:
                 break
             }

@@ -26,7 +26,13 @@ extension Subcommand {
             parameters["passingonly"] = isOn ? "true" : "false"
         }
 
-        let subject = try WatchSubject(type, parameters, tags: call.list("tag"))
+        let subject: WatchSubject
+        do throws(FormatError) {
+            subject = try WatchSubject(type, parameters, tags: call.list("tag"))
+        } catch {
+            throw CommandError(error.message)
+        }
+
         let consul = try call.consul()
         _ = try call.fetch("/v1/status/leader", of: consul, or: "Error querying Consul agent")
         let plan = WatchPlan(subject: subject, hasHandler: !call.arguments.isEmpty)

@@ -161,4 +161,30 @@ struct SiteTests {
         let configuration = try FakeConsul.Options(configuration: DeploymentGuideTests.configMap).agentConfiguration()
         expectEqual(WorldPlan(configuration, seed: 1).agents.map(\.name), ["s1", "s2", "s3"])
     }
+
+    @Test func watches_runOnTheAgentsOfTheirFiles_withoutProductionsToken() throws {
+        let client = """
+            server = false  data_dir = "/d"  acl { enabled = true  default_policy = "deny" }
+            watches = [{ type = "key"  key = "a"  token = "production"  args = ["page"] }]
+            """
+        let (plan, summary) = try load([("client.hcl", client)], hcl: #"watches = [{ type = "event"  args = ["a"] }]"#)
+        let world = TestWorld(plan)
+        let log = HandlerLog(world)
+
+        expectEqual(log.inputs(at: "s2"), ["[]\n"])
+        expectEqual(log.inputs(at: "c1").sorted(), ["[]\n", "null\n"])
+        expectEqual(world["c1"].configuration.watches.map { $0.text("token") }, ["replaced", ""])
+        expectEqual(world.cluster.agents.map(\.configuration.productionWatchCount), [0, 0, 0, 1])
+        expect(summary ?? "", contains: "they run no scripts")
+    }
+
+    @Test func remoteHandler_keepsOnlyItsHost() throws {
+        let server = """
+            server = true  data_dir = "/d"
+            watches = [{ type = "nodes"  handler_type = "http"
+              http_handler_config { path = "https://example.com/secret"  header { Authorization = ["secret"] } } }]
+            """
+        let watches = try load([("server.hcl", server)]).plan.agents[0].configuration.watches
+        expectEqual(watches.map { $0["http_handler_config"]?.orderedJSON }, [#"{"path":"https://example.com/"}"#])
+    }
 }

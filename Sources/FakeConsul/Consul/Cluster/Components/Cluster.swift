@@ -62,6 +62,8 @@ package final class Cluster {
     var providedTokens = SortedMap<ProvidedToken>()
     /// True once the first datacenter has had a leader, which has written the keys of the seed data.
     var isSeeded = false
+    /// Restarts or stops an agent's watches. They use the HTTP API, so the world runs them.
+    var setWatchesRunning: ((_ isRunning: Bool, Agent) -> Void)?
     /// Reads a file in an agent's data directory. Nil if the simulation has no data directories.
     var readDataFile: ((_ agent: Int, _ name: String) -> [UInt8]?)?
     /// The metrics that agents expose to Prometheus; nil for all.

@@ -57,6 +57,10 @@ package indirect enum Effect {
     case relay(RequestID, RelayRequest)
     /// Fetch a document for this agent. The result goes to `Cluster.fetched`.
     case fetch(agent: Int, FetchRequest)
+    /// Send these packets of whole lines. Those that the collector doesn't accept are lost.
+    case sendMetrics(agent: Int, to: MetricsCollector, [[UInt8]])
+    /// Call a watch's handler. The watch waits for `Input.handlerEnded`.
+    case callHandler(ProbeID, HandlerCall)
 }
 
 /// The effects for the shell to perform, in order. The shell takes them after each input.
@@ -64,19 +68,39 @@ final class EffectQueue {
     private var effects: [Effect] = []
     /// True if a service instance needs its port. Time should not advance before the shell has checked it.
     private(set) var hasPortCheck = false
+    /// True if a watch waits for its handler. If time advanced before the call, the watch would miss changes.
+    private(set) var hasHandlerCall = false
+    /// Receives the responses to watches, which are not effects. Nil means that the connection broke.
+    var onWatchResponse: ((RequestID, Response?) -> Void)?
+    /// True if metrics are waiting. They should not pile up while time advances, or a collector would drop some.
+    private(set) var hasMetrics = false
 
     var isEmpty: Bool { effects.isEmpty }
 
     func append(_ effect: Effect) {
         switch effect {
-        case .checkPort, .acceptConnections(Instance.first...): hasPortCheck = true
-        default: break
+        case .checkPort, .acceptConnections(Instance.first...):
+            hasPortCheck = true
+        case .callHandler:
+            hasHandlerCall = true
+        case .respond(let id, let response) where id.isFrom(.watch):
+            onWatchResponse?(id, response)
+            return
+        case .drop(let id) where id.isFrom(.watch), .hangUp(let id, _, _) where id.isFrom(.watch):
+            onWatchResponse?(id, nil)
+            return
+        case .sendMetrics:
+            hasMetrics = true
+        default:
+            break
         }
         effects.append(effect)
     }
 
     func takeAll() -> [Effect] {
         hasPortCheck = false
+        hasHandlerCall = false
+        hasMetrics = false
         return effects.takeAll()
     }
 }

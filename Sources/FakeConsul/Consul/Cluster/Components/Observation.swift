@@ -16,6 +16,8 @@ enum Observation: TraceEvent {
     case receivedRequest(agent: Int)
     case responded(agent: Int, status: Int)
     indirect case fault(ActiveFault, isOver: Bool)
+    /// One of an agent's watches has called its handler, or has failed. The text is for timelines.
+    indirect case watch(agent: Int, event: String)
 
     func write(to line: inout TraceLine) {
         switch self {
@@ -49,6 +51,8 @@ enum Observation: TraceEvent {
         case .responded(let agent, let status):
             write("answered", agent, to: &line)
             line.number(status)
+        case .watch(let agent, _):
+            write("watch", agent, to: &line)
         case .fault(let fault, let isOver):
             line.word(isOver ? "healed" : "fault")
             line.text(fault.id.description)

@@ -186,6 +186,7 @@ extension Cluster {
         }
 
         requests.processEnded(agent)
+        setWatchesRunning?(false, agent)
         agent.remoteExec?.end()
 
         for id in probes.removeProbes(agent.number) {
@@ -203,6 +204,9 @@ extension Cluster {
         membership.topologyChanged(at: agent, join: joins.begin)
         linkQualitiesChanged()
         watchPeriodicCalls()
+        if let agent, agent.configuration.isObserved {
+            agent.metrics.setFrozen(links[agent.machine] == .frozen, at: now)
+        }
 
         if agent == nil, !instances.isEmpty {
             effects.append(.adjustConnections(instance: nil))
@@ -245,7 +249,7 @@ extension Cluster {
     private func drain(_ agent: Agent, _ server: Server, then done: @escaping (Cluster) -> Void) {
         agent.isLeaving = true
         let time = agent.configuration.performance.leaveDrainTime
-        let values: KeyValuePairs = ["drain_time": GoDuration.format(time)]
+        let values: AgentLog.Values = ["drain_time": time]
         log(.info, AgentLog.Line("agent.server", "Waiting to drain RPC traffic", values), of: agent)
         runAfter(time, at: agent) { cluster in
             cluster.awaitRemoval(of: agent, server, until: cluster.now + Self.removalGrace, then: done)

@@ -6,6 +6,8 @@ extension Cluster {
     private static let reloadStepTime = Duration.milliseconds(1)
     /// Agents with thousands of services were not measured, so they get shorter steps instead of a guess.
     private static let maxReloadTime = Duration.milliseconds(500)
+    /// The time after a reload by which a healthy agent has synced a service.
+    private static let reloadSyncTime = Duration.milliseconds(10)
 
     /// Applies a new configuration to a running agent, except for settings that need a restart.
     ///
@@ -25,7 +27,8 @@ extension Cluster {
         guard error == nil else { return }
 
         agent.configuration.reloadListenerSettings(from: new)
-        guard agent.raftError(reloading: new) == nil else { return }
+        reloadWatches(of: agent)
+        guard new.watchError == nil, agent.raftError(reloading: new) == nil else { return }
 
         agent.configuration.reloadRemainingSettings(from: new)
         agent.local.adopt(agent.configuration)
@@ -40,6 +43,26 @@ extension Cluster {
         var reloaded = new
         reloaded.log.levelName = agent.configuration.log.levelName
         agent.reloadedConfiguration = Boxed(wrappedValue: reloaded)
+    }
+
+    /// Restarts an agent's watches. In Consul, their first queries race with the sync of the reloaded services, and got
+    /// the old catalog in 5 of 10 reloads.
+    private func reloadWatches(of agent: Agent) {
+        setWatchesRunning?(false, agent)
+        let watches = agent.configuration.watches
+        guard !watches.isEmpty else { return }
+
+        // The agent's own services are complete before Consul restarts a watch.
+        let readsLocalState = watches.contains { $0.text("type") == "agent_service" }
+        if !readsLocalState, random.locks.chance(Ratio(5, in: 10)) {
+            setWatchesRunning?(true, agent)
+            return
+        }
+
+        wait(for: .change, at: agent) { cluster in
+            cluster.requests.expectEvent(at: cluster.now + Self.reloadSyncTime)
+            cluster.machines.resumeRequest(after: Self.reloadSyncTime, at: agent) { $0.setWatchesRunning?(true, agent) }
+        }
     }
 
     /// Removes an agent's services and checks, and loads them again. Requests in between find some of them missing.

@@ -51,6 +51,7 @@ extension Cluster {
     }
 
     func startProcess(of agent: Agent, _ plan: AgentPlan) {
+        startStatsd(of: agent)
         let access = AgentAccess(to: agent, in: self)
         agent.remoteExec = RemoteExec(of: access)
         agent.coordinates = CoordinateUpdates(of: access)
@@ -63,6 +64,8 @@ extension Cluster {
             agent.coordinates?.sendLater()
             claimName(for: agent)
             mesh.startAgent(agent, self)
+            agent.watchStates = plan.watchStates
+            setWatchesRunning?(true, agent)
         }
 
         agent.metrics.joined("lan", at: now)
@@ -191,14 +194,14 @@ extension Cluster {
 
         for address in known(addresses.dns) {
             for network in ["udp", "tcp"] {
-                let values: KeyValuePairs = ["address": address.description, "network": network]
+                let values: AgentLog.Values = ["address": address.description, "network": network]
                 log(.info, AgentLog.Line("agent", "Started DNS server", values), of: agent)
             }
         }
 
         for (name, listeners) in [("http", addresses.http), ("https", addresses.https)] {
             for address in known(listeners) {
-                let values: KeyValuePairs = [
+                let values: AgentLog.Values = [
                     "address": address.description,
                     "network": address.isUnix ? "unix" : "tcp",
                     "protocol": name,

@@ -109,16 +109,16 @@ extension AgentConfiguration {
 
             var role = try build(defaults, complete, shape)
             role.settings = settings
+            role.productionWatchCount = entry.objects("watches").count
             roles.append(role)
             serviceCounts.append((entry.records("services").count, entry.records("checks").count))
         }
 
         var first = roles.first { $0.server.isEnabled && $0.identity.datacenter == names.first } ?? roles[0]
         for index in roles.indices {
-            // The shared services, checks and watches belong to the first agent.
+            // The shared services and checks belong to the first agent.
             roles[index].services = Array(roles[index].services.prefix(serviceCounts[index].services))
             roles[index].nodeChecks = Array(roles[index].nodeChecks.prefix(serviceCounts[index].checks))
-            roles[index].watches = []
         }
 
         first.simulation.roles = roles

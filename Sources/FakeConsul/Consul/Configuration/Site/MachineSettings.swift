@@ -20,7 +20,7 @@ struct MachineSettings {
         "tls", "auto_encrypt", "auto_config",
         // Other machines and programs
         "retry_join", "retry_join_wan", "primary_gateways", "connect.enable_mesh_gateway_wan_federation", "recursors",
-        "watches", "cloud", "snapshot_agent", "ui_config.metrics_proxy", "telemetry.statsd_address",
+        "cloud", "snapshot_agent", "ui_config.metrics_proxy", "telemetry.statsd_address",
         "telemetry.statsite_address", "telemetry.dogstatsd_addr", "telemetry.circonus_api_token",
     ]
 
@@ -54,6 +54,10 @@ struct MachineSettings {
         }
         if hasKey || ["vault", "aws-pca"].contains(connect.string("ca_provider")) {
             remove(["connect.ca_provider", "connect.ca_config"], from: &settings)
+        }
+
+        if settings.has("watches") {
+            settings["watches"] = .objects(settings.objects("watches").map { watch($0) })
         }
 
         replaceChecks(in: &settings)
@@ -90,6 +94,29 @@ struct MachineSettings {
         for path in paths where settings.remove(path) {
             replaced.append(prefix + path)
         }
+    }
+
+    /// Removes a watch's secrets. `AgentWatches` uses the management token in place of its own.
+    private mutating func watch(_ definition: JSONValue) -> JSONValue {
+        // An invalid watch stops the start with Consul's error.
+        guard let watch = try? ConfiguredWatch(definition) else { return definition }
+
+        let script = JSONValue.string("production-script")
+        var replacements = ["handler": script, "args": script]
+        if !watch.token.isEmpty {
+            replaced.append("watch.token")
+            replacements["token"] = .string("replaced")
+        }
+
+        if !watch.handler.isOnLoopback {
+            replaced.append("watches (they run no scripts and call no other machines)")
+            // A name without a dot may be that of a scenario's receiver.
+            if let url = watch.handler.url, url.host.contains(".") {
+                replacements["http_handler_config"] = .object([("path", .string("\(url.scheme)://\(url.host)/"))])
+            }
+        }
+
+        return .object(definition.members.map { ($0.name, replacements[$0.name] ?? $0.value) })
     }
 
     private mutating func service(_ definition: ConfigurationTree) -> ConfigurationTree {

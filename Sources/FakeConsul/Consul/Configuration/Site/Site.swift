@@ -19,6 +19,7 @@ package struct Site: Sendable {
     private static let roleKeys = [
         "server", "bootstrap", "bootstrap_expect", "leave_on_terminate", "skip_leave_on_interrupt", "rpc",
         "advertise_reconnect_timeout", "limits.rpc_rate", "limits.rpc_max_burst", "services", "checks", "node_meta",
+        "watches",
     ]
 
     /// - Parameter base: the settings of a scenario or of the Swift options, which the files override.

@@ -25,7 +25,6 @@ package final class ExternalTasks {
         case fetch(agent: Int, FetchRequest)
         case query(UInt64)
         case command(CommandID)
-        case watchHandler(UInt64)
     }
 
     private let loop: EventLoop
@@ -34,7 +33,6 @@ package final class ExternalTasks {
     /// Returns the value of an environment variable. Tests replace it.
     var environment: (String) -> String? = { Environment[$0] }
     private(set) var running: [ID: any ExternalTask] = [:]
-    private var handlerCount: UInt64 = 0
 
     package init(loop: EventLoop, tls: ProbeTLSContexts = ProbeTLSContexts()) {
         self.loop = loop
@@ -134,20 +132,30 @@ package final class ExternalTasks {
 
 /// The handlers of watches (`consul agent/watch_handler.go`).
 extension ExternalTasks {
-    package struct HandlerResult {
-        /// The reason why the command has failed, or why there is no response; nil otherwise.
-        package var error: String?
-        /// The status of the response, such as `200 OK`.
-        package var status = ""
-        package var output = ""
+    func start(_ call: HandlerCall, as id: ProbeID, _ completion: @escaping (HandlerResult) -> Void) {
+        switch call.handler {
+        case .program(let arguments):
+            run(arguments, for: call, as: .probe(id), completion)
+        case .shell(let line):
+            run([environment("SHELL") ?? "/bin/sh", "-c", line], for: call, as: .probe(id), completion)
+        case .http(let request, let timeout):
+            start(.probe(id), timeout: timeout, { FetchRun(call.completing(request), keepsAlive: false, $0) }) {
+                (result: FetchResult) in completion(HandlerResult(result))
+            }
+        }
     }
 
     /// Runs a command without a time limit.
-    package func runHandler(_ arguments: [String], _ completion: @escaping (HandlerResult) -> Void) {
-        handlerCount += 1
-        let id = ID.watchHandler(handlerCount)
+    private func run(
+        _ arguments: [String],
+        for call: HandlerCall,
+        as id: ID,
+        _ completion: @escaping (HandlerResult) -> Void
+    ) {
+        let command = RemoteCommand.program(["/usr/bin/env", "CONSUL_INDEX=\(call.index)"] + arguments)
         var output = OutputBuffer(capacity: ProbeRequest.defaultOutputSize)
-        start(id, { CommandTask(.program(arguments), $0) }) { [weak self] (event: RemoteCommandEvent) in
+        start(id, { CommandTask(command, input: Array(call.input.utf8), $0) }) {
+            [weak self] (event: RemoteCommandEvent) in
             switch event {
             case .output(let bytes):
                 output.append(bytes)
@@ -160,29 +168,13 @@ extension ExternalTasks {
             }
         }
     }
+}
 
-    package func callHandler(
-        url: String,
-        method: String,
-        headers: [(name: String, values: [String])],
-        body: String,
-        verifiesCertificate: Bool,
-        timeout: Duration,
-        _ completion: @escaping (HandlerResult) -> Void
-    ) {
-        var request = HTTPProbe(url: url, method: method, body: body)
-        request.tls.skipsVerification = !verifiesCertificate
-        // Unlike a check, a handler cannot override the host.
-        for (name, values) in headers where !name.equalsIgnoringASCIICase("Host") {
-            request.headers.append(HTTPProbeHeader(name: HTTPHeader(canonicalizing: name.utf8).name, values: values))
-        }
-
-        handlerCount += 1
-        start(.watchHandler(handlerCount), timeout: timeout, { FetchRun(request, keepsAlive: false, $0) }) { result in
-            var output = OutputBuffer(capacity: ProbeRequest.defaultOutputSize)
-            output.append(result.body)
-            completion(HandlerResult(error: result.requestError, status: result.status, output: output.summary))
-        }
+extension HandlerResult {
+    init(_ result: FetchResult) {
+        var output = OutputBuffer(capacity: ProbeRequest.defaultOutputSize)
+        output.append(result.body)
+        self.init(error: result.requestError, status: result.status, output: output.summary)
     }
 }
 

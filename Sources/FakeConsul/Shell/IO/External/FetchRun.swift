@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
 /// Fetches a document or calls a watch's handler like Go's HTTP client, which follows redirects and decompresses.
-final class FetchRun: ExternalTask {
-    let run: TaskRun<FetchResult>
+final class FetchRun<Run: TaskContext<FetchResult>>: ExternalTask {
+    let run: Run
     private let fetch: HTTPProbe
     private let keepsAlive: Bool
     private lazy var exchange: HTTPExchange = HTTPExchange(
@@ -13,9 +13,9 @@ final class FetchRun: ExternalTask {
     private var body: [UInt8] = []
 
     /// The maximum size of a body. Go has no limit, but real key sets have a few kilobytes.
-    static let maxBodySize = 1 << 20
+    static var maxBodySize: Int { 1 << 20 }
 
-    init(_ fetch: HTTPProbe, keepsAlive: Bool, _ run: TaskRun<FetchResult>) {
+    init(_ fetch: HTTPProbe, keepsAlive: Bool, _ run: Run) {
         self.fetch = fetch
         self.keepsAlive = keepsAlive
         self.run = run

@@ -8,8 +8,9 @@ final class CommandTask: ExternalTask, ReadinessHandler {
     let run: TaskRun<RemoteCommandEvent>
     private let command: RemoteCommand
     private var child: ChildProcess?
-    /// The path of the temporary file with the script, while it exists.
-    private var script: String?
+    private let input: [UInt8]?
+    /// The paths of the files with the script and the input, while they exist.
+    private var temporaryFiles: [String] = []
     private var output: [UInt8] = []
     private var outputHasEnded = false
     /// True if the receiver is ready for the next chunk of output.
@@ -19,14 +20,15 @@ final class CommandTask: ExternalTask, ReadinessHandler {
     /// The size of a chunk in bytes, as in Consul.
     static let chunkSize = 4 << 10
 
-    init(_ command: RemoteCommand, _ run: TaskRun<RemoteCommandEvent>) {
+    init(_ command: RemoteCommand, input: [UInt8]? = nil, _ run: TaskRun<RemoteCommandEvent>) {
+        self.input = input
         self.command = command
         self.run = run
     }
 
     func start() {
         do throws(IOError) {
-            child = try ChildProcess(try arguments())
+            child = try ChildProcess(try redirection() + arguments())
         } catch {
             return finish(.failed(error.message))
         }
@@ -47,6 +49,7 @@ final class CommandTask: ExternalTask, ReadinessHandler {
     func cancel() {
         run.end()
         child?.kill()
+        removeFiles()
         // Without this, the output of a waiting command would not be read to its end.
         output = []
         resume()
@@ -60,12 +63,28 @@ final class CommandTask: ExternalTask, ReadinessHandler {
         case .line(let line):
             return [shell, "-c", line]
         case .script(let content):
-            let path = "\(Environment["TMPDIR"] ?? "/tmp")/rexec\(UInt64.random(in: 0...UInt64.max))"
-            let descriptor = try Files.open(path, O_WRONLY | O_CREAT | O_EXCL, mode: 0o750)
-            script = path
-            defer { closeDescriptor(descriptor) }
-            try Files.write(descriptor, content, path)
-            return [shell, "-c", path]
+            return [shell, "-c", try temporaryFile("rexec", content, mode: 0o750)]
+        }
+    }
+
+    /// Returns the arguments that give a program its input. That is a file, because a pipe would block when it is full.
+    private func redirection() throws(IOError) -> [String] {
+        guard let input else { return [] }
+        return ["/bin/sh", "-c", #"exec "$@" < "$0""#, try temporaryFile("consul-watch-", input, mode: 0o600)]
+    }
+
+    private func temporaryFile(_ prefix: String, _ content: [UInt8], mode: mode_t) throws(IOError) -> String {
+        let path = "\(Environment["TMPDIR"] ?? "/tmp")/\(prefix)\(UInt64.random(in: 0...UInt64.max))"
+        let descriptor = try Files.open(path, O_WRONLY | O_CREAT | O_EXCL, mode: mode)
+        temporaryFiles.append(path)
+        defer { closeDescriptor(descriptor) }
+        try Files.write(descriptor, content, path)
+        return path
+    }
+
+    private func removeFiles() {
+        for path in temporaryFiles.takeAll() {
+            try? Files.remove(path)
         }
     }
 
@@ -130,9 +149,7 @@ final class CommandTask: ExternalTask, ReadinessHandler {
     }
 
     private func finish(_ event: RemoteCommandEvent) {
-        if let script = script.take() {
-            try? Files.remove(script)
-        }
+        removeFiles()
         run.finish(event)
     }
 }

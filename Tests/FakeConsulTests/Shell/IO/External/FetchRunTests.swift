@@ -22,17 +22,13 @@ struct FetchRunTests {
 
     @Test func watchHandler_getsTheHeadersOfAPlainGoClient() throws {
         let bench = try ProbeBench()
-        let result = bench.handlerResult {
-            bench.tasks.callHandler(
-                url: "http://127.0.0.1:\(bench.port)/status/500",
-                method: "POST",
-                headers: [("host", ["other"])],
-                body: "[]",
-                verifiesCertificate: true,
-                timeout: .unlimited,
-                $0
-            )
-        }
+        let settings = """
+            {"type": "nodes", "handler_type": "http", "http_handler_config":
+              {"path": "http://127.0.0.1:\(bench.port)/status/500", "header": {"host": ["other"]}, "timeout": "24h"}}
+            """
+        let watch = try ConfiguredWatch(JSONValue(parsing: Array(settings.utf8)))
+        let call = HandlerCall(agent: 0, handler: watch.handler, index: 7, input: "[]")
+        let result = bench.handlerResult { bench.tasks.start(call, as: ProbeID(1), $0) }
 
         expectEqual([result.status, result.output], ["500 Internal Server Error", "status 500"])
         let headers = try require(bench.asked.first).headers
@@ -43,8 +39,10 @@ struct FetchRunTests {
 
     @Test func watchCommand_reportsItsExitStatus() throws {
         let bench = try ProbeBench()
-        let result = bench.handlerResult { bench.tasks.runHandler(["/bin/sh", "-c", "echo no; exit 3"], $0) }
-        expectEqual([result.error, result.output], ["exit status 3", "no\n"])
+        let handler = WatchHandler.program(["/bin/sh", "-c", "cat; echo $CONSUL_INDEX; exit 3"])
+        let call = HandlerCall(agent: 0, handler: handler, index: 7, input: "[]")
+        let result = bench.handlerResult { bench.tasks.start(call, as: ProbeID(1), $0) }
+        expectEqual([result.error, result.output], ["exit status 3", "[]7\n"])
     }
 
     @Test func fetch_hasLimits() throws {

@@ -94,9 +94,9 @@ final class ProbeBench: HTTPService, EventLoop.Participant {
 
     /// Waits for the handler of a watch, which the closure starts.
     func handlerResult(
-        _ start: (@escaping (ExternalTasks.HandlerResult) -> Void) -> Void
-    ) -> ExternalTasks.HandlerResult {
-        var outcome = ExternalTasks.HandlerResult()
+        _ start: (@escaping (HandlerResult) -> Void) -> Void
+    ) -> HandlerResult {
+        var outcome = HandlerResult()
         start { [loop] result in
             outcome = result
             loop.stop()
@@ -142,7 +142,9 @@ final class ProbeBench: HTTPService, EventLoop.Participant {
         case "large":
             server?[id]?.respond(Response(body: Array((String(repeating: "x", count: 5000) + "end").utf8)))
         case "huge":
-            server?[id]?.respond(Response(body: [UInt8](repeating: 32, count: FetchRun.maxBodySize + 1)))
+            server?[id]?.respond(
+                Response(body: [UInt8](repeating: 32, count: FetchRun<TaskRun<FetchResult>>.maxBodySize + 1))
+            )
         case "stream":
             server?[id]?.beginStream(Response())
             server?[id]?.sendChunk(Array("begun".utf8))

@@ -243,6 +243,8 @@ package final class AgentMemory {
     var autoTLS: AnyObject?
     /// The agent's own certificate from the Connect CA; nil if it has none.
     var autoTLSCertificate: AutoTLSCertificate?
+    /// The state of each of the configuration's `watches`.
+    var watchStates: [WatchState] = []
     /// Background tasks, which start with the process.
     var remoteExec: RemoteExec?
     var coordinates: CoordinateUpdates?

@@ -13,6 +13,8 @@ package struct AgentPlan {
     package var registrations = LocalFiles()
     /// True if the agent's process keeps running, and only moves to a new cluster that replaces its old one.
     var isResumed = false
+    /// The state of the watches of a process that moves, so that they don't repeat their last calls.
+    var watchStates: [WatchState] = []
     /// The time that a server takes to replay its log; nil to derive it from the log's length.
     var replayTime: Duration?
     /// The outcome of reading `peers.json` before this start; nil if there was no such file.

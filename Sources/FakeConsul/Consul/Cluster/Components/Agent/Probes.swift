@@ -23,9 +23,13 @@ final class Probes {
         purposes[id]
     }
 
-    func begin(for purpose: Purpose) -> ProbeID {
+    func nextID() -> ProbeID {
         lastNumber += 1
-        let id = ProbeID(lastNumber)
+        return ProbeID(lastNumber)
+    }
+
+    func begin(for purpose: Purpose) -> ProbeID {
+        let id = nextID()
         purposes[id] = purpose
         ids[purpose] = id
         return id

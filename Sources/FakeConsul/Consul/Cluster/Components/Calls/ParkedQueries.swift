@@ -66,7 +66,7 @@ final class ParkedQueries {
 
     var isEmpty: Bool { queries.isEmpty }
     /// The number of client requests that are parked.
-    var waiterCount: Int { byWaiter.keys.count { !$0.isFrom(.agent) } }
+    var waiterCount: Int { byWaiter.keys.count { !$0.isFrom(.agent) && !$0.isFrom(.watch) } }
 
     /// True if a non-blocking read is waiting for the first result of a materialized view.
     var hasPendingViewRead: Bool {

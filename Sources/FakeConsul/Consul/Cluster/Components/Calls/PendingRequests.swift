@@ -12,6 +12,8 @@ final class PendingRequests {
 
     /// Client requests that have no response yet.
     private(set) var open: Set<RequestID> = []
+    /// Those of them that the agents' own watches have sent. A paused clock doesn't move for them.
+    private var watchQueries: Set<RequestID> = []
     /// Requests that wait for another agent's response. The value is the agent that received the request first.
     private var awaiting: [RequestID: Int] = [:]
     /// Client requests that are stalled by a gray failure, in which an agent looks healthy but does not serve requests.
@@ -50,8 +52,18 @@ final class PendingRequests {
 
     // MARK: Opening and closing
 
+    /// The open requests, without those of the agents' watches.
+    var external: Set<RequestID> { watchQueries.isEmpty ? open : open.subtracting(watchQueries) }
+
+    private func isExternal(_ id: RequestID) -> Bool {
+        open.contains(id) && !id.isFrom(.watch)
+    }
+
     func accept(_ id: RequestID) {
         open.insert(id)
+        if id.isFrom(.watch) {
+            watchQueries.insert(id)
+        }
     }
 
     /// Returns the caller for an agent's internal request, with a new ID.
@@ -64,6 +76,9 @@ final class PendingRequests {
     /// Removes a request that has been responded to. Returns false if it was not open.
     @discardableResult
     func close(_ id: RequestID) -> Bool {
+        if id.isFrom(.watch) {
+            watchQueries.remove(id)
+        }
         ignoringHangUps.remove(id)
         abandoned.remove(id)
         dependencies[id] = nil
@@ -204,7 +219,7 @@ final class PendingRequests {
         }
     }
 
-    var clientRetryCount: Int { pendingRetries.values.count { open.contains($0.replyTarget.caller.id) } }
+    var clientRetryCount: Int { pendingRetries.values.count { isExternal($0.replyTarget.caller.id) } }
 
     /// Returns true if a client is waiting for a retry at an agent that satisfies `condition`. The retry is either for
     /// the client's own request, or for the sync that the request depends on.
@@ -213,7 +228,7 @@ final class PendingRequests {
         return pendingRetries.values.contains { request in
             let caller = request.replyTarget.caller
             let isAwaited =
-                caller.isClient ? open.contains(caller.id) : dependencies.values.contains { $0 === caller.agent }
+                caller.isClient ? isExternal(caller.id) : dependencies.values.contains { $0 === caller.agent }
             return isAwaited && condition(request.agent)
         }
     }
@@ -227,14 +242,14 @@ final class PendingRequests {
 
     /// Records that a request can't continue before an agent's own calls do. Nil ends that.
     func setDependency(of id: RequestID, onCallsOf agent: Agent?) {
-        dependencies[id] = open.contains(id) ? agent : nil
+        dependencies[id] = isExternal(id) ? agent : nil
     }
 
     /// Makes a request wait for the calls of the agent that has received it, until `endLocalWait`.
     func beginLocalWait(of caller: Caller) {
         guard open.contains(caller.id) else { return }
         awaiting[caller.id] = caller.agent.number
-        dependencies[caller.id] = caller.agent
+        setDependency(of: caller.id, onCallsOf: caller.agent)
     }
 
     func endLocalWait(of caller: Caller) {
@@ -350,9 +365,9 @@ final class PendingRequests {
             return true
         }
 
-        var runnableCount = open.count - parked.waiterCount
+        var runnableCount = open.count - watchQueries.count - parked.waiterCount
         if !includingDelays {
-            runnableCount -= clientRetryCount + rpc.stuckCallCount(for: open)
+            runnableCount -= clientRetryCount + rpc.stuckCallCount(for: external)
             for waits in Dictionary(grouping: dependencies.values, by: \.number).values where hasStuckCall(waits[0]) {
                 runnableCount -= waits.count
             }
@@ -365,7 +380,7 @@ final class PendingRequests {
     /// The number of client requests that cannot make progress by themselves.
     var stuckCount: Int {
         let fetching = fetches.waitingRequests.count { open.contains($0) }
-        return stalled.count + fetching + relayed.keys.count { open.contains($0) }
+        return stalled.count { !$0.isFrom(.watch) } + fetching + relayed.keys.count { open.contains($0) }
     }
 
     /// Returns true if one of an agent's own calls waits for a retry or is blocked by a partition.

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: MIT
 
-import FakeConsul
 import FakeConsulTestSupport
 import Testing
 
-@testable import FakeConsulHarness
-@testable import fake_consul
+@testable import FakeConsul
 
 struct ConfiguredWatchTests {
     private func errorMessage(_ json: String) -> String {
