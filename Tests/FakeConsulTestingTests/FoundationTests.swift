@@ -56,7 +56,8 @@ struct FoundationTests {
     @Test func url_throws_whenTheAgentHasNoPort() async throws {
         try await withFakeConsul { consul in
             _ = try await consul.simulate(allowsInconclusive: true) { sim in
-                #expect(throws: FakeConsulError.self) { try sim.servers[0].url }
+                let error = #expect(throws: FakeConsulError.self) { try sim.servers[0].url }
+                expect(error?.reason ?? "", contains: "has no port: use its transport")
             }
         }
     }

@@ -42,17 +42,17 @@ public struct RequestMatch: Hashable, Sendable {
     /// A filter that matches every request.
     public static let all = RequestMatch()
 
-    /// Matches `GET` requests for a path, in which `*` stands for any text. They need any parameters that it has.
+    /// Matches `GET` requests for a path, in which `*` stands for any text. Its query parameters must match too.
     public static func get(_ target: String) -> RequestMatch {
         matching("GET", target)
     }
 
-    /// Matches `PUT` requests for a path, in which `*` stands for any text. They need any parameters that it has.
+    /// Matches `PUT` requests for a path, in which `*` stands for any text. Its query parameters must match too.
     public static func put(_ target: String) -> RequestMatch {
         matching("PUT", target)
     }
 
-    /// Matches `DELETE` requests for a path, in which `*` stands for any text. They need any parameters that it has.
+    /// Matches `DELETE` requests for a path, in which `*` stands for any text. Its query parameters must match too.
     public static func delete(_ target: String) -> RequestMatch {
         matching("DELETE", target)
     }

@@ -16,7 +16,7 @@ struct TokenMask {
         "oidcclientsecret",
     ]
 
-    /// Returns the headers and the body of a request, without secrets of any kind.
+    /// Returns the headers and the body of a request, without Consul's secrets. The values of keys stay.
     mutating func contents(of request: Request) -> (headers: [String: String], body: [UInt8]?) {
         otherSecrets = Self.credentials.union(request.rawPath == "/v1/operator/keyring" ? ["key"] : [])
         let headers = request.headers.fields.map { field in
