@@ -107,7 +107,7 @@ public actor FakeConsul {
             } else {
                 try host.openTLS(configuration)
                 agents = try Self.listen(host, configuration.simulation, port: options.port)
-                host.startAuditAndMetrics(configuration)
+                host.startAudit(configuration)
                 if test.name != nil {
                     host.world.recordTimeline(listsInProcessClients: true)
                 }

@@ -6,8 +6,12 @@ package final class EmbeddedTestbed: Testbed {
     /// The network of health checks, and of programs in virtual time.
     package let socketNetwork: ClientNetwork
     private let probes: VirtualProbes
+    private var outsideServers: [VirtualHandlerServer] = []
+    /// The exporters that programs have connected to, by their agents.
+    private var exporters: [Int: VirtualHandlerServer] = [:]
 
     package override var healthCheckGaps: [String] { probes.gaps }
+    package override var watchGaps: [String] { probes.watchGaps }
     package var healthCheckNotes: [String] { probes.notes }
 
     /// Starts a cluster without sockets, whose clock moves only on request. When this returns, the cluster has leaders.
@@ -68,6 +72,9 @@ package final class EmbeddedTestbed: Testbed {
         let testbed = EmbeddedTestbed(configuration, seed: seed)
         testbed.journal.assumeNoSockets()
         testbed.socketNetwork.startDNS()
+        testbed.socketNetwork.defaultListener = { [weak testbed] port, agent in
+            port == exporterPort ? testbed?.exporterListener(of: agent) : nil
+        }
         testbed.probes.advice = "let the program listen there, or start that server in the same command"
         testbed.probes.approximatesHTTP2 = true
         // A program may register a check at the address of a real interface.
@@ -100,7 +107,7 @@ package final class EmbeddedTestbed: Testbed {
         isObserved: Bool = true
     ) {
         var settled = configuration
-        settled.isObserved = isObserved
+        settled.isObserved = isObserved || configuration.telemetry.sendsMetrics
         var plan = WorldPlan(settled, seed: seed)
 
         // The agents' logs are never read here.
@@ -125,6 +132,9 @@ package final class EmbeddedTestbed: Testbed {
 
     deinit {
         probes.close()
+        for server in outsideServers + exporters.values {
+            server.closeAll()
+        }
         socketNetwork.http.closeAll()
         socketNetwork.dns?.closeAll()
         embedded.cancelAll()
@@ -144,6 +154,25 @@ package final class EmbeddedTestbed: Testbed {
     /// Sends a request from an agent's machine, whether that agent runs or not.
     package func fetch(_ request: ProbeRequest, at agent: Int, completion: @escaping (ProbeResult) -> Void) {
         probes.fetch(request, at: agent, completion: completion)
+    }
+
+    /// Serves HTTP at port 80 of a new host, which no fault affects, and returns its address. There can be 254.
+    package func serve(at host: String, _ handler: @escaping RequestHandler) throws(FakeConsulError) -> String {
+        let address = VirtualAddress(host: "127.0.254.\(outsideServers.count + 1)", port: 80)
+        try socketNetwork.declareHost(host, as: address.host)
+
+        let server = VirtualHandlerServer(on: socketNetwork, handler: handler)
+        outsideServers.append(server)
+        socketNetwork.add(server.listener(at: address, as: .init(isOwn: true)))
+        return address.text
+    }
+
+    private func exporterListener(of agent: Int) -> ClientNetwork.Listener {
+        let server = exporters[agent] ?? VirtualHandlerServer(on: socketNetwork, handler: exporter(of: agent))
+        exporters[agent] = server
+
+        let address = VirtualAddress(host: VirtualAddress.anyHost, port: Self.exporterPort)
+        return server.listener(at: address, as: .init(agent: agent, isOwn: true))
     }
 
     /// Writes out the rest of the recording, if there is one.

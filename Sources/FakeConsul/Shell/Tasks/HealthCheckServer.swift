@@ -13,7 +13,7 @@ final class HealthCheckServer: @unchecked Sendable {
     private let id: Int
     private let network: ClientNetwork
     private var lastID = 0
-    private var sockets: [Int: VirtualSocket] = [:]
+    private var server: VirtualHandlerServer?
     private var completions: [Int: (Response?) -> Void] = [:]
     private var backlog: [Call] = []
     private var onCall: ((Call) -> Void)?
@@ -31,7 +31,9 @@ final class HealthCheckServer: @unchecked Sendable {
 
         self.id = id
         self.network = network
-        network.add(.init(id: id, address: address, owner: owner, handler: .tcp(accept), serve: serve))
+        let server = VirtualHandlerServer(on: network, handler: serve)
+        self.server = server
+        network.add(server.listener(id: id, at: address, as: owner))
     }
 
     /// Passes the next request to the closure, as soon as there is one.
@@ -53,7 +55,7 @@ final class HealthCheckServer: @unchecked Sendable {
         for id in completions.keys.sorted() {
             completions.removeValue(forKey: id)?(nil)
         }
-        sockets.keys.sorted().forEach(closeSocket)
+        server.take()?.closeAll()
     }
 
     private func serve(_ request: Request, completion: @escaping (Response?) -> Void) {
@@ -63,31 +65,5 @@ final class HealthCheckServer: @unchecked Sendable {
         completions[lastID] = completion
         backlog.append(Call(id: lastID, path: request.rawPath))
         onCall.take().map(nextCall)
-    }
-
-    /// Consul's checks send one request on each connection, or none for TCP.
-    private func accept(_ socket: VirtualSocket, from client: VirtualAddress) {
-        lastID += 1
-        let id = lastID
-        let http = HTTPServerConnection(client: client.text, maxHeadBytes: 0, now: network.cluster.now)
-        sockets[id] = socket
-        socket.onEvent = { [self] event in
-            guard case .data(let bytes) = event else { return closeSocket(id) }
-
-            bytes.withUnsafeBytes { http.receive($0, now: network.cluster.now) }
-            guard let request = http.nextRequest(bodyLimit: { _ in 1 << 20 }) else { return }
-
-            serve(request) { [self] response in
-                if let response {
-                    http.respond(response, date: network.http.date, now: network.cluster.now)
-                    sockets[id]?.send(.data(http.output))
-                }
-                closeSocket(id)
-            }
-        }
-    }
-
-    private func closeSocket(_ id: Int) {
-        sockets.removeValue(forKey: id)?.close()
     }
 }

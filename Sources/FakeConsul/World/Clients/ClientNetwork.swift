@@ -47,8 +47,8 @@ package final class ClientNetwork {
         let address: VirtualAddress
         let owner: VirtualSocket.Owner
         let handler: Handler
-        /// Handles a `RoutedRequest`. The completion gets nil if the server has closed.
-        var serve: ((Request, _ completion: @escaping (Response?) -> Void) -> Void)?
+        /// Handles a `RoutedRequest`.
+        var serve: RequestHandler?
 
         var isUDP: Bool {
             if case .udp = handler { true } else { false }
@@ -70,6 +70,9 @@ package final class ClientNetwork {
     var hosts: [String: String] = [:]
     /// The agent that the test itself reaches at `localhost`.
     private(set) lazy var defaultAgent = cluster.agents.first { !$0.identity.isServer }?.number ?? 0
+
+    /// Returns the server at a TCP port of an agent's machine at which the user's code doesn't listen.
+    var defaultListener: ((_ port: Int, _ agent: Int) -> Listener?)?
 
     let throttle = FloodThrottle()
     /// Returns the time by which a driver delays the packets to a socket.
@@ -275,6 +278,9 @@ package final class ClientNetwork {
         }
         if listener == nil, dns?.owns(port: address.port) == true {
             return Destination(kind: .dns(port: address.port), receiver: machine)
+        }
+        if listener == nil, !isUDP, let listener = defaultListener?(address.port, machine) {
+            return Destination(kind: .port(address, listener), receiver: machine)
         }
         return Destination(kind: .port(address, listener), receiver: machine)
     }

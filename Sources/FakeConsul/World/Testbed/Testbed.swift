@@ -23,6 +23,10 @@ package class Testbed {
     private let defaultAgents: [Int]
     /// Called when an application process must start, freeze, resume, terminate or die.
     package var onApplicationChange: ((ApplicationProcess) -> Void)?
+    /// The ACL token of the simulated exporters.
+    package var exporterToken = ""
+    /// The number of times that programs have scraped them.
+    package internal(set) var exporterScrapes = 0
 
     let driver: any WorldDriver
     let network: ClientNetwork
@@ -50,6 +54,8 @@ package class Testbed {
     package var seed: UInt64 { cluster.random.seed }
     /// The reasons why the status of some health check may not be the real one.
     package var healthCheckGaps: [String] { [] }
+    /// The reasons why the calls of some agent's watch have not arrived.
+    package var watchGaps: [String] { [] }
 
     package func after(_ delay: Duration, _ work: @escaping () -> Void) {
         driver.after(delay, work)
