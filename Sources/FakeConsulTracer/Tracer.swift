@@ -81,7 +81,7 @@ final class Tracer: ProgramHost {
     }
 
     var testbed: Testbed { simulation }
-    var hasGaps: Bool { !(result.gaps + network.gaps + testbed.healthCheckGaps).isEmpty }
+    var hasGaps: Bool { !(result.gaps + network.gaps + testbed.healthCheckGaps + testbed.watchGaps).isEmpty }
 
     func log(_ event: @autoclosure () -> String) {
         guard let logFile else { return }
@@ -124,6 +124,10 @@ final class Tracer: ProgramHost {
 
     func fetch(_ request: ProbeRequest, at agent: Int, completion: @escaping (ProbeResult) -> Void) {
         simulation.fetch(request, at: agent, completion: completion)
+    }
+
+    func serve(at host: String, _ handler: @escaping RequestHandler) throws -> String {
+        try simulation.serve(at: host, handler)
     }
 
     func terminateAll(_ done: @escaping () -> Void) {
@@ -185,7 +189,7 @@ final class Tracer: ProgramHost {
         for gap in network.gaps {
             recordGap(gap, voiding: ClientRule.needingOtherServers)
         }
-        for gap in testbed.healthCheckGaps {
+        for gap in testbed.healthCheckGaps + testbed.watchGaps {
             recordGap(gap, voiding: ClientRule.needingHealthChecks)
         }
         result.closedPorts = network.notes

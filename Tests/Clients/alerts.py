@@ -70,7 +70,7 @@ def test_own_files(folder):
         "static_configs: [{targets: ['127.9.0.2:8500']}]}]",
         "a.yml": "groups: [{name: a, rules: [{record: 'a:up', expr: min(up)}]}]",
         "b.yml": "groups: [{name: a, rules: [{alert: Down, expr: 'a:up == 0'}]}]",
-        "crash.hcl": 'step { at = "1s"  crash = "app"  for = "1s" }',
+        "crash.hcl": 'step { at = "1s"  crash = "app"  for = "3m" }',
         "no-telemetry.hcl": "performance { raft_multiplier = 1 }",
     }
     for name, text in files.items():

@@ -117,6 +117,10 @@ private final class ScriptedHost: ProgramHost {
         (testbed as? EmbeddedTestbed)?.fetch(request, at: agent, completion: completion)
     }
 
+    func serve(at host: String, _ handler: @escaping RequestHandler) throws -> String {
+        throw FakeConsulError("an exam has no receivers")
+    }
+
     func terminateAll(_ done: @escaping () -> Void) {
         for program in programs.values {
             program.kill()

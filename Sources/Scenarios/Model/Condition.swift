@@ -6,7 +6,7 @@ import FakeConsul
 package struct Condition: Sendable {
     enum Measure: String, CaseIterable, Sendable {
         case leaders, errors, requests, slowest, outage, instances, missing, backends, outdated, holders, elections
-        case index, value, passing, lines
+        case index, value, passing, lines, calls, alerts
         /// Any percentile of the latency.
         case percentile = "p95"
 
@@ -20,10 +20,15 @@ package struct Condition: Sendable {
             case .instances: .service
             case .value: .key
             case .passing, .lines: .probe
+            case .calls: .receiver
+            case .alerts: .optionalAlert
             }
         }
 
         static let ofRequests: [Self] = [.errors, .requests, .slowest, .percentile, .outage]
+
+        /// True if it measures the output of alert logic.
+        var isAboutPages: Bool { self == .calls || self == .alerts }
 
         /// The kinds of clients that the measure applies to; nil for all.
         var clients: [String]? {
@@ -52,11 +57,12 @@ package struct Condition: Sendable {
     }
 
     enum Subject: String, Sendable {
-        case none, optionalLoad = "perhapsLoad", optionalLoadOrPath = "perhapsLoadOrPath"
+        case none, optionalAlert, optionalLoad = "perhapsLoad", optionalLoadOrPath = "perhapsLoadOrPath"
         case load = "a load"
         case service = "a service"
         case key = "a key"
         case probe = "a probe"
+        case receiver = "a receiver"
     }
 
     /// The part of the scenario that the subject names, by its index.
@@ -104,11 +110,13 @@ package struct Condition: Sendable {
 
     let text: String
     let measure: Measure
-    /// A load, probe, program, path, service or key; empty for all.
+    /// A load, probe, program, path, service, key, receiver or selector of alerts; empty for all.
     let subject: String
     let datacenter: String?
     let comparison: Comparison
     let bound: Value
+    /// The texts that a call must all contain to count.
+    private(set) var requiredTexts: [String] = []
     private(set) var percentile = 100.0
     private(set) var source = Source.cluster
     /// True if the measure accumulates over time, rather than describing the state at one moment.
@@ -116,7 +124,7 @@ package struct Condition: Sendable {
 
     init(_ text: String) throws(FakeConsulError) {
         self.text = text
-        var words = text.split(separator: " ").map(String.init)
+        var words = try Self.words(of: text)
         let operators = Comparison.allCases.map(\.rawValue)
         let operatorIndex = words.firstIndex { operators.contains($0) }
         let right = operatorIndex.map { words[($0 + 1)...].joined(separator: " ") }
@@ -156,7 +164,14 @@ package struct Condition: Sendable {
 
         self.measure = measure
         percentile = rank ?? 100
-        isCumulative = Measure.ofRequests.contains(measure) || measure == .elections
+        isCumulative = Measure.ofRequests.contains(measure) || measure == .elections || measure == .calls
+        if measure == .calls, words.count > 3 {
+            requiredTexts = try Self.requiredTexts(in: words[3...])
+            words.removeSubrange(3...)
+        }
+        if datacenter != nil, measure.isAboutPages {
+            throw FakeConsulError("\(first) belong to no datacenter; select them by a text or a label")
+        }
         subject = words.count > 2 && words[1] == "of" ? words[2...].joined(separator: " ") : ""
 
         if words.last == "of" {
@@ -167,7 +182,7 @@ package struct Condition: Sendable {
             throw FakeConsulError("expected a comparison such as < 5 after \(first), not \(words[1])")
         }
 
-        if subject.isEmpty, [.load, .service, .key, .probe].contains(measure.subject) {
+        if subject.isEmpty, [.load, .service, .key, .probe, .receiver].contains(measure.subject) {
             throw FakeConsulError("\(first) needs \(measure.subject.rawValue): \(first) of NAME")
         }
 
@@ -185,6 +200,49 @@ package struct Condition: Sendable {
         if subject.hasPrefix("/"), case .number(_, .perSecond) = bound {
             throw FakeConsulError("a rate needs a load, not a path; for paths, use journal { at_most_per_second }")
         }
+    }
+
+    /// Splits a condition at its spaces. In those on calls and alerts, quotes and braces keep a word together.
+    private static func words(of text: String) throws(FakeConsulError) -> [String] {
+        let plainWords = text.split(separator: " ").map(String.init)
+        guard plainWords.first.flatMap(Measure.init)?.isAboutPages == true else { return plainWords }
+
+        var words = [""]
+        var quote: Character?
+        var isInBraces = false
+        for character in text {
+            switch character {
+            case " " where quote == nil && !isInBraces:
+                words.append("")
+                continue
+            case quote: quote = nil
+            case _ where quote != nil: break
+            case "'", "\"": quote = character
+            case "{", "}": isInBraces = character == "{"
+            default: break
+            }
+            words[words.count - 1].append(character)
+        }
+
+        guard quote == nil, !isInBraces else { throw FakeConsulError("the closing \(quote ?? "}") is missing") }
+        return words.filter { !$0.isEmpty }
+    }
+
+    /// Parses `containing TEXT and TEXT`.
+    private static func requiredTexts(in words: ArraySlice<String>) throws(FakeConsulError) -> [String] {
+        var words = words
+        var texts: [String] = []
+        while let keyword = words.popFirst() {
+            guard keyword == (texts.isEmpty ? "containing" : "and"), let word = words.popFirst() else {
+                throw FakeConsulError("expected a form such as: calls of pager containing c2 and 'is down' >= 1")
+            }
+
+            // The quotes of a JSON member such as "Node":"c2" belong to the text.
+            let inner = word.dropFirst().dropLast()
+            let isQuoted = "'\"".contains { word.first == $0 && word.last == $0 && !inner.contains($0) }
+            texts.append(isQuoted ? String(inner) : word)
+        }
+        return texts
     }
 
     /// Parses a word such as `p99.9`.

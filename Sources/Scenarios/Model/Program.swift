@@ -67,7 +67,7 @@ extension Program: CodecRepresentable {
     ]
 
     /// The name is also a host name, a selector, and a part of variable names.
-    @Sendable private static func validName(_ name: String) throws -> String {
+    @Sendable static func validName(_ name: String) throws -> String {
         guard name.first?.isLetter == true, name.count <= 50,
             name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0)) })
         else {

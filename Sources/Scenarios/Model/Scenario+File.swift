@@ -8,6 +8,8 @@ extension Scenario {
     package struct Source: Sendable {
         /// The file, or the name of a built-in scenario.
         package var name = ""
+        /// The arguments before that name in the command that reproduces a run.
+        package var subcommand = ["scenario", "run"]
         /// The flags that have changed the scenario, for the command that reproduces a run.
         package var flags: [String] = []
         /// The values that a comparison has set, as `FIELD=VALUE`.
@@ -59,7 +61,7 @@ extension Scenario {
         do throws(LocatedDocument.Failure) {
             document = try LocatedDocument(
                 parsing: Array(text.utf8),
-                lists: ["instances", "given", "program", "probe", "load", "step", "expect"]
+                lists: ["instances", "given", "program", "probe", "receiver", "prometheus", "load", "step", "expect"]
             )
         } catch {
             throw source.locate(error)
@@ -86,7 +88,7 @@ extension Scenario {
         if !seedData.isEmpty, !seedData.hasPrefix("/") {
             seedData = (Files.realPath(of: folderOfFile) ?? folderOfFile) + "/" + seedData
         }
-        if startsProcesses {
+        if startsProcesses || prometheus != nil {
             directory = try withErrorLocations(absoluteDirectory)
         }
     }
@@ -268,7 +270,7 @@ extension Scenario {
         String((source.name.split(separator: "/").last ?? "unnamed").split(separator: ".").first ?? "unnamed")
     }
 
-    var isBuiltIn: Bool { Self.names.contains(source.name) }
+    package var isBuiltIn: Bool { Self.names.contains(source.name) }
 
     /// The names of the built-in scenarios.
     public static var names: [String] { BuiltInFile.names(in: "Library") }

@@ -54,10 +54,15 @@ public struct Scenario: Sendable {
     public var steps: [Step] = []
     /// The expectations.
     public var expectations: [Expect] = []
+    /// The webhook receivers.
+    public var receivers: [Receiver] = []
+    package var prometheus: PrometheusSettings?
+    /// The rules for conditions on alerts, once the command has loaded them.
+    package var alertRules: (any AlertRules)?
     /// The user's programs. Only a file can have them, because only the command can run them.
     package var programs: [Program] = []
     var probes: [Probe] = []
-    /// The folder in which commands run. It is absolute once a file with commands has been parsed.
+    /// The folder in which commands run. It is absolute once a file with commands or rules has been parsed.
     var directory = ""
     package var source = Source()
 
@@ -132,6 +137,8 @@ extension Scenario: CodecRepresentable {
             Field.list("given", upTo: 1_000, "Setup actions, in order."),
             Field<[Program]>.list("program", upTo: Program.maxReplicas, "Your own programs."),
             Field<[Probe]>.list("probe", upTo: 100, "The probes that read their state."),
+            Field<[Receiver]>.list("receiver", upTo: 100, "Webhook receivers, whose calls conditions can count."),
+            PrometheusSettings.field,
             Field.list("load", upTo: 100, "Simulated clients."),
             Field.list("step", upTo: 10_000, "The steps."),
             Field.list("expect", upTo: 100, "The expectations."),
@@ -153,6 +160,8 @@ extension Scenario: CodecRepresentable {
                 given,
                 programs,
                 probes,
+                receivers,
+                prometheus,
                 loads,
                 steps,
                 assertions in
@@ -186,6 +195,8 @@ extension Scenario: CodecRepresentable {
                 scenario.given = given
                 scenario.programs = programs
                 scenario.probes = probes
+                scenario.receivers = receivers
+                scenario.prometheus = prometheus
                 scenario.loads = loads
                 scenario.steps = steps
                 scenario.expectations = assertions
@@ -210,6 +221,8 @@ extension Scenario: CodecRepresentable {
                 $0.given,
                 $0.programs,
                 $0.probes,
+                $0.receivers,
+                $0.prometheus,
                 $0.loads,
                 $0.steps,
                 $0.expectations
@@ -273,7 +286,7 @@ extension Field<String> {
 
 // MARK: Swift
 
-/// A part of a scenario: a `Given`, `Load`, `Step` or `Expect`.
+/// A part of a scenario: a `Given`, `Load`, `Receiver`, `Step` or `Expect`.
 public protocol ScenarioPart: Sendable {
     /// Adds the part to a scenario.
     func add(to scenario: inout Scenario)

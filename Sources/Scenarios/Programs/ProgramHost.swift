@@ -14,6 +14,8 @@ package protocol ProgramHost: AnyObject {
     func start(_ launch: ProgramLaunch) -> any ProgramHandle
     /// Sends a request from an agent's machine.
     func fetch(_ request: ProbeRequest, at agent: Int, completion: @escaping (ProbeResult) -> Void)
+    /// Starts an HTTP server outside the cluster, and returns its address. It has the host name only in virtual time.
+    func serve(at host: String, _ handler: @escaping RequestHandler) throws -> String
     func terminateAll(_ done: @escaping () -> Void)
 }
 
@@ -120,6 +122,8 @@ final class RealTimeHost: ProgramHost {
     let testbed: Testbed
     let hasGaps = false
 
+    private let loop: EventLoop
+    private var servers: [HandlerServer] = []
     private let tasks: ExternalTasks
     private var fetchCount: UInt64 = 0
     private let inherited: () -> [String]
@@ -128,6 +132,7 @@ final class RealTimeHost: ProgramHost {
         launcher = ProgramLauncher(on: loop, environment: environment)
         tasks = ExternalTasks(loop: loop)
         self.testbed = testbed
+        self.loop = loop
         inherited = environment
     }
 
@@ -155,7 +160,16 @@ final class RealTimeHost: ProgramHost {
         tasks.start(request, as: ProbeID(fetchCount), completion)
     }
 
+    func serve(at host: String, _ handler: @escaping RequestHandler) throws -> String {
+        let server = try HandlerServer(on: loop, handler: handler)
+        servers.append(server)
+        return "\(VirtualAddress.localhost):\(server.port)"
+    }
+
     func terminateAll(_ done: @escaping () -> Void) {
+        for server in servers.takeAll() {
+            server.close()
+        }
         tasks.cancelAll()
         launcher.terminateAll(done)
     }

@@ -157,6 +157,8 @@ extension ScenarioRun {
             ("replicas", .array((code?.replicas ?? []).map(replica))),
             ("probes", .array((code?.probes ?? []).map(probe))),
             ("output", lines(code?.commandOutput ?? [])),
+            ("watches", lines(Array(timeline.watchEvents.prefix(Self.maxNotifications)))),
+            ("notifications", lines(Array(notifications.prefix(Self.maxNotifications)))),
             ("warnings", .array(warnings.map(JSONValue.string))),
             ("faults", .array(timeline.faults.map { band($0) })),
             ("links", .array(links.map(change))),
@@ -291,6 +293,7 @@ extension ScenarioRun {
     }
 
     private static let maxFailures = 200
+    private static let maxNotifications = 1_000
     private static let slots = 120
 
     private func load(_ number: Int) -> JSONValue {

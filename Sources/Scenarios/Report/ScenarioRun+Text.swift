@@ -24,7 +24,7 @@ extension ScenarioRun: CustomStringConvertible {
             lines += allChecks.isEmpty ? ["  " + verdict.reason] : checkLines
             lines += ([statistics] + notes).map { "  " + $0 } + warningLines
         } else {
-            lines += ["  " + statistics] + warningLines + historyLines
+            lines += ["  " + statistics] + warningLines + historyLines + notificationLines
             lines.append("  Reproduce it with: " + (scenario.source.reproduction ?? command))
         }
 
@@ -44,6 +44,17 @@ extension ScenarioRun: CustomStringConvertible {
 
         let eventLines = events(before: end).map { "    \(Self.time($0.at))  \($0.text)" }
         return randomFaultLines + ["  Events before the failure:"] + eventLines + codeLines
+    }
+
+    /// The last alerts and calls before the first failure, and the first ones after it, which may have been too late.
+    private var notificationLines: [String] {
+        guard scenario.alertRules != nil || !scenario.receivers.isEmpty else { return [] }
+
+        let end = violations.first?.at ?? duration
+        let shown = notifications.filter { $0.at <= end }.suffix(8) + notifications.filter { $0.at > end }.prefix(4)
+        let kinds = (scenario.alertRules == nil ? [] : ["alerts"]) + (scenario.receivers.isEmpty ? [] : ["calls"])
+        let heading = "  The " + kinds.joined(separator: " and ")
+        return [heading + (shown.isEmpty ? ": none" : ":")] + shown.map { "    \(Self.time($0.at))  \($0.text)" }
     }
 
     private static let maxBufferedEvents = 12
@@ -146,7 +157,8 @@ extension ScenarioRun: CustomStringConvertible {
         let varied = scenario.source.variedFields.flatMap { ["-vary", $0] }
         let flags = (scenario.source.flags + varied + mode).map { " " + Self.quoted($0) }.joined()
         let schedule = hasChosenFaults ? faults.schedule.assignment + " " : ""
-        return schedule + "fake-consul scenario run \(Self.quoted(name))\(source)\(flags) -seed \(seed)\(rest)"
+        let subcommand = scenario.source.subcommand.map(Self.quoted).joined(separator: " ")
+        return schedule + "fake-consul \(subcommand) \(Self.quoted(name))\(source)\(flags) -seed \(seed)\(rest)"
     }
 
     /// Quotes a word for the shell, if necessary.
@@ -169,6 +181,8 @@ extension ScenarioRun: CustomStringConvertible {
         events += timeline.steps.map { (at: $0.at, text: "step \($0.step + 1): \(scenario.steps[$0.step].what)") }
         events += timeline.randomFaults.map { (at: $1.at, text: "step \($0 + 1): \(Step($1).what)") }
         let steps = 1..<events.count
+        // Each agent has its own watches, which would crowd out the other events.
+        events += timeline.watchEvents.filter { $0.at <= end }.suffix(4)
         events += lateLoads.map { (at: $0.at, text: "\(scenario.loads[$0.load].name) started") }
 
         for (agent, states) in timeline.states.enumerated() {

@@ -29,8 +29,12 @@ extension ExpectationCheck {
         if case .within(let limit) = expected.mode, longest > limit, run.sampleTime(of: condition) != nil {
             return .inconclusive("the limit ended between two samples; raise the probe's rate")
         }
+        let startsHealthy = !run.scenario.given.contains(where: \.action.isFault)
+        if wasAlwaysTrue, condition.measure == .alerts, !expected.acceptsZero, startsHealthy {
+            return .inconclusive("the alert has fired from the start, so no step has caused it")
+        }
         // With a fault, staying true is a result, as for the leader while a follower crashes.
-        if wasAlwaysTrue, !run.timeline.faults.contains(where: { $0.state != nil }) {
+        if wasAlwaysTrue, condition.measure != .alerts, !run.timeline.faults.contains(where: { $0.state != nil }) {
             return .inconclusive("it was true from the start; if it should stay true, use always")
         }
 
@@ -60,6 +64,8 @@ extension ExpectationCheck {
             observed.count = hasSeenSubject || expected.forbidsAny ? evaluations : 0
             let failure = run.probe(of: condition)?.latestFailure
             absence = "the probe never passed" + (failure.map { ": " + $0 } ?? "")
+        case .alerts:
+            observed.noun = "second"
         case .holders:
             absence = "no client held the lock"
         case .instances:
@@ -68,7 +74,7 @@ extension ExpectationCheck {
             absence =
                 condition.isAboutPrograms
                 ? "the probe had no value" : "the key never existed" + run.probeHint(for: condition)
-        case .backends, .outdated, .missing, .leaders, .elections, .index:
+        case .backends, .outdated, .missing, .leaders, .elections, .index, .calls:
             break
         }
 
@@ -79,6 +85,41 @@ extension ExpectationCheck {
             detail: Double(measuredValue) == nil ? measuredValue : "last value \(measuredValue)"
         )
         return Verdict(violation: nil, evidence: evidence, otherwise: absence)
+    }
+
+    /// Silence only counts if a page was possible, and a missing page only if the simulation could have produced it.
+    mutating func requireWorkingAlertLogic(_ run: RunningScenario) {
+        guard let expected, expected.condition.measure.isAboutPages, verdict.isPass || verdict.isFailure else { return }
+
+        let condition = expected.condition
+        let acceptsMore = condition.holds(for: .infinity) == expected.mode.hasToHold
+        // Further pages can't undo the result of too many, or of enough.
+        guard verdict.isPass ? !acceptsMore : !expected.acceptsZero else { return }
+
+        let receiver = run.receiver(of: condition)
+        let alerts = receiver == nil ? run.alerts : nil
+        if let gap = receiver == nil ? alerts?.evaluator.gap(in: condition.subject) : run.testbed.watchGaps.first {
+            return decide(.inconclusive(gap), at: run.now)
+        }
+
+        guard let obstacle = receiver?.lackOfCalls ?? alerts?.evaluator.obstacle(to: condition.subject) else {
+            alerts?.evaluator.warnings(about: condition.subject, isMissing: verdict.isFailure).forEach(run.warn)
+            if expected.acceptsZero, let end = lastSampleTime,
+                let alert = alerts?.pendingAlerts(for: condition, at: end).first
+            {
+                run.warn("\(alert) was pending at \(ScenarioRun.time(end)), when the expected silence ended")
+            }
+            return
+        }
+
+        if let failedAt {
+            decide(.failed("\(verdict.reason); \(obstacle)"), at: failedAt)
+        } else if receiver != nil, run.programs?.haveUsedConsul == true {
+            // Unlike a watch, a correct monitor need not call at its start.
+            run.warn(obstacle + "; to test that path, add a step for which a page is due")
+        } else {
+            decide(.inconclusive(obstacle), at: run.now)
+        }
     }
 
     /// Asks the journal for evidence. It knows whether it is complete, and what counts for a check of absence.
@@ -114,9 +155,10 @@ extension ResolvedScenario.Expectation {
     /// True if it is met when nothing happens.
     var acceptsZero: Bool { condition.unit != .text && condition.holds(for: 0) == mode.hasToHold }
 
-    /// True for a limit on a measure of programs that never falls, so that its violation has a definite time.
-    var limitsCountOfPrograms: Bool {
-        condition.isAboutPrograms && condition.isCumulative && condition.unit != .percent
+    /// True for a limit on a count of calls or of programs that never falls, so its violation has a definite time.
+    var limitsCountOfUserCode: Bool {
+        (condition.isAboutPrograms || condition.measure == .calls) && condition.isCumulative
+            && condition.unit != .percent
             && condition.measure != .percentile && acceptsZero && condition.holds(for: .infinity) != mode.hasToHold
     }
 }

@@ -6,7 +6,7 @@ import FakeConsul
 struct ExpectationCheck {
     private let assertion: Expect.Assertion
     /// Nil for an assertion without a condition, which is evaluated at the end.
-    private let expected: ResolvedScenario.Expectation?
+    let expected: ResolvedScenario.Expectation?
     private let start: ResolvedScenario.Trigger
     /// The time at which the expectation became active; nil if it includes the warm-up, or is not active yet.
     private(set) var activeSince: Instant?
@@ -14,7 +14,9 @@ struct ExpectationCheck {
     private var tally: Tally?
     private var activationTime = Duration.zero
     /// The start of the latest sample that it has checked, if it is about a probe's state.
-    private var lastSampleTime: Duration?
+    private(set) var lastSampleTime: Duration?
+    /// The alerts that have fired without a break since the expectation became active; nil before the first sample.
+    private var earlierAlerts: Set<String>?
     /// The end of the step in `during`; nil until then.
     private var stepEndedAt: Duration? { tally?.requests.end }
     /// The time at which a count exceeded the limit that it must meet at the end.
@@ -83,6 +85,9 @@ struct ExpectationCheck {
         }
         guard let expected, !isClosed else { return }
 
+        if expected.condition.measure == .alerts, let sampleTime, sampleTime < .zero {
+            return
+        }
         if wasAlwaysTrue, run.canEvaluate(expected.condition) {
             wasAlwaysTrue = run.check(expected.condition).holds
         }
@@ -99,7 +104,7 @@ struct ExpectationCheck {
         }
 
         switch expected.mode {
-        case .end where expected.limitsCountOfPrograms:
+        case .end where expected.limitsCountOfUserCode:
             exceededAt = exceededAt ?? (measure(expected, run) ? nil : run.now)
         case .end:
             if start.enclosingStep != nil, !expected.condition.isCumulative {
@@ -109,6 +114,8 @@ struct ExpectationCheck {
             check(expected, run, hasToHold: true)
         case .never:
             check(expected, run, hasToHold: false)
+        case .within(let limit) where expected.condition.measure == .alerts && !expected.acceptsZero:
+            awaitAlert(expected, run, within: limit)
         case .within(let limit):
             check(expected, run, within: limit, recheck)
         }
@@ -126,9 +133,15 @@ struct ExpectationCheck {
         longest = max(longest, time - since)
         isLowerBound = time - since >= longest && !holds
 
+        // Unlike a probe's state, an alert can't have changed between two samples.
+        if expected.condition.measure == .alerts, time - since > limit {
+            latest.measuredValue += holds ? ", but too late" : ""
+            return fail(at: since + limit)
+        }
+
         if holds {
             if falseSince.take() != nil, let stepEndedAt, time >= stepEndedAt {
-                verdict = .inconclusive("it was only met after its step had ended; make the step longer")
+                verdict = Self.metAfterStep
                 isClosed = true
             }
             return
@@ -142,6 +155,46 @@ struct ExpectationCheck {
         if time - since > limit {
             fail(at: run.now)
         }
+    }
+
+    /// An alert pages when it starts to fire. So one that resolves later counts, and one that already fires doesn't.
+    private mutating func awaitAlert(
+        _ expected: ResolvedScenario.Expectation,
+        _ run: RunningScenario,
+        within limit: Duration
+    ) {
+        guard let alerts = run.alerts else { return }
+
+        // The trigger may be another alert of the same evaluation.
+        let before = activationTime - .seconds(start.condition == nil ? 0 : 1)
+        let firing = Set(alerts.firingAlerts(for: expected.condition))
+        let earlier = firing.intersection(
+            earlierAlerts ?? Set(alerts.firingAlerts(for: expected.condition, at: before))
+        )
+        earlierAlerts = earlier
+        longest = alerts.sampleTime - activationTime
+
+        let holds = measure(expected, run)
+        guard longest > limit || holds && firing != earlier else {
+            falseSince = activationTime
+            return
+        }
+
+        falseSince = nil
+        if holds, firing == earlier {
+            verdict = .inconclusive(
+                "\(latest.detail) was already firing; let it resolve first, or select another alert"
+            )
+        } else if longest > limit {
+            latest.measuredValue += holds ? ", but too late" : ""
+            fail(at: activationTime + limit)
+        } else if let stepEndedAt, alerts.sampleTime >= stepEndedAt {
+            verdict = Self.metAfterStep
+        } else {
+            wasAlwaysTrue = false
+            conclude(run)
+        }
+        isClosed = true
     }
 
     /// Decides the expectation at the end of its step, unless responses or the end of `within` are still to come.
@@ -191,9 +244,18 @@ struct ExpectationCheck {
         tally = Tally(for: expected?.condition, since: isLate ? run.now : nil)
         activeSince = isLate ? run.testbed.now : nil
         if let condition = expected?.condition, condition.isCumulative, isLate {
-            tally?.baseline = run.counter(of: condition)
+            let baseline = callsBeforeStep(for: condition, in: run) ?? run.counter(of: condition)
+            tally?.baseline = baseline
         }
         return true
+    }
+
+    /// A watch can report a write before the step has got its response. That call still comes `after` the step.
+    private func callsBeforeStep(for condition: Condition, in run: RunningScenario) -> Int? {
+        guard case .afterStep(let step) = start, !run.scenario.steps[step].takesTime,
+            let time = run.timeline.steps.first(where: { $0.step == step })?.at
+        else { return nil }
+        return run.receiver(of: condition)?.count(for: condition, before: run.startedAt + time)
     }
 
     @discardableResult
@@ -211,7 +273,7 @@ struct ExpectationCheck {
         hasToHold: Bool
     ) {
         if measure(expected, run) != hasToHold, latest.isKnown {
-            fail(at: run.now)
+            fail(at: expected.condition.measure == .alerts ? lastSampleTime ?? run.now : run.now)
         }
     }
 
@@ -242,7 +304,7 @@ struct ExpectationCheck {
         else { return }
 
         // A program is as likely to print an error while it recovers.
-        if expected?.condition.measure == .lines, expected?.limitsCountOfPrograms == true, start.enclosingStep == nil {
+        if expected?.condition.measure == .lines, expected?.limitsCountOfUserCode == true, start.enclosingStep == nil {
             return
         }
 
@@ -315,6 +377,8 @@ struct ExpectationCheck {
                 return false
             }
             return !isMet || run.hasPendingRequest(for: condition, since: time)
+        case (.calls, .end):
+            return !isMet && !expected.acceptsZero
         case (_, .end):
             return !isMet && !condition.isCumulative
         default:
@@ -332,6 +396,9 @@ struct ExpectationCheck {
             + Self.recoveryTime
     }
 
+    private static let metAfterStep = Verdict.inconclusive(
+        "it was only met after its step had ended; make the step longer"
+    )
     static let metAfterHealing = Verdict.inconclusive(
         "it was only met after the final healing; to expect a recovery, end the fault with for or heal"
     )
@@ -420,7 +487,8 @@ struct ExpectationCheck {
             }
         } else if case .within = expected.mode {
             let needsLeader = expected.condition.measure == .leaders && expected.condition.comparison == .atLeast
-            let other = expected.condition.isCumulative ? "time until it was true" : "longest time to recover"
+            let isEvent = expected.condition.isCumulative || expected.condition.measure == .alerts
+            let other = isEvent ? "time until it was true" : "longest time to recover"
             let label = needsLeader ? "longest time without a leader" : other
             latest.measuredValue = "\(label): \(GoDuration.format(.milliseconds(longest.milliseconds)))"
         }

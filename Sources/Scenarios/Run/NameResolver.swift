@@ -29,10 +29,16 @@ struct NameResolver {
         var known = Set(loads)
         func claim(_ names: [String], at path: String) throws(FakeConsulError) {
             if let name = names.first(where: { !known.insert($0).inserted }) {
-                throw FakeConsulError("\(name) is already the name of a load, program or probe", field: path + ".name")
+                throw FakeConsulError(
+                    "\(name) is already the name of a load, program, probe or receiver",
+                    field: path + ".name"
+                )
             }
         }
 
+        for (index, receiver) in scenario.receivers.enumerated() {
+            try claim([receiver.name.lowercased()], at: "receiver[\(index)]")
+        }
         for (index, program) in scenario.programs.enumerated() {
             try claim([program.name] + program.replicaNames, at: "program[\(index)]")
             for name in program.dependencies {
@@ -139,7 +145,9 @@ struct NameResolver {
                 let message = "\(condition.measure) needs \(needed.joined(separator: " or "))"
                 throw FakeConsulError("\(message), but \(condition.subject) has \(clients)", field: path)
             }
-        case .none, .service, .key:
+        case .receiver:
+            try find(condition.subject, "receiver", among: scenario.receivers.map(\.name), at: path)
+        case .none, .service, .key, .optionalAlert:
             break
         }
 

@@ -24,6 +24,8 @@ extension ProgramSet {
         }
     }
 
+    var haveUsedConsul: Bool { !replicas.isEmpty && testbed.journal.exposure.requests + testbed.exporterScrapes > 0 }
+
     /// The findings that don't change the verdict.
     var warnings: [String] {
         guard !replicas.isEmpty, !run.isWarmingUp else { return [] }
@@ -35,7 +37,7 @@ extension ProgramSet {
         let ofOutput = silent.prefix(1).map {
             "\($0) printed no line at all; if it buffers its output, let it flush that"
         }
-        guard testbed.journal.exposure.requests > 0 else { return ofOutput + [Self.noRequest] }
+        guard haveUsedConsul else { return ofOutput + [Self.noRequest] }
 
         let areExpected = run.scenario.expectations.contains { if case .rules = $0.assertion { true } else { false } }
         return ofOutput + (areExpected ? [] : violations.map(\.violationSummary))

@@ -26,8 +26,10 @@ final class ProgramSet {
 
     /// The program of each replica.
     private let programs: [Program]
-    /// The variables with the addresses of all replicas, such as `WORKER_1_ADDR`.
+    /// The variables with the addresses of all replicas and receivers, such as `WORKER_1_ADDR`.
     private var addresses: [String] = []
+    /// The reason why a receiver or an exporter can't listen.
+    private var listenError: String?
     private var startTimes: [String: Instant] = [:]
     private var readyPrograms: Set<String> = []
     /// For each replica, the services that its agent had before any program started.
@@ -57,6 +59,8 @@ final class ProgramSet {
         states = programs.map { _ in [] }
         let hasCheck = run.scenario.expectations.contains { if case .command = $0.assertion { true } else { false } }
         log = ProgramLog(keepsHistory: hasCheck)
+        startReceivers()
+        testbed.exporterToken = scenario.prometheus?.token ?? scenario.token
         createReplicas()
         probes = scenario.probes.map { ProbeRunner($0, of: self, in: run) }
     }
@@ -67,6 +71,37 @@ final class ProgramSet {
     }
 
     // MARK: Starting
+
+    static func addressVariable(of name: String) -> String {
+        name.uppercased().replacing("-", with: "_") + "_ADDR"
+    }
+
+    private func startReceivers() {
+        for receiver in run.receivers {
+            let record = synchronized { [weak run] (call: Request) in run?.record(call, in: receiver) }
+            let address = serve(at: receiver.name) { request, respond in
+                record(request)
+                respond(Response())
+            }
+            addresses.append("\(Self.addressVariable(of: receiver.name))=\(address)")
+        }
+    }
+
+    private func exporterAddress(at agent: Int) -> String {
+        guard !isVirtual else { return "\(VirtualAddress.localhost):\(Testbed.exporterPort)" }
+
+        let exporter = testbed.exporter(of: agent)
+        return serve(at: "") { [weak run] request, respond in run?.after(.zero) { exporter(request, respond) } }
+    }
+
+    private func serve(at host: String, _ handler: @escaping RequestHandler) -> String {
+        do {
+            return try context.host.serve(at: host, handler)
+        } catch {
+            listenError = "\(error)"
+            return ""
+        }
+    }
 
     private func createReplicas() {
         let names = scenario.replicaNames
@@ -80,13 +115,16 @@ final class ProgramSet {
         for name in names + scenario.programs.map(\.name) {
             guard let index = scenario.replicas(named: name)?.first else { continue }
 
-            addresses.append("\(name.uppercased().replacing("-", with: "_"))_ADDR=\(hosts[index]):\(ports[index])")
+            addresses.append("\(Self.addressVariable(of: name))=\(hosts[index]):\(ports[index])")
             // `ResolvedScenario` has rejected the names of agents.
             try? network?.declareHost(name, as: testbed.agents[agents[index]].name)
         }
 
         replicas = programs.enumerated().map { index, program in
-            let own = ["REPLICA=\(names[index])", "HOST=\(hosts[index])", "PORT=\(ports[index])"]
+            let own = [
+                "REPLICA=\(names[index])", "HOST=\(hosts[index])", "PORT=\(ports[index])",
+                "CONSUL_EXPORTER_ADDR=" + exporterAddress(at: agents[index]),
+            ]
             let defaults = own + variables(token: program.token, folder: context.folders[index])
             let known = defaults + context.host.environment(at: agents[index])
             return Replica(
@@ -112,6 +150,10 @@ final class ProgramSet {
 
     /// Starts the programs and their probes, and continues when all are ready.
     func start(then resume: @escaping () -> Void) {
+        if let listenError {
+            return run.abort(because: listenError)
+        }
+
         // The file says which exits are acceptable.
         rules = testbed.checkRules(.init(disabledRules: [.exits, .neverStarts], acceptsLongTimeouts: true))
         foreignServices = replicas.map { testbed.state.localServices(of: $0.agent).map(\.id) }

@@ -50,15 +50,30 @@ struct ResolvedScenario {
     /// The `ready` condition of each program.
     let readiness: [Condition?]
 
+    /// The conditions of all triggers, expectations and programs, with their fields.
+    var conditions: [(path: String, condition: Condition)] {
+        var all = triggers.enumerated().map { ("step[\($0)].after", $1.condition) }
+        all += starts.enumerated().map { ("load[\($0)].after", $1?.condition) }
+        all += expectations.enumerated().map { ("expect[\($0)]", $1?.condition) }
+        all += expectationStarts.enumerated().map { ("expect[\($0)].after", $1.condition) }
+        all += readiness.enumerated().map { ("program[\($0)].ready", $1) }
+        return all.compactMap { path, condition in condition.map { (path, $0) } }
+    }
+
+    var alertConditions: [(path: String, condition: Condition)] { conditions.filter { $1.measure == .alerts } }
+
+    /// The conditions that start a step or a load, or activate an expectation.
+    var startConditions: [Condition] {
+        (triggers + expectationStarts + starts.compactMap { $0 }).compactMap(\.condition)
+    }
+
     /// The measures that are evaluated continuously during the run.
     private var watched: Set<Condition.Measure> {
-        let startConditions =
-            (triggers + expectationStarts).map(\.condition) + starts.map { $0?.condition }
         let conditions = expectations.map { expectation -> Condition? in
             let isCounted = expectation?.condition.isCumulative ?? true
             return if case .end? = expectation?.mode, isCounted { nil } else { expectation?.condition }
         }
-        return Set((startConditions + conditions).compactMap { $0?.measure })
+        return Set(startConditions.map(\.measure) + conditions.compactMap { $0?.measure })
     }
 
     /// True if any request can change the result of a condition.
@@ -92,6 +107,10 @@ struct ResolvedScenario {
         try names.checkPrograms()
         readiness = try scenario.programs.enumerated().map { index, program throws(FakeConsulError) in
             program.readiness.isEmpty ? nil : try names.condition(program.readiness, at: "program[\(index)].ready")
+        }
+
+        if let index = readiness.firstIndex(where: { $0?.measure == .alerts }) {
+            throw FakeConsulError("alerts start only after all programs are ready", field: "program[\(index)].ready")
         }
 
         var triggers: [Trigger] = []
@@ -206,23 +225,24 @@ struct ResolvedScenario {
             }
         }
 
-        let triggers =
-            triggers.enumerated().map { ("step[\($0)].after", $1.condition) }
-            + starts.enumerated().map { ("load[\($0)].after", $1?.condition) }
-        let expectations = expectations.enumerated().flatMap { index, expectation in
-            [
-                ("expect[\(index)]", expectation?.condition),
-                ("expect[\(index)].after", expectationStarts[index].condition),
-            ]
+        for (path, condition) in conditions {
+            guard let name = condition.datacenter, !testbed.datacenters.contains(name) else { continue }
+            throw FakeConsulError("unknown datacenter \(GoQuote.quote(name))", field: path)
         }
 
-        for (path, condition) in triggers + expectations {
-            guard let name = condition?.datacenter,
-                !testbed.agents.contains(where: { $0.datacenter == name })
-            else {
-                continue
-            }
-            throw FakeConsulError("unknown datacenter \(GoQuote.quote(name))", field: path)
+        try checkAlerts()
+        if let index = scenario.receivers.firstIndex(where: { !testbed.agents(for: .named($0.name)).isEmpty }) {
+            throw FakeConsulError("is also the name of an agent", field: "receiver[\(index)].name")
+        }
+    }
+
+    private func checkAlerts() throws(FakeConsulError) {
+        if scenario.prometheus?.ruleFiles.isEmpty == false, alertConditions.isEmpty {
+            let reason = #"no condition uses these rules; add one, such as expect { never = "alerts > 0" }"#
+            throw FakeConsulError(reason, field: "prometheus[0]")
+        }
+        for (path, condition) in alertConditions {
+            try Self.at(path) { () throws(FakeConsulError) in try scenario.alertRules?.check(condition.subject) }
         }
     }
 

@@ -49,7 +49,7 @@ extension RunningScenario {
         switch condition.measure {
         case .value:
             return checkValue(condition, forAll: forAll)
-        case .requests where condition.isAboutPath, .elections, .lines:
+        case .requests where condition.isAboutPath, .elections, .lines, .calls:
             return compare(condition, counter(of: condition) - tally.baseline)
         case .errors, .requests, .slowest, .percentile, .outage:
             return checkRequests(condition, &tally.requests)
@@ -64,6 +64,11 @@ extension RunningScenario {
             state.detail =
                 passing.isEmpty
                 ? probe(of: condition)?.latestFailure ?? "" : passing.map(\.replica).joined(separator: ", ")
+            return state
+        case .alerts:
+            let firing = alerts?.firingAlerts(for: condition) ?? []
+            var state = compare(condition, firing.count)
+            state.detail = firing.prefix(3).joined(separator: ", ")
             return state
         case .instances:
             return compare(condition, testbed.state.passingCount(condition.subject, in: datacenter))
@@ -80,11 +85,12 @@ extension RunningScenario {
         }
     }
 
-    /// Returns the number of elections, lines or requests to a path; 0 for other conditions.
+    /// Returns the number of elections, lines, calls or requests to a path; 0 for other conditions.
     func counter(of condition: Condition) -> Int {
         switch condition.measure {
         case .elections: timeline.elections(in: datacenter(of: condition))
         case .lines: probe(of: condition)?.lineCount ?? 0
+        case .calls: receiver(of: condition)?.count(for: condition) ?? 0
         default: condition.isAboutPath ? testbed.journal.requests(to: condition.subject) : 0
         }
     }
@@ -93,9 +99,14 @@ extension RunningScenario {
         if case .probe(let index) = condition.source { programs?.probes[index] } else { nil }
     }
 
-    /// Returns the start of the sample that a condition on a probe's state sees; nil for other conditions.
+    func receiver(of condition: Condition) -> ReceiverLog? {
+        receivers.first { condition.measure == .calls && $0.name == condition.subject }
+    }
+
+    /// Returns the time of the sample that a condition on a probe's state or on alerts sees; nil for other conditions.
     func sampleTime(of condition: Condition) -> Duration? {
-        condition.isCumulative ? nil : probe(of: condition)?.sampleTime
+        guard condition.measure != .alerts else { return alerts?.sampleTime }
+        return condition.isCumulative ? nil : probe(of: condition)?.sampleTime
     }
 
     /// A misspelled probe in `value of` looks like a key.
@@ -124,6 +135,7 @@ extension RunningScenario {
         case .holders: clients.all.contains { $0.load == condition.load && $0.holdsLock }
         case .backends, .outdated: condition.load.map(clients.hasResult) ?? false
         case .errors, .requests, .slowest, .percentile, .outage, .missing, .leaders, .elections, .index: true
+        case .calls, .alerts: true
         }
     }
 

@@ -41,6 +41,8 @@ package final class RunningScenario {
     private(set) lazy var steps = StepRunner(self)
     private(set) lazy var actions = ActionRunner(self)
     private(set) var programs: ProgramSet?
+    let receivers: [ReceiverLog]
+    private(set) var alerts: AlertMonitor?
     /// The run does not end until this exits.
     private(set) var command: CommandUnderTest?
     /// These two observe the programs or the command.
@@ -90,6 +92,10 @@ package final class RunningScenario {
         startedAt = testbed.now
         timeline = Timeline(testbed)
         checks = resolved.expectations.indices.map { ExpectationCheck($0, of: resolved) }
+        receivers = resolved.scenario.receivers.map { ReceiverLog($0, for: resolved.conditions.map(\.condition)) }
+        for receiver in receivers {
+            testbed.addWebhook(at: receiver.name, ifAlive { [unowned self] in record($0, in: receiver) })
+        }
 
         switch subject {
         case .none: break
@@ -104,6 +110,8 @@ package final class RunningScenario {
     }
 
     private var hasCodeUnderTest: Bool { command != nil || !scenario.programs.isEmpty }
+    /// True if the time at which the scenario's clock starts is not known in advance.
+    private var hasOpenStart: Bool { hasCodeUnderTest || scenario.alertRules != nil }
 
     /// The time since the run started.
     var now: Duration { testbed.now - startedAt }
@@ -158,14 +166,19 @@ package final class RunningScenario {
     /// Gives the clients time for their first requests, which are not counted, and then starts the run.
     private func warmUp() {
         // A command may run with a paused clock, so it must not wait for a warm-up that nothing needs.
-        let isNeeded = !hasCodeUnderTest || !scenario.loads.isEmpty || !scenario.given.isEmpty
+        let isNeeded = !hasCodeUnderTest || !scenario.loads.isEmpty || !scenario.given.isEmpty || !receivers.isEmpty
         let time = isNeeded ? timing.warmUpTime + timing.extraWarmUpTime : .zero
-        startedAt = testbed.now + time + (hasCodeUnderTest ? Field<Duration>.maxDuration : .zero)
+        startedAt = testbed.now + time + (hasOpenStart ? Field<Duration>.maxDuration : .zero)
         for load in resolved.starts.indices where resolved.starts[load] == nil {
             steps.start(load: load)
         }
 
-        testbed.after(time) { [self] in hasCodeUnderTest ? startCodeUnderTest() : begin() }
+        testbed.after(time) { [self] in
+            for receiver in receivers {
+                receiver.isCounting = true
+            }
+            hasCodeUnderTest ? startCodeUnderTest() : startAlerts()
+        }
     }
 
     private func startCodeUnderTest() {
@@ -177,7 +190,19 @@ package final class RunningScenario {
 
         programs.start { [unowned self, shift = programs.phaseShift] in
             steps.drawSchedules()
-            after(timing.warmUpTime + shift) { [unowned self] in begin() }
+            after(timing.warmUpTime + shift) { [unowned self] in startAlerts() }
+        }
+    }
+
+    /// Starts the simulated Prometheus, if there is one, and then the scenario's clock.
+    private func startAlerts() {
+        guard let rules = scenario.alertRules else { return begin() }
+
+        do {
+            alerts = AlertMonitor(try rules.makeEvaluator(for: scenario, on: testbed), in: self)
+            alerts?.evaluator.start(isHealthy: !timeline.hasActiveFaults) { [weak self] in self?.begin() }
+        } catch {
+            abort(because: error.reason)
         }
     }
 
@@ -200,14 +225,22 @@ package final class RunningScenario {
         observer.watchedData = resolved.watchedData
         observer.watchesRequests = resolved.watchesRequests
         observer.onChange = { [weak self] in self?.evaluate() }
+        observer.onWatchEvent = { [weak self] agent, text in
+            guard let self else { return }
+            let time = now
+            timeline.recordWatchEvent(text, of: agent, at: time)
+        }
         steps.begin()
+        if resolved.startConditions.contains(where: { $0.measure == .alerts }) {
+            alerts?.follow()
+        }
         evaluate()
     }
 
     private func startClock() {
         guard skippedTime == nil else { return }
 
-        let skipped = hasCodeUnderTest ? startedAt - testbed.now : .zero
+        let skipped = hasOpenStart ? startedAt - testbed.now : .zero
         skippedTime = skipped
         startedAt = startedAt - skipped
         recorder?.origin = startedAt
@@ -230,6 +263,11 @@ package final class RunningScenario {
         for index in checks.indices {
             checks[index].evaluate(at: self) { [self] limit in testbed.after(limit) { [self] in evaluate() } }
         }
+    }
+
+    func record(_ call: Request, in receiver: ReceiverLog) {
+        receiver.record(call, at: testbed.now)
+        changed()
     }
 
     func recordStart(ofStep number: Int) {
@@ -265,6 +303,7 @@ package final class RunningScenario {
         guard stepsEndedAt == nil, !isOver else { return }
 
         stepsEndedAt = now
+        alerts?.follow()
         for (what, reason) in isEarly ? [] : steps.unstarted {
             isIncomplete = true
             recordViolation(what, reason)
@@ -338,6 +377,7 @@ package final class RunningScenario {
         let isUndecided =
             checks.contains { $0.isPending(since: deadline) } || actions.runningCommands > 0
             || programs?.probes.contains { min($0.completeUntil, $0.sampleTime) < start } == true
+            || alerts.map { $0.sampleTime < start } == true
         if (problem != nil || isCoolingDown) && now < deadline || isUndecided {
             return testbed.after(.seconds(1)) { [self] in awaitConvergence(since: start, lastProblem: lastProblem) }
         }
@@ -412,6 +452,7 @@ package final class RunningScenario {
         startClock()
         for index in checks.indices {
             checks[index].requireWorkingProbe(self)
+            checks[index].requireWorkingAlertLogic(self)
         }
 
         if faultFilter == nil {
@@ -420,6 +461,10 @@ package final class RunningScenario {
 
         invariantChecks += testbed.healthCheckGaps.prefix(1).map {
             ScenarioRun.Check(name: "the health checks", verdict: .inconclusive($0))
+        }
+
+        invariantChecks += testbed.watchGaps.prefix(1).map {
+            ScenarioRun.Check(name: "the watches", verdict: .inconclusive($0))
         }
 
         if let violation = timeline.safetyViolation {

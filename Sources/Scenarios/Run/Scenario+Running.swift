@@ -19,7 +19,8 @@ extension Scenario {
         isCancelled: () -> Bool = { false }
     ) throws(FakeConsulError) -> ScenarioRun {
         let target = try file.map { (file) throws(FakeConsulError) in try RecordingTarget(path: file) }
-        let testbed = try makeTestbed(seed: settings.schedule.seed, recording: target, isObserved: target != nil)
+        let isObserved = target != nil || alertRules != nil
+        let testbed = try makeTestbed(seed: settings.schedule.seed, recording: target, isObserved: isObserved)
         return try run(on: testbed, settings, isCancelled: isCancelled)
     }
 
@@ -68,7 +69,7 @@ extension Scenario {
         timing: RunningScenario.Timing = RunningScenario.Timing(),
         finish: @escaping (ScenarioRun) -> Void
     ) throws(FakeConsulError) -> RunningScenario {
-        try rejectPrograms()
+        try rejectPartsOfTheCommand()
         return RunningScenario(
             try resolve(on: testbed, isAlone: command == nil && !hasOtherClients),
             on: testbed,
@@ -96,7 +97,13 @@ extension Scenario {
         )
     }
 
-    func rejectPrograms() throws(FakeConsulError) {
+    /// Throws if the scenario needs a `ScenarioRunner` of the command.
+    func rejectPartsOfTheCommand() throws(FakeConsulError) {
+        guard alertRules != nil || !usesAlerts else {
+            throw FakeConsulError(
+                "conditions on alerts only run with `fake-consul scenario run` without a command, or with `alerts test`"
+            )
+        }
         guard programs.isEmpty else {
             throw FakeConsulError(
                 "a scenario with programs only runs with `fake-consul scenario run`, without a command"
@@ -111,7 +118,7 @@ extension Scenario {
 
         // A scenario without a token must still work if the cluster has ACLs.
         var scenario = self
-        if token.isEmpty, testbed.state.hasImplicitACLs {
+        if token.isEmpty, testbed.state.hasImplicitACLs || alertRules != nil {
             scenario.token = testbed.state.managementToken
         }
 

@@ -40,8 +40,8 @@ extension Scenario {
 
         best.seed = seed
         let simplifications =
-            programs.isEmpty
-            ? Simplification.all : Simplification.withPrograms(needsSteps: best.needsSteps(toMeet: goal))
+            programs.isEmpty && receivers.isEmpty && !usesAlerts
+            ? Simplification.all : Simplification.withCodeUnderTest(needsSteps: best.needsSteps(toMeet: goal))
         var accepted = [best]
         let maxAttempts = runner.shrinkBudget(for: self) ?? Self.maxAttempts
         var attempts = 0
@@ -113,10 +113,10 @@ private struct Simplification: Sendable {
         Simplification(applies: { isInStepOrLoad($0) && $0.last != "seed" && $1.half != nil }, edit: { $0.half }),
     ]
 
-    /// A correct program should still pass, so these keep the steps that change data, and the length of named steps.
+    /// Correct code should still pass, so these keep the steps that change data, and the length of named steps.
     ///
     /// - Parameter needsSteps: true to keep all faults but optional ones, such as those that were random.
-    static func withPrograms(needsSteps: Bool) -> [Simplification] {
+    static func withCodeUnderTest(needsSteps: Bool) -> [Simplification] {
         let isDispensable: @Sendable (Path, JSONValue) -> Bool = { path, json in
             guard path.count == 2, path[0] == "step", let step = try? Step(json, at: "") else { return false }
             return step.action.isFault && (step.isOptional || !needsSteps)

@@ -64,6 +64,8 @@ public struct ScenarioRun: Sendable {
     /// The time at which the run started.
     let startedAt: Instant
     let timeline: Timeline
+    /// The calls of the receivers, and the changes of the alerts, in order.
+    let notifications: [(at: Duration, text: String)]
     let requests: [RequestEvent]
     /// The number of requests to Consul.
     let consulRequestCount: Int
@@ -108,6 +110,9 @@ public struct ScenarioRun: Sendable {
             || hasOverflowed && running.checks.contains { !$0.verdict.isPass }
         startedAt = running.startedAt
         timeline = running.timeline
+        notifications = (running.receivers.flatMap(\.events) + (running.alerts?.evaluator.events ?? []))
+            .map { (at: $0.at - running.startedAt, text: $0.text) }
+            .sorted { $0.at < $1.at }
         requests = running.clients.requests
         let callers = running.scenario.loads.map {
             if case .callers = $0.clients {

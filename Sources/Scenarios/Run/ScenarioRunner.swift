@@ -29,13 +29,21 @@ package final class ScenarioRunner: Sendable {
 
     let isCancelled: @Sendable () -> Bool
     private let engine: Engine?
+    private let loadRules: @Sendable (Scenario) throws -> Scenario
     private let freeJobs: Locked<[Int]>
     private let jobEnded = ConditionVariable()
 
     package static let interruption = "the run was interrupted"
 
-    /// - Parameter engine: nil to reject scenarios with programs.
-    package init(_ engine: Engine? = nil, isCancelled: @escaping @Sendable () -> Bool = { false }) {
+    /// - Parameters:
+    ///   - engine: nil to reject scenarios with programs.
+    ///   - loadRules: returns a scenario with its `alertRules`, if it needs any.
+    package init(
+        _ engine: Engine? = nil,
+        isCancelled: @escaping @Sendable () -> Bool = { false },
+        loadRules: @escaping @Sendable (Scenario) throws -> Scenario = { $0 }
+    ) {
+        self.loadRules = loadRules
         self.engine = engine
         self.isCancelled = isCancelled
         freeJobs = Locked(Array(0..<(engine?.jobs ?? 0)))
@@ -43,11 +51,13 @@ package final class ScenarioRunner: Sendable {
 
     /// Returns the number of runs that shrinking may take, if they are expensive.
     package func shrinkBudget(for scenario: Scenario) -> Int? {
-        scenario.startsProcesses ? engine.map { $0.isVirtual ? 30 : 12 } : nil
+        guard scenario.startsProcesses || scenario.usesAlerts else { return nil }
+        return engine.map { scenario.startsProcesses && !$0.isVirtual ? 12 : 30 }
     }
 
     /// Blocks until the run has ended. Several threads can call it at once.
     package func run(_ scenario: Scenario, _ settings: RunSettings) throws(FakeConsulError) -> ScenarioRun {
+        let scenario = try Result { try loadRules(scenario) }.mapError(Self.error).get()
         guard let engine, scenario.startsProcesses else { return try scenario.run(settings, isCancelled: isCancelled) }
 
         let count = scenario.probes.contains(where: \.readsSharedFile) ? engine.jobs : 1
@@ -67,7 +77,11 @@ package final class ScenarioRunner: Sendable {
         let results = Threads.map([jobs[0]]) { [self] job in
             Result { try run(scenario, settings, on: engine, as: job) }
         }
-        return try results[0].mapError { $0 as? FakeConsulError ?? FakeConsulError("\($0)") }.get()
+        return try results[0].mapError(Self.error).get()
+    }
+
+    private static func error(_ error: any Error) -> FakeConsulError {
+        error as? FakeConsulError ?? FakeConsulError("\(error)")
     }
 
     private func run(

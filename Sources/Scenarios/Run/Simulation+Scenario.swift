@@ -76,7 +76,7 @@ extension FakeConsul.Simulation {
     ///   doesn't have its servers, client agents, release or configuration; with the code `simulationFailed` if a step
     ///   fails or never runs, the cluster doesn't converge, or an expectation isn't met; or `CancellationError`.
     public func run(_ scenario: Scenario, fileID: StaticString = #fileID, line: UInt = #line) async throws {
-        try scenario.rejectPrograms()
+        try scenario.rejectPartsOfTheCommand()
         try scenario.checkFits(consul)
 
         let result: (run: ScenarioRun, isPartial: Bool) =

@@ -237,7 +237,8 @@ final class StepRunner {
         let loads = resolved.starts.indices.filter { run.timeline.loads[$0] == nil }
         if steps.isEmpty, loads.isEmpty {
             let endOfSetup = scenario.given.compactMap(\.duration).max() ?? .zero
-            return run.after(max(.zero, endOfSetup - run.now) + run.timing.coolDownTime) { [self] in run.endSteps() }
+            let aftermath = max(run.timing.coolDownTime, run.alerts?.evaluator.reactionTime ?? .zero)
+            return run.after(max(.zero, endOfSetup - run.now) + aftermath) { [self] in run.endSteps() }
         }
 
         // Only a condition can block the remaining steps forever.

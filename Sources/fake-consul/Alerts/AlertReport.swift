@@ -40,7 +40,22 @@ struct AlertReport: Sendable {
     var verdict: Verdict {
         let skipped = test.others.isEmpty ? "" : ", \(test.others.count) skipped"
         let detail = counted(runs.count, "run") + skipped
-        return Verdict(summarizing: alerts.map { ($0.rule.name, $0.verdict) }, "alert", detail: detail)
+        let ofAlerts = Verdict(summarizing: alerts.map { ($0.rule.name, $0.verdict) }, "alert", detail: detail)
+        let all = [ofAlerts] + scenarioProblems.map(\.verdict)
+        return all.first(where: \.isFailure) ?? all.first { !$0.isPass } ?? ofAlerts
+    }
+
+    /// The user's scenarios that have not met their own expectations, each with its worst run.
+    private var scenarioProblems: [(name: String, verdict: Verdict)] {
+        runs.map(\.scenario).unique.compactMap { name in
+            let problems = runs.filter { $0.scenario == name && $0.ownVerdict?.isPass == false }
+            guard let run = problems.first(where: { $0.ownVerdict?.isFailure == true }) ?? problems.first,
+                let verdict = run.ownVerdict
+            else { return nil }
+
+            let reason = "\(name), with seed \(run.seed): \(verdict.reason)"
+            return (name, verdict.isFailure ? .failed(reason) : .inconclusive(reason))
+        }
     }
 
     private var timing: String { ScenarioRun.timing(runs.map(\.raftMultiplier)) }
@@ -148,6 +163,12 @@ extension AlertReport: CustomStringConvertible {
             }
         }
 
+        rows += scenarioProblems.filter { $0.verdict.reason != verdict.reason }.map { [$0.verdict.description] }
+        if test.options.outage != nil || runs.contains(where: \.isBuiltIn) {
+            let scope = test.options.outage == nil ? " of built-in scenarios" : ""
+            rows.append(["Shorter faults\(scope) were extended to \(Self.text(test.outage))."])
+        }
+
         if let run = runs.first {
             let flag = test.options.scraping.otherJobs == nil ? "-prometheus" : "-target"
             rows.append(["Clusters ran with \(timing)."])
@@ -215,7 +236,8 @@ extension AlertReport {
     /// One test for each alert.
     var junit: String {
         let details = mapping.joined(separator: "\n")
-        let checks = alerts.map { JUnit.Check($0.rule.name, $0.verdict, details: details) }
+        let verdicts = alerts.map { (name: $0.rule.name, verdict: $0.verdict) } + scenarioProblems
+        let checks = verdicts.map { JUnit.Check($0.name, $0.verdict, details: details) }
         let skipped = test.others.map { JUnit.Check($0, nil, details: "uses no metric of Consul") }
         return JUnit.xml(
             test.file.name,

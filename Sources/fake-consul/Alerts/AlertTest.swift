@@ -8,7 +8,7 @@ import Scenarios
 struct AlertTest: Sendable {
     struct Options: Sendable {
         var scraping: Scraping
-        /// The minimum duration of faults. Default: five minutes more than the longest `for` of any alert.
+        /// The minimum duration of faults. By default, only those of built-in scenarios are extended.
         var outage: Duration?
         /// The number of servers; nil for each scenario's own.
         var servers: Int?
@@ -37,7 +37,7 @@ struct AlertTest: Sendable {
     /// The longest time that an alert under test may look back and wait.
     static let maxPeriod = Duration.seconds(7_200)
     /// The time for the first health checks and for discovery, between a scenario's setup and the first scrape.
-    private static let settlingTime = Duration.seconds(20)
+    static let settlingTime = Duration.seconds(20)
     /// The agents' certificates expire just before the mesh's root, so that one scenario covers both.
     private static let certificateLifetime = Duration.seconds(87_600 * 3_600 - 600)
 
@@ -53,9 +53,8 @@ struct AlertTest: Sendable {
     /// - Throws: `FakeConsulError` if promtool is not installed.
     init(_ file: RuleFile, alerts names: [String] = [], _ options: Options) throws {
         try Promtool.require()
-        for name in names where !file.alerts.contains(where: { $0.name == name }) {
-            let suggestion = SpellingSuggestion.hint(for: name, among: file.alerts.map(\.name)) ?? ""
-            throw FakeConsulError("\(file.name) has no alert \(GoQuote.quote(name))\(suggestion)")
+        for name in names {
+            try file.requireAlert(name)
         }
 
         var options = options
@@ -80,8 +79,8 @@ struct AlertTest: Sendable {
 
     /// - Parameter controlTime: if set, the scenario runs for this long without its steps.
     func run(_ scenario: Scenario, seed: UInt64, withoutFaultsFor controlTime: Duration? = nil) throws -> AlertRun {
-        var scenario = prepared(scenario)
-        let hasCertificates = options.scraping.hasCertificates ?? scenario.agesCertificates
+        let original = scenario
+        var scenario = withLongFaults(withScrapableAgents(scenario))
         if let controlTime {
             scenario.steps = []
             scenario.expectations = []
@@ -91,15 +90,11 @@ struct AlertTest: Sendable {
 
         let testbed = try scenario.makeTestbed(seed: seed)
         defer { testbed.cancelTimers() }
-        if hasCertificates {
-            let ofClients = options.scraping.usesAutoEncrypt ? .seconds(72 * 3_600) : Self.certificateLifetime
-            testbed.assumeCertificates(ofServers: Self.certificateLifetime, ofClients: ofClients)
-        }
+        assumeCertificates(for: original, on: testbed)
 
         let plan = plan(for: scenario, on: testbed)
-        scenario.token = plan.token
-        // Real faults are not aligned with scrapes, so each seed has its own offset.
-        let healthyPeriod = quietPeriod + longestInterval * Int((seed &* 37) % 100) / 100
+        scenario.token = scenario.token.isEmpty ? testbed.state.managementToken : scenario.token
+        let healthyPeriod = healthyPeriod(seed: seed)
         let timing = RunningScenario.Timing.withExtraWarmUp(of: Self.settlingTime + healthyPeriod)
         var ended: (run: ScenarioRun, at: Instant)?
         let running = try scenario.start(on: testbed, timing: timing) { ended = ($0, testbed.now) }
@@ -140,6 +135,18 @@ struct AlertTest: Sendable {
         return result
     }
 
+    func assumeCertificates(for scenario: Scenario, on testbed: Testbed) {
+        guard options.scraping.hasCertificates ?? scenario.agesCertificates else { return }
+
+        let ofClients = options.scraping.usesAutoEncrypt ? .seconds(72 * 3_600) : Self.certificateLifetime
+        testbed.assumeCertificates(ofServers: Self.certificateLifetime, ofClients: ofClients)
+    }
+
+    /// Real faults are not aligned with scrapes, so each seed has its own time before the first step.
+    func healthyPeriod(seed: UInt64) -> Duration {
+        quietPeriod + longestInterval * Int((seed &* 37) % 100) / 100
+    }
+
     /// Evaluates alerts with promtool on everything that was scraped.
     private func evaluate(
         _ alerts: [Alert],
@@ -173,7 +180,7 @@ struct AlertTest: Sendable {
     }
 
     /// Returns true for a firing alert that Prometheus would not send to Alertmanager.
-    private func isDropped(_ sample: Promtool.Sample) -> Bool {
+    func isDropped(_ sample: Promtool.Sample) -> Bool {
         guard !options.scraping.alertRelabeling.isEmpty, sample["alertstate"] == "firing" else { return false }
         let labels = options.scraping.externalLabels.merging(sample.labels.map { ($0.name, $0.value) }) { $1 }
         return options.scraping.alertRelabeling.apply(to: labels) == nil
@@ -190,19 +197,20 @@ struct AlertTest: Sendable {
 
     /// More than the longest time that a rule looks back or waits. The cluster runs without faults for this long before
     /// and after the steps.
-    private var quietPeriod: Duration {
+    var quietPeriod: Duration {
         (timedAlerts.map(\.inputs.reactionTime).max() ?? .zero) + longestInterval * 4
     }
 
-    private func plan(for scenario: Scenario, on testbed: Testbed) -> ScrapeLog.Plan {
+    func plan(for scenario: Scenario, on testbed: Testbed) -> ScrapeLog.Plan {
         let selectors = alerts.flatMap(\.inputs.selectors)
         let names = selectors.compactMap(\.metric)
+        let token = scenario.prometheus?.token ?? scenario.token
         return ScrapeLog.Plan(
             scraping: options.scraping,
-            token: scenario.token.isEmpty ? testbed.state.managementToken : scenario.token,
+            token: token.isEmpty ? testbed.state.managementToken : token,
             metrics: names.count == selectors.count ? Set(names) : nil,
             // The user's jobs were not written for the ACLs that a scenario turns on.
-            defaultToken: scenario.token
+            defaultToken: token
         )
     }
 
@@ -238,8 +246,8 @@ struct AlertTest: Sendable {
         return .object(members)
     }
 
-    /// Returns the scenario with agents that Prometheus can scrape, and with faults that last long enough.
-    private func prepared(_ scenario: Scenario) -> Scenario {
+    /// Returns the scenario with agents that Prometheus can scrape.
+    func withScrapableAgents(_ scenario: Scenario) -> Scenario {
         var scenario = scenario
         scenario.consulVersion = options.scraping.release ?? scenario.consulVersion
         scenario.configuration = missingTelemetry(in: scenario.configuration).asTelemetry(of: scenario.configuration)
@@ -251,14 +259,22 @@ struct AlertTest: Sendable {
             scenario.servers = size.servers
             scenario.clients = size.clients
         }
+        return scenario
+    }
 
+    /// The minimum duration of the faults of built-in scenarios.
+    var outage: Duration { options.outage ?? (timedAlerts.map(\.rule.forDuration).max() ?? .zero) + .seconds(300) }
+
+    /// Gives the alerts time to fire. The user's own faults keep their durations, unless the user has set `outage`.
+    private func withLongFaults(_ scenario: Scenario) -> Scenario {
+        var scenario = scenario
         // In a scenario without steps, the load is the fault, so it must not be part of the healthy period.
         for index in scenario.loads.indices where scenario.steps.isEmpty && scenario.loads[index].after.isEmpty {
             scenario.loads[index].at = scenario.loads[index].at ?? .zero
         }
 
-        let longest = timedAlerts.map(\.rule.forDuration).max() ?? .zero
-        let outage = options.outage ?? longest + .seconds(300)
+        guard scenario.isBuiltIn || options.outage != nil else { return scenario }
+
         for index in scenario.steps.indices where scenario.steps[index].times == 1 {
             guard let duration = scenario.steps[index].duration, duration < outage else { continue }
             scenario.steps[index].duration = outage
@@ -303,6 +319,9 @@ struct AlertRun: Sendable {
     let scenario: String
     let seed: UInt64
     let raftMultiplier: Int
+    let isBuiltIn: Bool
+    /// The verdict of the user's scenario itself; nil if it is built in, or has no expectations.
+    let ownVerdict: Verdict?
     /// The moment of the first step.
     let start: Duration
     /// The moment at which the scenario ended.
@@ -336,6 +355,8 @@ struct AlertRun: Sendable {
         let began = end - run.duration
         scenario = run.title
         seed = run.seed
+        isBuiltIn = run.scenario.isBuiltIn
+        ownVerdict = isBuiltIn || run.scenario.expectations.isEmpty ? nil : run.verdict
         raftMultiplier = run.raftMultiplier
         steps = run.executedSteps.map { (began + $0.at, $0.what) }
         let events = run.executedSteps.map(\.at) + run.scenario.loads.compactMap(\.at)

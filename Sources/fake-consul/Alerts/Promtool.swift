@@ -80,7 +80,9 @@ struct Promtool {
         every interval: Duration
     ) throws(FakeConsulError) -> [Sample] {
         let text = { (time: Duration) in JSONValue.string("\(time.milliseconds)ms") }
-        let checks = queries.map {
+        // This always has a result, so output that we don't understand can't be taken for silence.
+        let control: Query = ("vector(42)", .zero)
+        let checks = (queries + [control]).map {
             ["expr": .string($0.expression), "eval_time": text($0.at)] as JSONValue
         }
         let test: JSONValue = [
@@ -109,11 +111,11 @@ struct Promtool {
         }
 
         let samples = try read(result.output)
-        if samples.isEmpty, result.status != 0 {
-            throw FakeConsulError("promtool rejected the rules:\n\(result.output)")
+        if !samples.contains(where: { $0.expression == control.expression }) {
+            throw FakeConsulError("\(file.name): promtool rejected the rules:\n\(result.output)")
         }
 
-        return samples
+        return samples.filter { $0.expression != control.expression }
     }
 
     /// Parses the results from promtool's test failures:

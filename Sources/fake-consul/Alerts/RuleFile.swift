@@ -19,7 +19,8 @@ struct RuleFile: Sendable {
         let keepFiringFor: Duration
         /// The evaluation interval of the rule's group; nil for the global one.
         let interval: Duration?
-        let labels: [String]
+        /// Its own labels, whose values can be templates.
+        let labels: LabelSet
         /// A label whose template contains the value of the expression.
         let labelWithValue: String?
         /// The templates that Prometheus expands with an alert's labels.
@@ -167,7 +168,7 @@ extension RuleFile.Rule {
         self.interval = interval > .zero ? max(interval, Scraping.limits.lowerBound) : nil
         line = location.line
         column = location.column
-        labels = definition.labels.members.map(\.name)
+        labels = LabelSet(definition.labels.members.map { ($0.name, $0.value.text) }) { $1 }
         labelWithValue = definition.labels.members.first { Self.printsValue($0.value.text) }?.name
         templates = [("labels", definition.labels), ("annotations", definition.annotations)].flatMap { kind, texts in
             texts.members.map { name, text in

@@ -3,7 +3,7 @@
 import FakeConsul
 import Scenarios
 
-/// What a rule depends on, directly or through recording rules.
+/// What a rule depends on, directly or through recording rules and other alerts.
 struct RuleInputs: Sendable {
     /// A matcher that excludes all series of its metric.
     struct Mismatch: Sendable {
@@ -36,25 +36,28 @@ struct RuleInputs: Sendable {
 
     init(of rule: RuleFile.Rule, in file: RuleFile, _ scraping: Scraping) {
         var rules = [rule]
-        var visited: Set<String> = []
+        var visited: Set<[String]> = []
         var pending = rule.query.selectors.map(\.selector)
         var own: [PromQL.VectorSelector] = []
         var foreign: Set<String> = []
         while let selector = pending.popLast() {
-            let sources = file.rules.filter { !$0.isAlert && $0.name == selector.metric }
+            let sources = file.rules.filter { source in
+                guard source.isAlert else { return source.name == selector.metric }
+                return selector.metric == "ALERTS" && selector.allows(source.name, for: "alertname")
+            }
             if sources.isEmpty, Self.isOfConsul(selector, scraping) {
                 own.append(selector)
             } else if sources.isEmpty {
                 let job = selector.matchers.first { $0.label == "job" }.map { "{\($0.text)}" }
                 foreign.insert((selector.metric ?? "") + (job ?? ""))
-            } else if visited.insert(sources[0].name).inserted {
+            } else if visited.insert(sources.map(\.name)).inserted {
                 rules += sources
                 pending += sources.flatMap { $0.query.selectors.map(\.selector) }
             }
         }
 
         let names = Set(own.flatMap { scraping.jobs(for: $0) }.map(\.name))
-        let recordedLookback = rules.dropFirst().map(\.query.lookback).max() ?? .zero
+        let recordedLookback = rules.dropFirst().map { $0.query.lookback + $0.forDuration }.max() ?? .zero
         selectors = own
         jobs = scraping.jobs.filter { names.contains($0.name) }
         foreignMetrics = foreign.sorted()

@@ -94,6 +94,10 @@ final class ScrapeLog {
     private let pools: [Pool]
     /// The values of each series, by position. A series ends with `stale`.
     private var series: [String: [Int: String]] = [:]
+    /// The times of the scrapes that wait for their responses.
+    private(set) var pendingScrapes: [Duration] = []
+    /// For each agent that an exporter queries, the values that `consul_up` has had.
+    private(set) var exporterStates: [Int: Set<Bool>] = [:]
     private var lastPosition = 0
     private var lastHealthyPosition = 0
     /// The metrics of which relabelling has dropped or renamed a series.
@@ -278,6 +282,10 @@ final class ScrapeLog {
         let timeout = min(job.timeout, job.interval)
         for scraper in current {
             let done: (ConsulResponse) -> Void = { [weak self] in self?.record($0, of: scraper, job, at: time) }
+            if scraper.agent != nil {
+                pendingScrapes.append(time)
+            }
+
             switch scraper.destination {
             case .agent(let agent):
                 let token = job.hasCredentials ? plan.token : plan.defaultToken
@@ -315,6 +323,10 @@ final class ScrapeLog {
     }
 
     private func record(_ response: ConsulResponse?, of scraper: Scraper, _ job: Scraping.Job, at time: Duration) {
+        if response != nil, let index = pendingScrapes.firstIndex(of: time) {
+            pendingScrapes.remove(at: index)
+        }
+
         let isUp = response?.status == 200
         let text = isUp ? response?.text ?? "" : ""
         var samples = [register(scraper.target.labels.merging(["__name__": "up"]) { $1 }): isUp ? "1" : "0"]
@@ -325,6 +337,9 @@ final class ScrapeLog {
             guard let end = line.lastIndex(of: .space) else { continue }
 
             let exposed = String(Substring(line[..<end]))
+            if exposed == "consul_up", let agent = scraper.agent {
+                exporterStates[agent, default: []].insert(line.last == UInt8(ascii: "1"))
+            }
             if scraper.names.index(forKey: exposed) == nil {
                 scraper.names.updateValue(storedName(of: exposed, from: scraper.target, job), forKey: exposed)
             }

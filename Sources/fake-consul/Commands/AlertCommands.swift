@@ -57,8 +57,14 @@ extension Subcommand {
 
         let file = RuleFile(merging: try call.arguments.map(readRules))
         let cluster = try ClusterOptions(call)
+        let chosen = try call.names("scenario").map(ScenarioCommand.files)
+        var scenarios = try (chosen ?? Scenario.names).map(ScenarioCommand.read)
+        if scenarios.contains(where: \.usesAlerts) {
+            return try checkExpectations(of: scenarios, with: file, call)
+        }
+
         let reports = try ReportFiles(call, json: \AlertReport.json, html: \.html, junit: \.junit)
-        var options = AlertTest.Options(try scraping(of: call, cluster))
+        var options = AlertTest.Options(try scraping(of: call, cluster, in: scenarios.count == 1 ? scenarios[0] : nil))
         options.keepsCurves = reports.hasHTML
         options.outage = try call.duration("outage", in: .zero...Duration.seconds(7_200))
         options.servers = cluster.servers
@@ -70,8 +76,6 @@ extension Subcommand {
         guard seeds.count <= 10_000 else { throw CommandError("-seeds: must be at most 10000 seeds") }
 
         try cluster.announceCopy(for: call)
-        let names = { (flag: String) in call.values[flag]?.split(separator: ",").map(String.init) }
-        var scenarios = try (names("scenario") ?? Scenario.names).map(ScenarioCommand.read)
         let namesDatacenter = (cluster.settings["datacenter"] ?? cluster.site?.originalServer["datacenter"]) != nil
         if !options.checksEachScenario, cluster.datacenters != nil || namesDatacenter {
             for scenario in scenarios where !scenario.datacenters.isEmpty {
@@ -81,7 +85,7 @@ extension Subcommand {
         }
 
         scenarios = try cluster.applied(to: scenarios)
-        let test = try AlertTest(file, alerts: names("alert") ?? [], options)
+        let test = try AlertTest(file, alerts: call.names("alert") ?? [], options)
         var report = try ProgressReporter.show(Progress(total: scenarios.count * seeds.count, unit: "run")) {
             try test.run(scenarios, seeds: seeds, progress: $0.record)
         }
@@ -92,11 +96,76 @@ extension Subcommand {
         try finish(with: report.verdict, call, options.scraping)
     }
 
+    /// Runs scenarios that say themselves when alerts are due, as `scenario run` does.
+    private static func checkExpectations(of scenarios: [Scenario], with file: RuleFile, _ call: CommandCall) throws {
+        if let other = scenarios.first(where: { !$0.usesAlerts }) {
+            throw CommandError("\(other.source.name) has no condition on alerts; add one, or test it separately")
+        }
+        for flag in ["outage", "share"] where call.values[flag] != nil {
+            throw CommandError("-\(flag): a scenario with conditions on alerts runs as written")
+        }
+
+        let setup = [
+            "alert", "interval", "prometheus", "target", "job", "exporter", "disable-hostname", "scrape-clients",
+        ]
+        let flags = call.all.filter { setup.contains($0.flag) }.map { "-\($0.flag)=\($0.value)" }
+        var scenarios = scenarios
+        for index in scenarios.indices {
+            scenarios[index].source.subcommand = ["alerts", "test"] + call.arguments + flags + ["-scenario"]
+        }
+
+        let status = try ScenarioCommand.execute(scenarios, call, rules: file)
+        let scraping = try scraping(of: call, ClusterOptions(call), in: scenarios[0])
+        throw CommandError(status == 0 ? "" : assumptions(of: call, scraping), status: status)
+    }
+
+    /// Returns a scenario with the rules that its conditions need, and with agents that Prometheus can scrape.
+    ///
+    /// - Parameter file: the rules that replace the scenario's own.
+    static func loadingRules(
+        of scenario: Scenario,
+        _ file: RuleFile?,
+        _ call: CommandCall,
+        _ cluster: ClusterOptions
+    ) throws -> Scenario {
+        guard scenario.usesAlerts else { return scenario }
+
+        let paths = (scenario.prometheus?.ruleFiles ?? []).map(scenario.path)
+        guard file != nil || !paths.isEmpty else {
+            let name = scenario.source.name
+            throw CommandError(
+                """
+                \(name) has conditions on alerts, but no rules. Add prometheus { rules = ["FILE"] }, or run:
+                fake-consul alerts test FILE -scenario \(name)
+                """
+            )
+        }
+
+        if file == nil, let path = paths.first(where: { Files.realPath(of: $0) == nil }) {
+            let advice = "list each rule file without wildcards, relative to the scenario's folder"
+            throw CommandError("\(scenario.source.name): \(path) does not exist; \(advice)")
+        }
+
+        var options = AlertTest.Options(try scraping(of: call, cluster, in: scenario))
+        options.servers = cluster.servers
+        let rules = try file ?? RuleFile(merging: paths.map(readRules))
+        let test = try AlertTest(rules, alerts: call.names("alert") ?? [], options)
+        if let rejection = try Promtool.rejection(of: rules) {
+            throw CommandError("\(rules.name): promtool rejects it: \(rejection)")
+        }
+
+        var scenario = test.withScrapableAgents(scenario)
+        scenario.alertRules = test
+        return scenario
+    }
+
     private static func finish(with verdict: Verdict, _ call: CommandCall, _ scraping: Scraping) throws {
         let status = verdict.exitStatus(allowingInconclusive: call.allowsInconclusive)
         if status != 0 {
             let advice = "To accept inconclusive results, add -allow-inconclusive."
-            throw CommandError(verdict.isFailure ? assumptions(of: call, scraping) : advice, status: status)
+            let silence = #"To expect silence, write a scenario with expect { never = "alerts > 0" }."#
+            let hints = assumptions(of: call, scraping) + (call.values["scenario"] == nil ? "" : "\n" + silence)
+            throw CommandError(verdict.isFailure ? hints : advice, status: status)
         }
     }
 
@@ -125,9 +194,17 @@ extension Subcommand {
         return lines.joined(separator: "\n")
     }
 
-    private static func scraping(of call: CommandCall, _ cluster: ClusterOptions) throws -> Scraping {
+    /// - Parameter scenario: the source of the settings that no flag has.
+    private static func scraping(
+        of call: CommandCall,
+        _ cluster: ClusterOptions,
+        in scenario: Scenario? = nil
+    ) throws -> Scraping {
+        let own = scenario?.prometheus
+        let hasExporter = call.isOn("exporter", byDefault: own?.scrapesExporter ?? false)
+        let configuration = call.values["prometheus"] ?? own?.configurationFile.flatMap { scenario?.path(of: $0) }
         var scraping: Scraping
-        if let name = call.values["prometheus"] {
+        if let name = configuration {
             for flag in ["job", "scrape-clients"] where call.values[flag] != nil {
                 throw CommandError(
                     "-\(flag): cannot be combined with -prometheus; describe that job in \(name) instead"
@@ -139,20 +216,19 @@ extension Subcommand {
                 parsing: try read(name),
                 name: name,
                 corrections: try corrections(of: call),
-                addsExporter: call.isOn("exporter"),
+                addsExporter: hasExporter,
                 readFile: { try? read($0.hasPrefix("/") ? $0 : folder + $0) }
             )
         } else if call.values["target"] != nil {
             throw CommandError("-target: needs -prometheus")
         } else {
-            let hasClients = call.isOn("scrape-clients")
-            let hasExporter = call.isOn("exporter")
+            let hasClients = call.isOn("scrape-clients", byDefault: own?.scrapesClients ?? false)
             scraping = Scraping(job: call.values["job"], hasClients: hasClients, hasExporter: hasExporter)
         }
 
-        let isConfigured = cluster.serverSetting("telemetry", "disable_hostname") == .bool(true)
+        let isConfigured = try cluster.serverSetting("telemetry", "disable_hostname", in: scenario) == .bool(true)
         scraping.hidesHostname = call.isOn("disable-hostname", byDefault: isConfigured)
-        scraping.release = cluster.release ?? ClusterOptions.releaseOfEnvironment
+        scraping.release = cluster.release ?? scenario?.consulVersion ?? ClusterOptions.releaseOfEnvironment
         if scraping.release == nil, let source = cluster.source {
             scraping.release = try copy(of: source).release
         }
@@ -204,6 +280,11 @@ extension Subcommand {
 }
 
 extension CommandCall {
+    /// Reads a flag that takes a list, and can be repeated.
+    fileprivate func names(_ flag: String) -> [String]? {
+        values[flag] == nil ? nil : list(flag).flatMap { $0.split(separator: ",").map(String.init) }
+    }
+
     fileprivate func integer(_ flag: String, in range: ClosedRange<Int>) throws -> Int? {
         guard let number = try integer(flag) else { return nil }
         guard range.contains(number) else {

@@ -9,27 +9,37 @@ import Scenarios
 struct ScenarioCommand: Sendable {
     private let call: CommandCall
     private let seed: UInt64?
+    private let shrinks: Bool
     private let runtime: ProgramRuntime
     private let runner: ScenarioRunner
 
     /// Each run of a command takes real time.
     private static let maxShrinkRunsOfCommand = 12
 
-    private var shrinks: Bool { call.values["shrink"] == nil ? call.values["seeds"] != nil : call.isOn("shrink") }
-
     static func execute(_ call: CommandCall) throws {
         if call.arguments.isEmpty {
             _ = try call.requiredArgument("the name of a scenario, or a file")
         }
 
+        throw CommandError("", status: try execute(files(in: call.arguments).map(read), call))
+    }
+
+    /// Runs scenarios, and returns the exit status.
+    ///
+    /// - Parameter rules: the rule files of `alerts test`.
+    static func execute(_ scenarios: [Scenario], _ call: CommandCall, rules: RuleFile? = nil) throws -> Int32 {
         let cluster = try ClusterOptions(call)
-        let scenarios = try files(in: call.arguments).map { file in
-            let scenario = try read(file)
+        let loadRules = { @Sendable in try Subcommand.loadingRules(of: $0, rules, call, cluster) }
+        let scenarios = try scenarios.map { scenario in
             try cluster.checkSize(source: scenario.copyOf, datacenters: scenario.datacenters)
             return try cluster.applied(to: scenario)
         }
         try checkFlags(of: call, for: scenarios)
         for scenario in scenarios {
+            // A mistake in the last file must not come after a long run.
+            if scenarios.count > 1 {
+                try loadRules(scenario).check(hasCommand: call.command != nil)
+            }
             try cluster.announceCopy(for: call, in: scenario)
         }
 
@@ -47,10 +57,14 @@ struct ScenarioCommand: Sendable {
                 ? runtime.virtualTimeDriver(for: $0, tls: certificates?.material)
                 : runtime.realTimeDriver(for: $0, jobs: jobs, certificates: nil)
         }
-        let runner = ScenarioRunner(engine, isCancelled: runtime.isCancelled)
-        let command = Self(call: call, seed: cluster.seed, runtime: runtime, runner: runner)
+        let runner = ScenarioRunner(engine, isCancelled: runtime.isCancelled, loadRules: loadRules)
+        let shrinks = call.isOn("shrink", byDefault: call.values["seeds"] != nil && rules == nil)
+        let command = Self(call: call, seed: cluster.seed, shrinks: shrinks, runtime: runtime, runner: runner)
         let status = try call.values["vary"] == nil ? command.run(scenarios) : command.compare(scenarios[0])
-        throw runtime.interruption.map(CommandError.interrupted) ?? CommandError("", status: status)
+        if let signal = runtime.interruption {
+            throw CommandError.interrupted(by: signal)
+        }
+        return status
     }
 
     private static func checkFlags(of call: CommandCall, for scenarios: [Scenario]) throws {
@@ -73,6 +87,8 @@ struct ScenarioCommand: Sendable {
             try reject(["shard"], with: "a command")
         } else if scenarios.contains(where: \.startsProcesses) {
             try reject(["record"], with: "programs or run steps")
+        } else if scenarios.contains(where: \.usesAlerts) {
+            try reject(["record"], with: "conditions on alerts")
         }
         if call.values["shard"] != nil, call.values["seeds"] == nil {
             throw CommandError("-shard: requires -seeds")
@@ -80,10 +96,6 @@ struct ScenarioCommand: Sendable {
 
         guard scenarios.count > 1 else { return }
         try reject(["vary", "record"] + (call.isOn("shrink") ? ["shrink"] : []), with: "several scenarios")
-        // A mistake in the last file must not come after a long run.
-        for scenario in scenarios {
-            try scenario.check(hasCommand: call.command != nil)
-        }
     }
 
     // MARK: Files

@@ -33,7 +33,12 @@ extension Subcommand {
         var errors: [String] = []
         for file in try ScenarioCommand.files(in: call.arguments) {
             do {
-                try cluster.applied(to: ScenarioCommand.read(file)).check()
+                var scenario = try cluster.applied(to: ScenarioCommand.read(file))
+                // A scenario without rules can get them from `alerts test`.
+                if scenario.prometheus?.ruleFiles.isEmpty == false {
+                    scenario = try loadingRules(of: scenario, nil, call, cluster)
+                }
+                try scenario.check()
             } catch {
                 errors.append("\(error)")
             }

@@ -163,6 +163,12 @@ struct ClusterOptions {
         settings[stanza]?[key] ?? site?.originalServer[stanza]?[key]
     }
 
+    /// Returns such a setting, or else the scenario's own.
+    func serverSetting(_ stanza: String, _ key: String, in scenario: Scenario?) throws -> JSONValue? {
+        try serverSetting(stanza, key)
+            ?? Self.merge(AgentFlags(), over: scenario?.configuration ?? "").settings[stanza]?[key]
+    }
+
     /// Returns several scenarios on this cluster. Those that can't run on a copy are left out, with a note.
     func applied(to scenarios: [Scenario]) throws -> [Scenario] {
         var result: [Scenario] = []

@@ -183,4 +183,37 @@ extension ScenarioProgramTests {
         )
         expectEqual(read("done"), "yes\n")
     }
+
+    @Test(arguments: ["-real-time=false", "-real-time"])
+    func program_reachesTheExporterAndAReceiver(_ mode: String) async throws {
+        let text = """
+            receiver "pager" {}
+            program "monitor" {
+              command = "while sleep 1; do curl -s $CONSUL_EXPORTER_ADDR/metrics | curl -sT - $PAGER_ADDR; done"
+              ready   = "calls of pager containing 'consul_up 1' > 0"
+            }
+            duration = "1s"
+            expect { that = "calls of pager containing 'consul_raft_peers 3' > 0" }
+            """
+        let outcome = try await run(text, mode)
+        expectEqual(outcome.status, 0, "\(outcome)")
+    }
+
+    @Test func program_reachesEachAgentAtItsCatalogAddress() async throws {
+        write(
+            """
+            for host in $(curl -s localhost:8500/v1/catalog/nodes?pretty | awk -F'"' '/"Address"/ { print $4 }'); do
+                curl -s $host:8500/v1/agent/self?pretty | grep -m1 NodeName
+            done | sort -u
+            """,
+            to: "names.sh"
+        )
+        let text = """
+            program "monitor" { command = "sh names.sh"  job = true }
+            probe "names" { of = "monitor"  output = "NodeName" }
+            expect { that = "lines of names = 4" }
+            """
+        let outcome = try await run(text)
+        expectEqual(outcome.status, 0, "\(outcome)")
+    }
 }

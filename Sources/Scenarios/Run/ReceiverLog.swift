@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// The calls of one receiver in a run.
+final class ReceiverLog {
+    private struct Call {
+        let at: Instant
+        let summary: String
+        /// The searched texts that it contains. Bodies can be large, so they aren't kept.
+        let texts: Set<String>
+    }
+
+    let name: String
+    /// False during the setup, in which each watch makes its first call.
+    var isCounting = false
+
+    private let searchedTexts: Set<String>
+    /// True if it has had a call, even one that doesn't count.
+    private var wasReached = false
+    private var calls: [Call] = []
+    /// For the texts of each condition, the number of calls that contain them.
+    private var counts: [[String]: Int] = [:]
+
+    private static let maxCalls = 100_000
+
+    init(_ receiver: Receiver, for conditions: [Condition]) {
+        name = receiver.name
+        for condition in conditions where condition.measure == .calls && condition.subject == receiver.name {
+            counts[condition.requiredTexts] = 0
+        }
+        searchedTexts = Set(counts.keys.joined())
+    }
+
+    var events: [(at: Instant, text: String)] { calls.map { ($0.at, "\(name) got \($0.summary)") } }
+
+    var lackOfCalls: String? {
+        wasReached ? nil : "nothing has ever called http://\(name)/ or $\(ProgramSet.addressVariable(of: name))"
+    }
+
+    func record(_ request: Request, at time: Instant) {
+        wasReached = true
+        guard isCounting else { return }
+
+        let text = "\(request.method.name) \(request.target) " + String(decoding: request.body, as: UTF8.self)
+        let found = searchedTexts.filter { text.contains($0) }
+        for texts in counts.keys where found.isSuperset(of: texts) {
+            counts[texts]? += 1
+        }
+
+        if calls.count < Self.maxCalls {
+            let line = text.prefix(300).split { $0 <= " " }.joined(separator: " ")
+            calls.append(Call(at: time, summary: line + (text.dropFirst(300).isEmpty ? "" : "..."), texts: found))
+        }
+    }
+
+    /// Returns the number of calls that a condition counts, without those since a time.
+    func count(for condition: Condition, before time: Instant = .latest) -> Int {
+        let later = calls.reversed().prefix { $0.at >= time }.count { $0.texts.isSuperset(of: condition.requiredTexts) }
+        return counts[condition.requiredTexts, default: 0] - later
+    }
+}

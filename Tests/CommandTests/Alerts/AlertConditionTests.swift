@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulTestSupport
+import Testing
+
+@testable import FakeConsulHarness
+
+/// Runs scenarios with conditions on alerts through the command.
+@Suite(.liveOverlapping, .enabled(if: TestSystem.hasProgram("promtool"), "needs promtool"))
+struct AlertConditionTests {
+    let folder = TemporaryDirectory()
+
+    static let down = "{alert: Down, expr: up == 0, for: 30s, labels: {severity: page}}"
+    static let steps = """
+        step "blip" { at = "5s"  crash = "s2"  for = "10s" }
+        step "loss" { at = "1m"  crash = "s3"  for = "2m" }
+
+        """
+
+    func run(
+        _ scenario: String,
+        rules: String = down,
+        environment: [String: String] = [:]
+    ) async throws -> BuiltCommand.Outcome {
+        write(#"prometheus { rules = ["a.yml"] }"# + "\n" + scenario, rules)
+        return try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl"], environment: environment)
+    }
+
+    func alertsTest(_ scenario: String, _ flags: String...) async throws -> BuiltCommand.Outcome {
+        write(scenario, Self.down)
+        return try await BuiltCommand.run(
+            ["alerts", "test", folder.path + "/a.yml", "-scenario", folder.path, "-seed", "1"] + flags
+        )
+    }
+
+    private func write(_ scenario: String, _ rules: String) {
+        folder.write(Array(scenario.utf8), to: "a.hcl")
+        folder.write(Array("groups: [{name: a, rules: [\(rules)]}]".utf8), to: "a.yml")
+    }
+
+    @Test func correctRule_meetsAllFormsOfExpectation() async throws {
+        let expectations = """
+            expect { during = "blip"  never = "alerts > 0" }
+            expect { during = "loss"  that = "alerts of Down{instance='s3:8500'} = 1"  within = "61s" }
+            expect { during = "loss"  that = "alerts of {severity = 'page', instance =~ 's.*'} = 1" }
+            expect { after = "loss"   that = "alerts = 0"  within = "31s" }
+            expect { never = "alerts of Down{instance='s2:8500'} > 0" }
+            expect { that = "alerts = 0" }
+            """
+        let outcome = try await run(Self.steps + expectations)
+        expectEqual(outcome.status, 0, "\(outcome)")
+    }
+
+    @Test(arguments: [
+        ("Dwon", down, "did you mean"),
+        ("Down{severity='pgae'}", down, "has no alert Down with severity"),
+        ("Down{node=~'('}", down, "invalid regular expression"),
+        ("Down{severity}", down, "expected labels as in PromQL"),
+        ("Down", "{alert: Down, expr: 'up =='}", "a.yml:1:"),
+        ("Down", "{alert: Down, expr: 'abs(up, up)'}", "promtool rejects it"),
+        ("Disk", down + ", {alert: Disk, expr: node_free == 0}", "uses no metric of Consul"),
+    ])
+    func mistake_isAnError(_ selector: String, _ rules: String, _ message: String) async throws {
+        let outcome = try await run(Self.steps + "expect { never = \"alerts of \(selector) > 0\" }", rules: rules)
+        expectEqual(outcome.status, 1)
+        expect("\(outcome)", contains: message)
+    }
+
+    @Test func missingPromtool_isAnError() async throws {
+        let outcome = try await run(#"expect { never = "alerts > 0" }"#, environment: ["PATH": folder.path])
+        expectEqual(outcome.status, 1)
+        expect("\(outcome)", contains: "apt-get install prometheus")
+    }
+}
