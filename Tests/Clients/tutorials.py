@@ -33,6 +33,8 @@ def without_numbers(line):
 def check(files, command, status, lines):
     """Runs a command next to files, and checks its status and that it prints these lines."""
     with tempfile.TemporaryDirectory() as folder:
+        for name in ["docs", "fixtures"]:
+            pathlib.Path(folder, name).symlink_to(TUTORIALS.parents[1] / name)
         for name, text in files.items():
             pathlib.Path(folder, name).write_text(text)
         result = subprocess.run(
@@ -54,6 +56,7 @@ def follow_alerts():
         (re.sub(r" *expr: .*\n", second, rules), PASSED),
         (re.sub(r" *expr: .*\n", second, rules), FAILED),
         (re.sub(r" *expr: .*\n", third, rules), PASSED),
+        (rules, FAILED),
     ]
     sessions = blocks("alerts.md", "")
     assert len(sessions) == len(steps)

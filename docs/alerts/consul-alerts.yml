@@ -2,7 +2,9 @@
 #
 #   telemetry { prometheus_retention_time = "1h"  disable_hostname = true }
 #
-# To test them: fake-consul alerts test consul-alerts.yml -disable-hostname -exporter
+# The last three alerts need consul_exporter. To test them all:
+#
+#   fake-consul alerts test consul-alerts.yml -disable-hostname -exporter -scenario scenarios
 groups:
   - name: consul
     rules:
@@ -20,9 +22,10 @@ groups:
         annotations:
           summary: "Consul has no leader: all writes fail"
 
+      # A rolling restart has no redundancy either, so `for` must outlast one.
       - alert: ConsulNoRedundancy
         expr: max(consul_autopilot_failure_tolerance) < 1
-        for: 1m
+        for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Consul loses quorum if one more server fails"
@@ -39,3 +42,19 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The check {{ $labels.check }} of {{ $labels.service_name }} fails on {{ $labels.node }}"
+
+      # The checks of a dead node's services stay passing.
+      - alert: ConsulNodeDown
+        expr: consul_health_node_status{check="serfHealth", status="critical"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The node {{ $labels.node }} is down or unreachable"
+
+      # A token without rights gets empty lists, and no error. A real catalog always has the servers and their service.
+      - alert: ConsulExporterFailing
+        expr: consul_up == 0 or consul_serf_lan_members == 0 or consul_catalog_services == 0 or absent(consul_up)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "consul_exporter can't read the catalog, so failing checks raise no alert"
