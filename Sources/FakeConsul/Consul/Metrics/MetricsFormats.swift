@@ -37,7 +37,9 @@ struct MetricsPrometheus {
     /// The exposition text, sorted by name. Series without labels come first.
     var text: String {
         var text = ""
-        for (name, family) in families.sorted(by: { $0.key.precedesInBytes($1.key) }) {
+        for name in families.keys.sorted(by: { $0.precedesInBytes($1) }) {
+            guard let family = families[name] else { continue }
+
             text += "# HELP \(name) \(family.help)\n# TYPE \(name) \(family.kind.rawValue)\n"
             let ordered = family.lines.sorted { a, b in
                 a.key.count == b.key.count
@@ -135,8 +137,17 @@ struct MetricsPrometheus {
     }
 
     private static func text(_ name: String, _ labels: [Label], _ value: Double) -> String {
-        let text = labels.map { "\(flat($0.name))=\"\(escaped($0.value))\"" }.joined(separator: ",")
-        return "\(name)\(text.isEmpty ? "" : "{\(text)}") \(GoFloat.format(value))\n"
+        var text = name
+        var separator = "{"
+        for label in labels {
+            text += separator + flat(label.name) + "=\"" + escaped(label.value) + "\""
+            separator = ","
+        }
+
+        // Most values are small counts, for which the general formatter is slow.
+        let isCount = value.sign == .plus && value < 100_000 && value == value.rounded()
+        text += labels.isEmpty ? " " : "} "
+        return text + (isCount ? String(Int(value)) : GoFloat.format(value)) + "\n"
     }
 
     /// Replaces characters that a name must not contain with underscores, as go-metrics does.
