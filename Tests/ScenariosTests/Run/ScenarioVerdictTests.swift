@@ -102,8 +102,8 @@ struct ScenarioVerdictTests {
     @Test func everyMeasureAndAssertion_hasARow() throws {
         let scenarios = try Self.rows.map { try Self.scenario("\($0.correct)\nexpect { \($0.expectation) }") }
         let measures = try scenarios.compactMap { try ResolvedScenario($0).expectations[0]?.condition.measure }
-        // `ScenarioProgramTests` has those that need a program.
-        expectEqual(Set(measures + [.passing, .lines]), Set(Condition.Measure.allCases))
+        // The others are in `ScenarioProgramTests`, `ReceiverTests` and `AlertConditionTests`.
+        expectEqual(Set(measures + [.passing, .lines, .calls, .alerts]), Set(Condition.Measure.allCases))
 
         let assertions = scenarios.map { $0.expectations[0].assertion.kindName }
         expectEqual(Set(assertions + ["rules", "command"]), Set(Expect.Assertion.names))
