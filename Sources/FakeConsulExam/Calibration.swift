@@ -250,32 +250,7 @@ final class Calibration: ReplicaObserver {
             let experiments = [Experiment.newKey(in: folder, among: usage.keys)].compactMap { $0 }
             steps.append(step(experiments, orList: "new keys below \(folder.name): name a valid one with -value"))
         }
-        return steps + keys.prefix(exam.isVirtual ? maxKeys : 0).flatMap(\.all).map(step(forFurtherWord:))
-            + [learnFields, learnClaims]
-    }
-
-    /// A value can hold several settings. If one follows, the others may still need a restart.
-    private func step(forFurtherWord experiment: Experiment) -> Step {
-        { [self] next in
-            let source = experiment.change.source
-            let known = model.indicators.filter { $0.isExercised && $0.change.source == source }.map(\.change)
-            guard !known.isEmpty, !known.contains(experiment.change) else { return next() }
-
-            var detail = experiment
-            detail.isDetail = true
-            let list: Step = { [self] next in
-                let part = Signature(of: detail.oldWords, at: original[0].features(of: detail.oldWords).map(\.place))
-                model.notShown.append("a change of one word in \(source.name): \(part.name) keeps the old one")
-                next()
-            }
-            step(forDetail: detail, ifIgnored: list)(next)
-        }
-    }
-
-    private func learnFields(then resume: @escaping () -> Void) {
-        let keys = usage.keys.filter { $0.isReadAgain && exam.isVirtual }
-        let experiments = keys.compactMap { Experiment.renamedField(of: $0, shownIn: original[0]) }
-        replicas.perform(experiments.prefix(2).map { step(forDetail: $0) }, then: resume)
+        return steps + [learnClaims]
     }
 
     private func steps(for service: ProgramUsage.Service) -> [Step] {
@@ -317,15 +292,8 @@ final class Calibration: ReplicaObserver {
                 guard exam.isVirtual, known.signature.alternatives.isEmpty else { return next() }
 
                 let moved = (data.instances[source] ?? []).filter { $0.name == target && known.signature.hasMarkers }
-                let details =
-                    moved.map { Experiment.port(of: $0, in: source) }
-                    + Experiment.attributes(of: target, in: source, on: testbed, shownIn: original[0])
-                replicas.perform(
-                    details.map { step(forDetail: $0) } + [
-                        step([addition], orList: "further instances of \(source.name)")
-                    ],
-                    then: next
-                )
+                let ports = moved.map { step(forPort: .port(of: $0, in: source)) }
+                replicas.perform(ports + [step([addition], orList: "further instances of \(source.name)")], then: next)
             }
         }
         guard !selection.isEmpty else { return [step([removal], orList: advice), others] }
@@ -342,15 +310,13 @@ final class Calibration: ReplicaObserver {
         return shown[0].map(\.place).filter { place in shown.allSatisfy { $0.map(\.place).contains(place) } }
     }
 
-    /// Returns a step for a part of the data that the state need not show. Only the new data itself counts.
-    ///
-    /// - Parameter fallback: for a state that doesn't react; nil to try again with restarts.
-    private func step(forDetail experiment: Experiment, ifIgnored fallback: Step? = nil) -> Step {
+    /// The state need not show ports, and only the new port itself counts.
+    private func step(forPort experiment: Experiment) -> Step {
         { [self] next in
             guard experiment.isVisible(in: original[0]) else { return next() }
 
             trial(switching(experiment.change, settlingFor: model.settlingTime)) { [self] signature in
-                guard let signature else { return (fallback ?? attemptWithRestarts(experiment))(next) }
+                guard let signature else { return attemptWithRestarts(experiment)(next) }
 
                 if let shown = experiment.replacements(in: signature, of: original[0]) {
                     add(shown, of: experiment, as: "follows")
@@ -396,14 +362,7 @@ final class Calibration: ReplicaObserver {
 
                 model.settlingTime = time
                 add(signature, of: experiment, as: "follows")
-                // A count or a checksum can follow while the data beside it doesn't.
-                let isCount = signature.counts.allSatisfy { Int($0.word) != nil && max($1.off, $1.on) == 1 }
-                let isSummary =
-                    completed(experiment).markers(in: signature) == nil
-                    && (isCount || !experiment.change.source.isService)
-                var uncounted = experiment
-                uncounted.count = nil
-                isSummary ? attemptWithRestarts(uncounted)(next) : next()
+                next()
             }
         }
     }
@@ -470,8 +429,7 @@ final class Calibration: ReplicaObserver {
             Indicator(
                 change: change,
                 signature: signature,
-                isExercised: verb != nil && isWatched(change.source),
-                isDetail: experiment.isDetail
+                isExercised: verb != nil && isWatched(change.source)
             )
         )
         if let verb {

@@ -25,10 +25,8 @@ struct DataChange: Hashable, Sendable {
         case removal(instance: String)
         /// The instance is critical.
         case failure(instance: String)
-        /// The instance has `otherPort`, but the same ID and address.
+        /// The instance has `otherPort`, but the same ID and address. Traefik misses such a change.
         case port(of: String, from: Int)
-        /// The instance has another tag, or another value in its metadata.
-        case attribute(of: String, from: String, to: String)
     }
 
     static let otherPort = 29_517
@@ -40,7 +38,7 @@ struct DataChange: Hashable, Sendable {
     var instance: String? {
         switch kind {
         case .removal(let name), .failure(let name): name
-        case .value, .addition, .port, .attribute: nil
+        case .value, .addition, .port: nil
         }
     }
 
@@ -52,7 +50,6 @@ struct DataChange: Hashable, Sendable {
         case .addition, .removal: "the instances of \(source.name)"
         case .failure: "the health of \(source.name)"
         case .port: "the ports of \(source.name)"
-        case .attribute: "the tags or metadata of \(source.name)"
         }
     }
 
@@ -68,7 +65,6 @@ struct DataChange: Hashable, Sendable {
         case .removal(let name): return name + (isOn ? " is deregistered" : " is registered and healthy")
         case .failure(let name): return name + (isOn ? " is critical" : " is healthy")
         case .port(let name, let original): return "\(name) has the port \(isOn ? Self.otherPort : original)"
-        case .attribute(let name, _, _): return "\(name) has \(isOn ? "new" : "its original") tags or metadata"
         }
     }
 }
@@ -140,8 +136,6 @@ final class DataSwitch {
             testbed.setMaintenance(isOn, instance: name)
         case .port(let name, let original):
             testbed.setPort(isOn ? DataChange.otherPort : original, instance: name)
-        case .attribute(let name, let original, let other):
-            testbed.replaceAttribute(isOn ? original : other, with: isOn ? other : original, instance: name)
         }
     }
 
@@ -156,29 +150,6 @@ final class DataSwitch {
             for name in service.instances where !listed.contains(name) {
                 testbed.setRegistered(false, instance: name)
                 testbed.setRegistered(true, instance: name)
-            }
-        }
-    }
-
-    /// Gives keys their original values, with one transaction for each datacenter.
-    func restore(_ keys: [ProgramUsage.Key]) {
-        current = nil
-        testbed.note(
-            "one transaction restores " + abbreviated(keys, name: \.source.name),
-            from: "exam",
-            isEvidence: true
-        )
-
-        for datacenter in keys.map(\.source.datacenter).unique {
-            let operations = keys.filter { $0.source.datacenter == datacenter }.map { key -> JSONValue in
-                let write: JSONValue = [
-                    "Verb": .string("set"), "Key": .string(key.source.name), "Flags": .number("\(key.flags)"),
-                    "Value": .string(Base64.standard.encode(Array((key.value ?? "").utf8))),
-                ]
-                return ["KV": write]
-            }
-            if let leader = testbed.state.leader(of: datacenter) {
-                testbed.write("PUT", "/v1/txn", JSONValue.array(operations).compact, at: leader)
             }
         }
     }
@@ -240,9 +211,6 @@ final class DataSwitch {
             return instance.isCritical
         case .port(let name, _):
             return all.first { $0.name == name && $0.isPassing }.map { $0.port == DataChange.otherPort }
-        case .attribute:
-            // Any other change can bring the same word.
-            return current == change || changedSources.isEmpty ? current == change : nil
         }
     }
 }

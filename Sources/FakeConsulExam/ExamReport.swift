@@ -25,8 +25,6 @@ package struct ExamReport: Sendable {
 
         private static let maxPermissions = 10
 
-        /// True if it repeats the previous test case for another service.
-        var isRepetition: Bool { TestCase.name(repeatedAs: name) != name }
         var violatedRules: [ClientRule] { findings.filter { $0.severity == .violation }.map(\.rule).unique }
 
         /// Passed if the program has received the faults, and has violated no rule; nil if it was skipped.
@@ -240,11 +238,6 @@ package struct ExamReport: Sendable {
         guard entry.verdict != nil else {
             let hasApplied = ["passed", "failed"].contains(old.text("verdict")) && !entry.hasRun
             return hasApplied ? .failed("no longer applies, because " + entry.message) : nil
-        }
-
-        let repetitions = baseline.map { $0.text("name") }.filter { TestCase.name(repeatedAs: $0) == entry.name }
-        if let missing = repetitions.first(where: { !testCases.map(\.name).contains($0) }) {
-            return .failed(missing + " no longer applies, because the program uses or shows fewer services")
         }
 
         // The test cases that show a finding depend on which of them have shared a start.

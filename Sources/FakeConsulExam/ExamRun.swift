@@ -365,7 +365,7 @@ final class ExamRun: ReplicaObserver {
             replicas.wait(end - now, then: next)
         }
         replicas.perform(
-            steps + (overlaps ? [awaitPolls, recover] : bursts + transaction + lifeOfKeys),
+            steps + (overlaps ? [awaitPolls, recover] : lifeOfKeys),
             then: complete
         )
     }
@@ -388,7 +388,7 @@ final class ExamRun: ReplicaObserver {
 
     /// The changes that the state has followed. Each seed starts with another one.
     private var changes: [DataChange] {
-        let all = model.indicators.filter { $0.isExercised && (!$0.isDetail || schedule.faults == []) }.map(\.change)
+        let all = model.indicators.filter { $0.isExercised && (!$0.isOfPort || schedule.faults == []) }.map(\.change)
         let first = Int(schedule.seed / 2 % UInt64(max(1, all.count)))
         return (all[first...] + all[..<first]).filter { data.isOn($0) == false }
     }
@@ -398,14 +398,7 @@ final class ExamRun: ReplicaObserver {
         return changes.filter { sources.insert($0.source).inserted }
     }
 
-    private var isOnlyProgramDown: Bool {
-        faults.count == 1 && rules.scheduleFaults.hitProcesses && !rules.isInOutage
-            && replicas.all[0].runningSince == nil
-    }
-
     private var changesDuringFaults: [DataChange] {
-        guard !isOnlyProgramDown else { return Array(changes.prefix(1)) }
-
         // A change could repair a state that has been wrong since a start.
         guard let observer = observers[replicas.all[0].name], !rules.scheduleFaults.hitProcesses else { return [] }
 
@@ -439,7 +432,6 @@ final class ExamRun: ReplicaObserver {
         guard let change = changes.first, !observers.values.contains(where: \.hasReported) else { return resume() }
 
         func set(_ isOn: Bool, then resume: @escaping () -> Void) {
-            hasHadEffect = hasHadEffect || isOnlyProgramDown
             data.set(change, isOn: isOn)
             awaitState(after: time, then: resume)
         }
@@ -499,46 +491,6 @@ final class ExamRun: ReplicaObserver {
         let selected = delay == .zero ? changes : oneChangePerSource
         let hasAll = delay == .zero && usage.isVirtual || schedule.faults == []
         exercise(selected.prefix(hasAll ? .max : Self.maxChangesAfterFaults), then: resume)
-    }
-
-    /// Without faults, the data also changes back while the program is still busy with the change.
-    private var bursts: [ReplicaSet.Step] {
-        guard schedule.faults == [], usage.isVirtual else { return [] }
-
-        return oneChangePerSource.prefix(Self.maxChangesAfterFaults).flatMap { change in
-            [50, 400].map { milliseconds -> ReplicaSet.Step in
-                { [self] next in
-                    data.set(change, isOn: true)
-                    testbed.after(.milliseconds(milliseconds)) { [data] in data.set(change, isOn: false) }
-                    replicas.recordEvent()
-                    awaitState(after: model.settlingTime + .seconds(15), then: next)
-                }
-            }
-        }
-    }
-
-    /// Without faults, several keys change one by one, and then change back in a single transaction.
-    private var transaction: [ReplicaSet.Step] {
-        guard schedule.faults == [], usage.isVirtual else { return [] }
-
-        let changes = changes
-        let pairs = usage.keys.compactMap { key in
-            changes.first { $0.source == key.source && key.value != nil }.map { (key: key, change: $0) }
-        }
-        .prefix(Self.maxChangesAfterFaults)
-        guard pairs.count > 1 else { return [] }
-
-        let steps: [ReplicaSet.Step] = pairs.map { pair in
-            { [self] next in
-                data.set(pair.change, isOn: true)
-                replicas.wait(usage.round + model.settlingTime + .seconds(5), then: next)
-            }
-        }
-        let restore: ReplicaSet.Step = { [self] next in
-            data.restore(pairs.map(\.key))
-            awaitState(then: next)
-        }
-        return steps + [restore]
     }
 
     /// Without faults, each key goes through the rest of its life: it is empty, deleted, and created again.

@@ -134,17 +134,15 @@ package final class ExamSearch: Sendable {
 
         var entries: [ExamReport.Entry] = []
         let rank = { (testCase: TestCase) in TestCase.mostPromising.firstIndex(of: testCase.name) ?? .max }
-        let ordered = TestCase.all.enumerated().sorted { rank($0.element) < rank($1.element) }
-        for (index, testCase) in ordered where exam.testCases.contains(testCase.name) {
+        let ordered = TestCase.all.sorted { rank($0) < rank($1) }
+        for testCase in ordered where exam.testCases.contains(testCase.name) {
             do {
-                for (turn, faults) in try testCase.schedules(for: plan).enumerated() {
-                    let name = testCase.name + (turn == 0 ? "" : " #\(turn + 1)")
-                    // With an odd seed, the first replica leads.
-                    var settings = RunSettings(RunSchedule(faults, seed: (exam.seed &+ UInt64(index)) &* 2 &- 1))
-                    settings.recordsTimeline = true
-                    options.named.append((name, settings))
-                    entries.append(.init(name: name, summary: testCase.summary))
-                }
+                // With an odd seed, the first replica leads.
+                let seed = (exam.seed &+ FNV1a.hash(testCase.name) % 1_000) &* 2 &- 1
+                var settings = RunSettings(RunSchedule(try testCase.faults(plan), seed: seed))
+                settings.recordsTimeline = true
+                options.named.append((testCase.name, settings))
+                entries.append(.init(name: testCase.name, summary: testCase.summary))
             } catch {
                 let reason = (error as? TestCase.Skip)?.reason
                 entries.append(.init(name: testCase.name, summary: testCase.summary, skipReason: reason))
@@ -288,7 +286,7 @@ package final class ExamSearch: Sendable {
         record(result, at: position)
         state { state in
             state.report.testCases[position].duration += .now - start
-            state.completedRuns += result.outcome.isCutShort || state.report.testCases[position].isRepetition ? 0 : 1
+            state.completedRuns += result.outcome.isCutShort ? 0 : 1
         }
         return result.outcome
     }

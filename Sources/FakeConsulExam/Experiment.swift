@@ -10,7 +10,6 @@ struct Experiment {
     var newWords: [String] = []
     /// The number of keys or instances without and with the change.
     var count: (off: Int, on: Int)?
-    var isDetail = false
 
     private static let maxMadeUpValues = 6
 
@@ -36,14 +35,8 @@ struct Experiment {
         let ranked = words.filter { $0.contains(where: \.isNumber) } + words
         let shown = ranked.unique.filter { !state.features(of: [$0]).isEmpty }
         return (shown.isEmpty ? ranked.prefix(1) : shown.prefix(maxMadeUpValues)).map { word in
-            Self(replacing: word, with: replacement(for: word), isLabel: false, in: key)
+            Self(replacing: word, with: replacement(for: word), in: key)
         }
-    }
-
-    /// Another name for a field of a value both adds one and removes one.
-    static func renamedField(of key: ProgramUsage.Key, shownIn state: ProgramState) -> Self? {
-        let field = Token.all(in: (key.value ?? "").utf8).last { $0.isLabel && !state.features(of: [$0.word]).isEmpty }
-        return field.map { Self(replacing: $0.word, with: "examfield", isLabel: true, in: key) }
     }
 
     /// Returns another word of the same type, such as `31s` for `30s`.
@@ -94,36 +87,8 @@ struct Experiment {
         return Self(
             change: change,
             oldWords: ["\(instance.port)"],
-            newWords: ["\(DataChange.otherPort)"],
-            isDetail: true
+            newWords: ["\(DataChange.otherPort)"]
         )
-    }
-
-    /// Changes the last word of one tag and of one value of the metadata, if the state shows it.
-    static func attributes(
-        of name: String,
-        in service: DataSource,
-        on testbed: Testbed,
-        shownIn state: ProgramState
-    ) -> [Self] {
-        func experiment(with text: String) -> Self? {
-            guard let word = Token.all(in: text.utf8).last?.word, !state.features(of: [word]).isEmpty else {
-                return nil
-            }
-
-            let new = replacement(for: word)
-            let kind = DataChange.Kind.attribute(of: name, from: text, to: text.replacing(word, with: new))
-            return Self(
-                change: DataChange(source: service, kind: kind),
-                oldWords: [word],
-                newWords: [new],
-                isDetail: true
-            )
-        }
-
-        let (tags, meta) = testbed.attributes(ofInstance: name)
-        let isReversible = { (other: Self) in !(tags + meta).contains { $0.contains(other.newWords[0]) } }
-        return [tags, meta].compactMap { $0.compactMap(experiment).first(where: isReversible) }
     }
 
     func isVisible(in state: ProgramState) -> Bool {
@@ -157,17 +122,16 @@ struct Experiment {
 }
 
 extension Experiment {
-    private init(replacing word: String, with new: String, isLabel: Bool, in key: ProgramUsage.Key) {
+    private init(replacing word: String, with new: String, in key: ProgramUsage.Key) {
         let value = key.value ?? ""
         let tokens = Token.all(in: value.utf8)
         let head = value.utf8.dropLast(tokens.reduce(0) { $0 + $1.word.utf8.count + $1.separator.utf8.count })
-        let tail = tokens.map { ($0.word == word && $0.isLabel == isLabel ? new : $0.word) + $0.separator }
+        let tail = tokens.map { ($0.word == word && !$0.isLabel ? new : $0.word) + $0.separator }
         let kind = DataChange.Kind.value(from: value, to: String(decoding: head, as: UTF8.self) + tail.joined())
         self.init(
             change: DataChange(source: key.source, kind: kind),
             oldWords: [word],
-            newWords: [new],
-            isDetail: isLabel
+            newWords: [new]
         )
     }
 }

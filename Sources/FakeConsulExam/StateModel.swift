@@ -40,8 +40,9 @@ struct Indicator: Sendable {
     var signature: Signature
     /// True if runs make this change, to see that the state still follows.
     var isExercised = true
-    /// True for a port, a tag or a field, which a fault can't affect by itself. Only runs without faults change it.
-    var isDetail = false
+
+    /// A fault can't affect a port by itself, so only runs without faults change it.
+    var isOfPort: Bool { if case .port = change.kind { true } else { false } }
 }
 
 /// The features that have followed an experiment, with their counts.

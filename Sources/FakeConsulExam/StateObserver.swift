@@ -69,10 +69,9 @@ final class StateObserver {
         self.replica = replica
         incarnation = replica.process?.incarnation
         aliases = run.data.aliases
-        // A state can show the new port or tag by chance, so only runs without faults check these.
+        // A state can show the new port by chance, so only runs without faults check that.
         let hasFaults = run.replicas.settings.schedule.faults != []
-        for indicator in run.model.indicators
-        where !(hasFaults && indicator.isDetail && indicator.change.source.isService) {
+        for indicator in run.model.indicators where !(hasFaults && indicator.isOfPort) {
             let signature = indicator.signature
             if !signature.isLost(in: state, knownPlaces: run.model.places),
                 let own = signature.filter({ !signature.alternatives.isEmpty || signature.isOff($0, count: state[$0]) })
@@ -220,11 +219,6 @@ final class StateObserver {
 
     /// With a further instance, a program may use only some of the others. After an outage, that one can appear late.
     private func mayBeDisplaced(_ item: Item) -> Bool {
-        // Tags and metadata can decide where a state shows an instance, and whether at all.
-        if let current = run.data.current, case .attribute = current.kind {
-            return item.change != current
-        }
-
         let addition = DataChange(source: item.change.source, kind: .addition)
         guard addition.source.isService, item.change != addition else { return false }
         return run.data.current?.kind == .addition || run.data.isOn(addition) != false
@@ -376,8 +370,7 @@ final class StateObserver {
             case .removal where isOn && !rules.scheduleFaults.hitOthers,
                 .addition where !isOn && !rules.scheduleFaults.hitOthers:
                 .trustsDeadInstances
-            case .failure
-            where isOn && (!rules.scheduleFaults.hitOthers || inputs?.variations.unique == [.severalChecks]):
+            case .failure where isOn && !rules.scheduleFaults.hitOthers:
                 .ignoresHealthChecks
             default: .missesUpdates
             }

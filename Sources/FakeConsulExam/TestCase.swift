@@ -15,8 +15,6 @@ package struct TestCase: Sendable {
         case freshStart
         /// A further replica matters even if it shares no data: it must start, and it keeps its service listed.
         case allReplicas
-        /// It is repeated for other services even if the program seems to treat all alike.
-        case eachService
     }
 
     package let name: String
@@ -24,7 +22,6 @@ package struct TestCase: Sendable {
     let need: Need?
     let faults: @Sendable (Planner) throws -> [ScheduledFault]
 
-    private static let maxServices = 3
     static let noFaultsName = "no-faults"
     package static let searchName = "search"
     package static let searchSummary = "Faults that are aimed at the program's requests, and random ones."
@@ -51,23 +48,7 @@ package struct TestCase: Sendable {
     ]
 
     static func named(_ name: String) -> Self? {
-        all.first { $0.name == Self.name(repeatedAs: name) }
-    }
-
-    /// Returns the name of a test case for that of its repetition, such as `gone #2`.
-    package static func name(repeatedAs name: String) -> String {
-        name.cut(at: " #")?.0 ?? name
-    }
-
-    /// Returns a schedule for each service at which it can aim, because a program can have other code for each.
-    func schedules(for plan: Planner) throws -> [[ScheduledFault]] {
-        // A program that only mirrors the catalog usually has the same code for all.
-        let isGeneric = plan.usage.has { $0 == .readServices } && !plan.usage.services.contains(where: \.isCalled)
-        let repeats = plan.usage.isVirtual && (!isGeneric || need == .eachService)
-        let others = (1..<(repeats ? Self.maxServices : 1)).compactMap { turn in
-            try? faults(Planner(usage: plan.usage, model: plan.model, turn: turn))
-        }
-        return try ([faults(plan)] + others).unique
+        all.first { $0.name == name }
     }
 
     private static let ofRequests: [Self] = [
@@ -104,7 +85,7 @@ package struct TestCase: Sendable {
             )
             try $0.requireInstances()
             // With a count, the rule is no outage that would excuse the program.
-            let service = $0.usage.services[$0.turn % $0.usage.services.count]
+            let service = $0.usage.services[0]
             let error = try $0.lookupFailure(of: service, at: ["health", "catalog"], count: 1_000_000)
             return [ScheduledFault(error, for: $0.reactionTime + $0.usage.round)]
         },
@@ -141,13 +122,6 @@ package struct TestCase: Sendable {
         Self("agent-replaced", "The first replica's agent comes back without its services and checks.") {
             try $0.require($0.registers, "registers no services")
             return [$0.replacement]
-        },
-        Self("partial-registration", "The agent is replaced, and then the second of several registrations fails.") {
-            let registrations = $0.usage.accesses.flatMap(\.operations).filter(\.registersWithAgent).unique
-            try $0.require(registrations.count > 1, "does not send several registrations")
-            let paths = ["/v1/agent/service/register", "/v1/agent/check/register"]
-            let error = try $0.wire(.reset(), at: paths, after: 1, count: 1)
-            return [$0.replacement] + $0.outage(error)
         },
         Self("late-agent", "The program starts while its agent is down.") {
             $0.start(during: $0.registers ? .fail(.agentReplaced, agent: $0.usage.agent) : .crash($0.agent))
@@ -194,11 +168,6 @@ package struct TestCase: Sendable {
             try $0.require($0.registers, "registers no services")
             return [ScheduledFault(.fail(.unknownService), for: .seconds(15))]
         },
-        Self("change-while-down", "The program is killed, and the data changes before it starts again.") {
-            try $0.require($0.model.indicators.contains(where: \.isExercised), "does not show changes with -state")
-            try $0.require($0.usage.lockCount == 0, "need not follow the data without its lock")
-            return [ScheduledFault(.crash($0.replica), for: .seconds(20))]
-        },
         Self("untidy-data", "The data is valid but untidy, with odd tags, keys for folders and large indexes.") {
             plan in
             try plan.require(plan.usesServers, "sends no HTTP requests that need a server")
@@ -213,16 +182,8 @@ package struct TestCase: Sendable {
 
     private static let ofInstances: [Self] = [
         Self("dead-instance", "An instance of a service crashes.") { try $0.onInstance(Fault.crash) },
-        Self(
-            "dead-node",
-            "The node of an instance fails, while the instance's own check keeps passing.",
-            needs: .eachService
-        ) {
+        Self("dead-node", "The node of an instance fails, while the instance's own check keeps passing.") {
             try $0.onInstance { .untidy(.failedNode, of: $0) }
-        },
-        Self("one-check", "One of an instance's checks fails, while two others keep passing.") {
-            try $0.requireInstances()
-            return try $0.onInstance { .untidy(.severalChecks, of: $0) } + $0.onInstance(Fault.crash)
         },
         Self("drained-instance", "An instance is in maintenance mode, but still responds.") {
             try $0.onInstance { .untidy(.serviceMaintenance, of: $0) }
@@ -233,8 +194,7 @@ package struct TestCase: Sendable {
             let time = $0.reactionTime + $0.usage.longestWait
             return [error, .leave(.named(try $0.service().instances[0]))].map { ScheduledFault($0, for: time) }
         },
-        Self("no-address", "An instance has no address of its own, and is reached at its node's.", needs: .eachService)
-        {
+        Self("no-address", "An instance has no address of its own, and is reached at its node's.") {
             try $0.require($0.usage.isVirtual, "runs in real time")
             // A caller's retries would hide a single instance that it can't reach.
             let service = try $0.service()
@@ -243,27 +203,6 @@ package struct TestCase: Sendable {
         Self("gone", "All instances of a service are removed.") {
             try $0.requireInstances()
             return [ScheduledFault(.leave(try $0.service().selector), for: $0.reactionTime)]
-        },
-        Self("scale-down", "Two instances are removed during a short outage, so one response lacks both.") { plan in
-            try plan.requireInstances()
-            let removals = try plan.service().instances.prefix(2).map {
-                ScheduledFault(.leave(.named($0)), at: .seconds(1), for: plan.reactionTime + plan.usage.longestWait)
-            }
-            return try [ScheduledFault(plan.lookupOutage(), for: .seconds(3))] + removals
-        },
-        Self("swap", "One instance replaces another during a short outage, so their number stays the same.") { plan in
-            try plan.requireInstances()
-            let removals = try plan.service().instances.map { Fault.leave(.named($0)) }
-            let (start, outage) = (plan.usage.round + plan.model.settlingTime + .seconds(20), Duration.seconds(20))
-            return [
-                ScheduledFault(removals[0], for: start + .seconds(1)),
-                ScheduledFault(try plan.lookupOutage(), at: start, for: outage),
-                ScheduledFault(
-                    removals[1],
-                    at: start + .seconds(1),
-                    for: outage + plan.reactionTime + plan.usage.longestWait
-                ),
-            ]
         },
         Self("late-service", "The program starts before a service has any instances.") {
             try $0.requireInstances()
@@ -300,8 +239,6 @@ extension TestCase {
     struct Planner {
         let usage: ProgramUsage
         let model: StateModel
-        /// The position of the service at which a test case aims.
-        var turn = 0
 
         var agent: AgentSelector { .named(usage.agent) }
         var replica: AgentSelector { .named("replica-1") }
@@ -342,10 +279,10 @@ extension TestCase {
             ]
         }
 
-        func wire(_ action: WireAction, at paths: [String]? = nil, after: Int = 0, count: Int? = nil) throws -> Fault {
+        func wire(_ action: WireAction, at paths: [String]? = nil, count: Int? = nil) throws -> Fault {
             try require(!usage.accesses.isEmpty, "sends no HTTP requests")
             let match = RequestMatch(path: paths.map { .anyOf($0.map { PathPattern($0) }) }, agent: usage.agent)
-            return .wire(WireRule(match, action, after: after, count: count, includesInFlight: true))
+            return .wire(WireRule(match, action, count: count, includesInFlight: true))
         }
 
         func lookupFailure(of service: ProgramUsage.Service, at endpoints: [String], count: Int) throws -> Fault {
@@ -357,10 +294,6 @@ extension TestCase {
             try require(usesServers, "sends no HTTP requests that need a server")
             let paths = ["kv/", "catalog/", "health/", "session/", "txn", "query"].map { "/v1/\($0)*" }
             return try wire(.respond(status: 500, body: "No cluster leader"), at: paths)
-        }
-
-        func lookupOutage() throws -> Fault {
-            usage.usesDNS && !looksUpOverHTTP ? .dns(.all, .serverFailure) : try noLeader()
         }
 
         func dns(_ failure: Fault.DNSFailureMode) throws -> [ScheduledFault] {
@@ -391,7 +324,7 @@ extension TestCase {
             try require(!all.isEmpty, "looks up no service that has several simulated instances")
             let shown = model.indicators.map(\.change.source)
             let observed = all.filter { $0.isCalled || shown.contains($0.source) }
-            return observed.dropFirst(turn).first ?? observed.first ?? all[0]
+            return observed.first ?? all[0]
         }
 
         func calledService() throws -> ProgramUsage.Service {

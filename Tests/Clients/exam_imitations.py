@@ -586,13 +586,6 @@ def names_last_removal():
 
 
 @program
-def only_statistic_follows():
-    """Counts the instances correctly, but never removes a route."""
-    for instances in watch(HEALTHY_INSTANCES):
-        show(found=len(instances), routes=sorted({*state.get("routes", []), *addresses(instances)}))
-
-
-@program
 def keeps_first_address():
     """Never updates the address of an ID that it knows."""
     pool = {}
@@ -610,15 +603,6 @@ def keeps_first_port():
         found = dict(each.rsplit(":", 1) for each in addresses(instances))
         pool = {host: pool.get(host, found[host]) for host in found}
         show(pool=pool)
-
-
-@program
-def keeps_removed_fields():
-    """Merges each new document into the old one."""
-    settings = {}
-    for entries in watch(KEY):
-        settings.update(json.loads(value(entries) or "{}"))
-        show(settings=settings)
 
 
 @program
@@ -690,14 +674,6 @@ def ignores_node_address():
         except OSError:
             continue
         show(api=addresses(others), web=hosts)
-
-
-@program
-def only_checksum_follows():
-    """Keeps its first value, but shows the checksum of the latest one."""
-    for entries in watch(KEY):
-        text = value(entries) or ""
-        show(greeting=state.get("greeting", text), checksum=hex(binascii.crc32(text.encode())))
 
 
 @program

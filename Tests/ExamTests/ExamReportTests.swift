@@ -41,14 +41,6 @@ struct ExamReportTests {
         expect(new.description, contains: "Regression in unknown-service: no longer applies")
     }
 
-    @Test func repetitionThatNoLongerApplies_isARegression() throws {
-        let report = try examine("gone", showsState: true) {
-            $0.watch("/v1/health/service/web?passing", then: $0.showInstances)
-        }
-        let new = try compare(report, with: #"{"test_cases": [{"name": "gone #2", "verdict": "passed"}]}"#)
-        expect(new.description, contains: "Regression in gone: gone #2 no longer applies")
-    }
-
     @Test func junit_hasFailures_andSkippedTestCases() throws {
         let junit = try poller(hasTimeout: false).run().junit
         expect(junit, contains: #"tests="3" failures="1""#)

@@ -102,9 +102,7 @@ private enum ExamRunner {
 
         let known = exam.testCases + [TestCase.searchName] + files
         if call.values["only"] != nil {
-            exam.testCases = call.list("only").flatMap { $0.split(separator: ",") }.map {
-                TestCase.name(repeatedAs: String($0))
-            }
+            exam.testCases = call.list("only").flatMap { $0.split(separator: ",") }.map(String.init)
         } else if exam.isVirtual {
             exam.testCases = known
         }

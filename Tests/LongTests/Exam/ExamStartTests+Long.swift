@@ -67,7 +67,7 @@ extension ExamStartTests {
     }
 
     @Test func shrunkViolation_hasItsOwnMessage() throws {
-        var script = ScriptedExam(["scale-down"], showsState: true) { program in
+        var script = ScriptedExam(["error-at-change"], showsState: true) { program in
             var hasFailed = false
             program.watch("/v1/health/service/web?passing") { response in
                 hasFailed = hasFailed || response.status != 200

@@ -41,16 +41,6 @@ extension ExamStateTests {
         try expectOutcome(script.run(), isIgnored ? "ignores health checks" : "passed")
     }
 
-    @Test(arguments: [true, false])
-    func eachCheckOfAnInstance_mustPass(needsAll: Bool) throws {
-        let script = balancer(in: "one-check") { entry in
-            let own = entry.list("Checks").filter { !$0.text("ServiceID").isEmpty }
-            let passing = own.count { $0.text("Status") == "passing" }
-            return needsAll ? passing == own.count : passing * 2 > own.count
-        }
-        try expectOutcome(script.run(), needsAll ? "passed" : "ignores health checks")
-    }
-
     @Test func untidyData_namesEachVariationThatMatters() throws {
         var script = balancer(in: "untidy-data") { entry in
             let service = entry["Service"] ?? .null
@@ -124,39 +114,6 @@ extension ExamStateTests {
         expectOutcome(report, outcome)
     }
 
-    @Test func secondService_getsItsOwnFaults() throws {
-        let report = try examine("gone", showsState: true) { program in
-            var ids = ["web": "", "api": ""]
-            for name in ["web", "api"] {
-                program.watch("/v1/health/service/\(name)?passing") { response in
-                    if name == "web" || !response.json.elements.isEmpty {
-                        ids[name] = response.instanceIDs.joined(separator: " ")
-                    }
-                    program.show(ids.sorted(by: <).map { "\($0): \($1)" }.joined(separator: "\n"))
-                }
-            }
-        }
-        expectEqual(report.testCases.map { "\($0.name) \($0.verdict?.name ?? "")" }, ["gone passed", "gone #2 failed"])
-    }
-
-    @Test func programThatListsTheCatalog_hasTheNodeChecksOfEachServiceTested() throws {
-        let report = try examine("dead-node", showsState: true) { program in
-            program.watch("/v1/catalog/services?stale")
-            var ids: [String: [String]] = [:]
-            for name in ["web", "api"] {
-                program.watch("/v1/health/service/\(name)?stale") { response in
-                    let healthy = response.json.elements.filter { entry in
-                        let checks = entry.list("Checks").filter { name == "api" || !$0.text("ServiceID").isEmpty }
-                        return checks.allSatisfy { $0.text("Status") == "passing" }
-                    }
-                    ids[name] = healthy.compactMap { $0["Service"]?.text("ID") }
-                    program.show("web: \(ids["web"] ?? [])\napi: \(ids["api"] ?? [])")
-                }
-            }
-        }
-        expectOutcome(report, "ignores health checks", saying: "web-1 is critical")
-    }
-
     @Test func lastInstance_needsNoSpare() throws {
         var script = ScriptedExam([], showsState: true) { program in
             program.watch("/v1/health/service/web?passing") { response in
@@ -169,22 +126,8 @@ extension ExamStateTests {
         try expectOutcome(script.run(), "passed")
     }
 
-    @Test(arguments: [(true, ".b follows the value"), (false, ".b keeps the old one")])
-    func eachSettingOfAValue_isLearnedOrListed(follows: Bool, text: String) throws {
-        var script = ScriptedExam(["no-faults"], showsState: true) { program in
-            var first: JSONValue?
-            program.watch("/v1/kv/color?raw") { response in
-                first = first ?? response.json
-                let source = follows ? response.json : first ?? .null
-                program.show(#"{"a": "\#(response.json.text("a"))", "b": "\#(source.text("b"))"}"#)
-            }
-        }
-        script.keys = ["color": #"{"a": "red", "b": "blue"}"#]
-        try expectOutcome(script.run(), "passed", saying: text)
-    }
-
     @Test func settingOfEachInstance_mayVanishWithThem() throws {
-        let report = try examine("gone", "empty-list", "one-check", showsState: true) { program in
+        let report = try examine("gone", "empty-list", "dead-instance", showsState: true) { program in
             var (color, ids) = ("", [String]())
             program.state = { ids.map { "server=\($0) color=\(color)" }.joined(separator: "\n") }
             program.watch("/v1/kv/color?raw") { color = $0.text }
@@ -207,5 +150,19 @@ extension ExamStateTests {
             }
         }
         expectOutcome(report, "passed")
+    }
+
+    @Test(arguments: [true, false])
+    func serviceThatIsMissingAtTheStart_mustBeUsedLater(isIgnored: Bool) throws {
+        let report = try examine("late-service", showsState: true) { program in
+            var wasMissing: Bool?
+            program.watch("/v1/health/service/web?passing") { response in
+                wasMissing = wasMissing ?? response.json.elements.isEmpty
+                if wasMissing == false || !isIgnored {
+                    program.showInstances(in: response)
+                }
+            }
+        }
+        expectOutcome(report, isIgnored ? "misses updates" : "passed")
     }
 }

@@ -226,32 +226,6 @@ extension Testbed {
         driver.perform()
     }
 
-    /// Returns the tags of a simulated instance, and the values of its metadata.
-    package func attributes(ofInstance name: String) -> (tags: [String], meta: [String]) {
-        let service = cluster.instances.named(name).flatMap {
-            cluster.agents[$0.agent].local.state.service($0.serviceID)
-        }
-        return (service?.tags ?? [], service?.meta?.pairs.map(\.value) ?? [])
-    }
-
-    /// Replaces one of those, until the instance registers again.
-    package func replaceAttribute(_ old: String, with new: String, instance name: String) {
-        guard let instance = cluster.instances.named(name),
-            let entry = cluster.agents[instance.agent].local.state.services[instance.serviceID],
-            var service = entry.service
-        else { return }
-
-        service.tags = service.tags?.map { $0 == old ? new : $0 }
-        for (key, value) in (service.meta ?? [:]).pairs where value == old {
-            service.meta?[key] = new
-        }
-        cluster.withLocal(of: cluster.agents[instance.agent]) { [now] in
-            try? $0.add(ServiceRegistration(service: service, token: entry.token), at: now)
-        }
-        cluster.syncOnce(for: instance)
-        driver.perform()
-    }
-
     /// Ends all faults, and reverts the variations that would last for the rest of the run.
     package func healAndRevertVariations() {
         driver.world.variations.endAll()
