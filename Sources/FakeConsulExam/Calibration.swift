@@ -35,20 +35,18 @@ final class Calibration: ReplicaObserver {
     private var keptKeys: Set<String>?
 
     private static let samplesPerPhase = 3
-    /// Covers two rounds of five minutes, which is the longest common cache time and Consul's default wait.
-    private static let observationTime = Duration.seconds(660)
     private static let maxObservedRequests = 1_500
-    /// The limit for a start, a lock-delay, or a first repeated request in real time.
+    /// The limit for a start or a lock-delay.
     private static let timeout = Duration.seconds(90)
 
     private var exam: Exam { replicas.exam }
     private var testbed: Testbed { replicas.testbed }
     private var replica: Replica { replicas.all[0] }
-    /// The times to try between the program's read and the samples. The longest is only worth it for a first result.
+    /// The times to try between the program's read and the samples.
     private var settlingTimes: [Duration] {
-        let seconds = exam.isVirtual ? [1, 12, 75] : [1, 12]
-        let isFirst = exam.isVirtual && model.indicators.isEmpty && model.notShown.isEmpty
-        let longer = (seconds + (isFirst ? [310] : [])).map(Duration.seconds).filter { $0 > model.settlingTime }
+        let isFirst = model.indicators.isEmpty && model.notShown.isEmpty
+        let all = exam.durations.settling + (isFirst ? exam.durations.firstSettling : [])
+        let longer = all.filter { $0 > model.settlingTime }
         return model.settlingTime > .zero ? [model.settlingTime] + longer : longer
     }
 
@@ -98,7 +96,7 @@ final class Calibration: ReplicaObserver {
             return !replicas.log.rules.activities.isEmpty
         }
         replicas.wait(
-            exam.warmUpTime + (exam.isVirtual ? Self.observationTime : Self.timeout),
+            exam.warmUpTime + exam.durations.observation,
             orUntil: hasSeenEnough
         ) { [self] in
             result.output = replica.output
@@ -573,7 +571,8 @@ final class Calibration: ReplicaObserver {
             }
             replicas.wait(Self.timeout + usage.round, orUntil: hasChangedHands) { [self] in
                 let needsRestart = hasFinished || (isOn ? restarts : !holdsLocks)
-                let time = usage.round + model.settlingTime + (isOn && key == nil ? .seconds(5) : usage.takeoverTime)
+                let time =
+                    usage.round + model.settlingTime + (isOn && key == nil ? .seconds(5) : usage.durations.takeover)
                 let settle = { [self] in replicas.wait(time, then: next) }
                 needsRestart ? restart(then: settle) : settle()
             }

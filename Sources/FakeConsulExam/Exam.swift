@@ -54,6 +54,8 @@ package struct Exam: Sendable {
         self.command = command
     }
 
+    var durations: ExamDurations { isVirtual ? .virtual : .real }
+
     /// The program's name in reports.
     package var name: String { command.map(ScenarioRun.quoted).joined(separator: " ") }
 

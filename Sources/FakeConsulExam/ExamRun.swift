@@ -72,9 +72,8 @@ final class ExamRun: ReplicaObserver {
     private var hasGotLowerIndex = false
 
     static let lackOfTime = #"real time is too short to tell "never" from "late": use virtual time, or -limit"#
-    private static let minFaultPeriod = Duration.seconds(120)
-    /// Covers Consul's default wait of five minutes, or in real time one of a minute, with the jitter.
-    private static let maxAwaitedWait = (virtual: Duration.seconds(320), real: Duration.seconds(65))
+    /// The longest pause between calls that a warm-up waits for.
+    private static let maxCallPause = Duration.seconds(120)
     private static let rivalTime = Duration.seconds(15)
     private static let maxChangesAfterFaults = 6
     private static let maxStates = 100
@@ -246,14 +245,14 @@ final class ExamRun: ReplicaObserver {
     private func warmUp() {
         // A running program only has to show its usual calls.
         let startup = firstFaults == nil ? max(usage.round, usage.startupTime) : .zero
-        let pause = min(usage.services.compactMap(\.longestPause).max() ?? .zero, Self.minFaultPeriod)
+        let pause = min(usage.services.compactMap(\.longestPause).max() ?? .zero, Self.maxCallPause)
         let usual = max(replicas.exam.warmUpTime, max(startup, pause) + .seconds(5))
         replicas.wait(min(usual, (usage.lifetime ?? usual * 3) / 3)) { [self] in
             isWarm = true
             replicas.recordEvent()
             replicas.wait(
                 usage.lifetime == nil
-                    ? usage.round + model.settlingTime + max(.seconds(30), usage.takeoverTime) : .zero,
+                    ? usage.round + model.settlingTime + max(.seconds(30), usage.durations.takeover) : .zero,
                 orUntil: isReady,
                 then: playFaults
             )
@@ -291,8 +290,7 @@ final class ExamRun: ReplicaObserver {
         hasBegunFaults = true
         firstFaults = firstFaults ?? now
         delay = now - (firstFaults ?? now)
-        let wait = usage.isVirtual ? Self.maxAwaitedWait.virtual : Self.maxAwaitedWait.real
-        rules.expect(usage.activities, maxAwaitedWait: wait)
+        rules.expect(usage.activities, maxAwaitedWait: usage.durations.maxAwaitedWait)
         testbed.omitSetupFromTimeline()
         calls.tick()
         for replica in replicas.all {
@@ -302,7 +300,7 @@ final class ExamRun: ReplicaObserver {
             }
         }
 
-        let period = usage.isVirtual ? max(Self.minFaultPeriod, usage.outage + .seconds(45)) : usage.outage
+        let period = usage.outage + usage.durations.faultPeriodMargin
         func end(of fault: ScheduledFault, orElse time: Duration) -> Duration {
             (fault.injection.lifetime ?? fault.length).map { fault.at + $0 } ?? max(time, fault.at + .seconds(1))
         }

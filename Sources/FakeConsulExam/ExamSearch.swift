@@ -225,7 +225,7 @@ package final class ExamSearch: Sendable {
 
     private func showProgress(of replicas: ReplicaSet, after time: Duration) {
         let name = (replicas.settings.isRerun ? "shrinking " : "") + replicas.request.name
-        let interval = Duration.seconds(exam.isVirtual ? 30 : 5)
+        let interval = exam.durations.progressInterval
         output.progress(state { $0.completedRuns }, "\(name) at \(time.roughText)")
         replicas.testbed.after(interval) { [self, weak replicas] in
             replicas.map { showProgress(of: $0, after: time + interval) }

@@ -31,6 +31,7 @@ struct ProgramUsage: Sendable {
     let serverCount: Int
     let replicaCount: Int
     let isVirtual: Bool
+    let durations: ExamDurations
     /// The meaning of each different HTTP request.
     let accesses: [RequestAccess]
     let usesDNS: Bool
@@ -67,6 +68,7 @@ struct ProgramUsage: Sendable {
         serverCount = testbed.agents.count { $0.isServer && $0.datacenter == replicas.datacenter }
         replicaCount = replicas.exam.replicas
         isVirtual = replicas.exam.isVirtual
+        durations = replicas.exam.durations
         accesses = requests.filter { $0.method != "DNS" }.compactMap(\.access).unique
         usesDNS = requests.contains { $0.method == "DNS" && $0.service != nil }
         activities = replicas.log.rules.activities
@@ -166,16 +168,13 @@ struct ProgramUsage: Sendable {
 
     /// The length of an outage in which each repeated request fails, and the program's TTLs and waits end.
     var outage: Duration {
-        let needed = max(round * 2, expiryTime, isVirtual ? longestWait : .zero) + .seconds(15)
-        return isVirtual
-            ? min(max(needed, .seconds(75)), .seconds(1_200)) : min(max(needed, .seconds(40)), .seconds(300))
+        let needed = max(round * 2, expiryTime, min(longestWait, durations.maxExtension)) + .seconds(15)
+        return min(max(needed, durations.outage.lowerBound), durations.outage.upperBound)
     }
 
-    /// The time for which the new holder of a lock may wait for its predecessor. A lock-delay is at most a minute.
-    var takeoverTime: Duration { .seconds(isVirtual ? 75 : 20) }
-
-    /// The time after which a program that has not reacted to new data is assumed never to do so.
-    var reactionTimeout: Duration { round + .seconds(isVirtual && rate < 5 ? 330 : 75) }
+    /// The time after which a program that has not reacted to new data is assumed never to do so. A busy
+    /// program gets less, because its virtual seconds are expensive too.
+    var reactionTimeout: Duration { round + (rate < 5 ? durations : .real).reaction }
 }
 
 extension ClusterInspector.HeldLock {

@@ -114,7 +114,7 @@ package struct TestCase: Sendable {
             [ScheduledFault(.restart($0.agent, graceful: true, down: $0.usage.round))]
         },
         Self("frozen", "The agent accepts connections, but does not respond.", needs: .freshStart) {
-            [ScheduledFault(.pause($0.agent), for: $0.usage.round + .seconds($0.usage.isVirtual ? 900 : 120))]
+            [ScheduledFault(.pause($0.agent), for: $0.usage.round + $0.usage.durations.freeze)]
         },
         Self("isolated-agent", "The network cuts the agent off from the cluster.") {
             $0.outage(.partition([[$0.agent]]))
@@ -252,7 +252,7 @@ extension TestCase {
             guard !model.indicators.isEmpty || usage.services.contains(where: \.isCalled) else {
                 return usage.round + .seconds(30)
             }
-            return usage.reactionTimeout + model.settlingTime + .seconds(usage.isVirtual ? 100 : 35)
+            return usage.reactionTimeout + model.settlingTime + usage.durations.detection
         }
 
         func require(_ applies: Bool, _ otherwise: String) throws {
@@ -269,7 +269,7 @@ extension TestCase {
 
         /// - Parameter seconds: the minimum in virtual time.
         func outage(atLeast seconds: Int) -> Duration {
-            max(usage.outage, .seconds(usage.isVirtual ? seconds : 0))
+            max(usage.outage, min(.seconds(seconds), usage.durations.maxExtension))
         }
 
         func start(during fault: Fault) -> [ScheduledFault] {
