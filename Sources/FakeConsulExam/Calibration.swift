@@ -420,6 +420,7 @@ final class Calibration: ReplicaObserver {
     private func add(_ found: Signature, of experiment: Experiment, as verb: String?) {
         let change = experiment.change
         var signature = completed(experiment).markers(in: found) ?? found
+        signature.instanceCount = experiment.instanceCount(in: signature)
         if change.instance != nil, signature.hasMarkers, !showsAll(of: change.source) {
             signature.alternatives = healthyInstances(of: change.source).flatMap(DataSwitch.markers)
         }

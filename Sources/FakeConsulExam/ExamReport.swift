@@ -241,7 +241,9 @@ package struct ExamReport: Sendable {
         }
 
         // The test cases that show a finding depend on which of them have shared a start.
-        let known = baseline.flatMap { $0.list("findings") }
+        // But one that has needed a fault is worse without any.
+        let comparable = entry.name == TestCase.noFaultsName && old != .null ? [old] : baseline
+        let known = comparable.flatMap { $0.list("findings") }
         let new = entry.findings.filter { finding in
             let accepted = [finding.severity.rawValue, RuleFinding.Severity.violation.rawValue]
             return finding.severity != .notChecked

@@ -107,6 +107,17 @@ struct Experiment {
         return markers
     }
 
+    /// Returns the feature that has shown the number of instances, with and without one of them.
+    func instanceCount(in signature: Signature) -> ProgramState.Feature? {
+        guard let count, change.instance != nil, let vanishing = signature.vanishing else { return nil }
+
+        let candidates = vanishing.counts.keys.filter { old in
+            let new = ProgramState.Feature(place: old.place, column: old.column, word: "\(count.on)")
+            return old.word == "\(count.off)" && signature.counts[new] != nil
+        }
+        return candidates.min { ($0.place, $0.column) < ($1.place, $1.column) }
+    }
+
     /// Returns the features in which the new data has taken the place of the old. Unlike an error message with the new
     /// data, or the effects of a restart, they show that the program has accepted it.
     func replacements(in signature: Signature, of original: ProgramState) -> Signature? {

@@ -52,6 +52,8 @@ struct Signature: Sendable {
     var hasMarkers = false
     /// The markers that may take their place, if the program picks some of the instances.
     var alternatives: [String] = []
+    /// The position of a number that has equalled the count of instances, with and without the change.
+    var instanceCount: ProgramState.Feature?
 
     /// Keeps the features whose counts are the same in all states with the change, and another in all without it.
     init(off: [ProgramState], on: [ProgramState]) {
@@ -109,6 +111,12 @@ struct Signature: Sendable {
             return !counts.keys.contains { isOff($0, count: state[$0]) }
         }
         return (added.isEmpty ? counts : added).keys.contains { !isOff($0, count: state[$0]) }
+    }
+
+    /// Returns true if the state has numbers at the position of `instanceCount`, and all are above a limit.
+    func hasCount(above limit: Int, in state: ProgramState) -> Bool {
+        let own = state.counts.keys.filter { $0.place == instanceCount?.place && $0.column == instanceCount?.column }
+        return own.compactMap { Int($0.word) }.min().map { $0 > limit } ?? false
     }
 
     /// Returns true if a marker that the change adds is at a place that the calibration has never seen.

@@ -11,7 +11,11 @@ final class StateObserver {
         let signature: Signature
         /// Nil while the state may be either way.
         var isOn: Bool?
-        /// The latest change of `isOn`.
+        /// The most instances that the state may count; nil if it shows no count, or may show any.
+        var maxCount: Int?
+        /// The reason why a change that is on can't be judged.
+        var obstacle: String?
+        /// The latest change of `isOn` or `maxCount`.
         var changedAt: Instant
         /// The latest time at which a fault has kept the program from following.
         var hinderedAt: Instant?
@@ -32,6 +36,11 @@ final class StateObserver {
             isOn = false
             readsOriginalSince = now - .seconds(3_600)
         }
+    }
+
+    private enum Expectation {
+        case shows(isOn: Bool)
+        case unknown(because: String)
     }
 
     /// Everything on which the expectations depend.
@@ -175,19 +184,16 @@ final class StateObserver {
 
         let outageStart = currentOutageStart
         for item in items {
-            let isOn = changed.map { expectation(of: item, changed: $0, variations: variations) } ?? item.isOn
-            if isOn != item.isOn || haveMoved {
-                item.isOn = isOn
-                item.changedAt = now
-                item.agrees = false
-                run.replicas.recordEvent()
+            if let changed {
+                expect(expectation(of: item, changed: changed, variations: variations), of: item, haveMoved: haveMoved)
             }
+            reportObstacle(of: item)
             if isCutOff || !mustFollow || hasFailed && !isSpared(item.change.source) {
                 item.hinderedAt = now
             }
 
             if let read = item.read, read.isNew {
-                item.readsOriginalSince = read.isOriginal && isOn == false ? item.readsOriginalSince ?? now : nil
+                item.readsOriginalSince = read.isOriginal && item.isOn == false ? item.readsOriginalSince ?? now : nil
                 item.read?.isNew = false
             }
             // Until a new process has read the data, the state may be a file that the old one has left behind.
@@ -202,6 +208,37 @@ final class StateObserver {
             if let outageStart, (retention - age(of: item, inOutageSince: outageStart)).components.seconds == 2 {
                 run.replicas.recordEvent()
             }
+        }
+    }
+
+    private func expect(_ expectation: Expectation, of item: Item, haveMoved: Bool) {
+        let old = (item.isOn, item.maxCount)
+        switch expectation {
+        case .shows(let isOn):
+            item.isOn = isOn
+            item.obstacle = nil
+        case .unknown(let reason):
+            item.isOn = nil
+            item.obstacle = run.data.isOn(item.change) == true ? reason : nil
+        }
+
+        let isCounted = item.isOn == true && item.signature.instanceCount != nil && inputs?.variations == []
+        item.maxCount = isCounted ? run.data.instances[item.change.source]?.count : nil
+        if old != (item.isOn, item.maxCount) || haveMoved {
+            item.changedAt = now
+            item.agrees = false
+            run.replicas.recordEvent()
+        }
+    }
+
+    /// A test case must not pass silently if the state could have ignored its change for good.
+    private func reportObstacle(of item: Item) {
+        guard let reason = item.obstacle, now - item.changedAt > run.reactionTimeout else { return }
+
+        item.obstacle = nil
+        if mustFollow, run.replicas.request.name != TestCase.searchName {
+            let fact = item.change.fact(isOn: true)
+            run.report(.missesUpdates, .notChecked, "the state need not show that \(fact), because \(reason)")
         }
     }
 
@@ -224,45 +261,47 @@ final class StateObserver {
         return run.data.current?.kind == .addition || run.data.isOn(addition) != false
     }
 
-    /// Returns whether the state must show the change; nil if the calibration hasn't covered this data.
-    private func expectation(of item: Item, changed: [DataSource], variations: [DataVariation]) -> Bool? {
+    private func expectation(of item: Item, changed: [DataSource], variations: [DataVariation]) -> Expectation {
         let source = item.change.source
         let others = changed.filter { $0 != source }
-        // A key can tell a program which other data to read.
-        guard let isOn = run.data.isOn(item.change), others.allSatisfy(\.isService),
-            !variations.contains(where: Self.ambiguousVariations.contains)
-        else { return nil }
-
-        if !source.isService, others.contains(where: run.data.lacksInstances) {
-            return nil
-        }
-        // The experiments for all services use the same port.
-        if case .port = item.change.kind, !others.isEmpty {
-            return nil
-        }
+        guard let isOn = run.data.isOn(item.change), !variations.contains(where: Self.ambiguousVariations.contains)
+        else { return .unknown(because: "a program may treat this data either way") }
 
         let isPresent = isOn == (item.change.instance == nil)
+        if !others.allSatisfy(\.isService) {
+            return .unknown(because: "another key has changed, which may decide what the program reads")
+        }
+        if !source.isService, others.contains(where: run.data.lacksInstances) {
+            return .unknown(because: "a state may show a setting only with its instances")
+        }
+        if case .port = item.change.kind, !others.isEmpty {
+            return .unknown(because: "another service may have the same port")
+        }
         if isPresent, isImpaired(item) {
-            return nil
+            return .unknown(because: "the program may have found that the instance doesn't work")
         }
-        // The address of a node may stay in the state for another service.
         if source.isService, !isPresent, variations.contains(.noAddress) {
-            return nil
+            return .unknown(because: "another service may have the address of its node")
         }
-        if mayBeDisplaced(item) || concealed[source] != nil {
-            return nil
+        if mayBeDisplaced(item) {
+            return .unknown(because: "a further instance may have taken its place")
         }
-        guard !item.signature.hasMarkers else {
+        if concealed[source] != nil {
+            return .unknown(because: "the program has got a false, empty list")
+        }
+
+        if item.signature.hasMarkers {
             let isRecognizable =
                 item.change.instance == nil && item.change.kind != .addition
                 || item.signature.counts.keys.allSatisfy { aliases.values.contains($0.word) }
-            return isRecognizable ? isOn : nil
+            return isRecognizable ? .shows(isOn: isOn) : .unknown(because: "its ID or address is not unique")
         }
-        // Without any instances, a program may switch to another service that has as many.
         if run.usage.services.count > 1, run.data.lacksInstances(source) {
-            return nil
+            return .unknown(because: "the program may count another service instead: print the instances' IDs")
         }
-        return others.isEmpty && (isOn || changed.isEmpty && variations.isEmpty) ? isOn : nil
+
+        let isOnlyChange = others.isEmpty && (isOn || changed.isEmpty && variations.isEmpty)
+        return isOnlyChange ? .shows(isOn: isOn) : .unknown(because: "other data has changed too")
     }
 
     /// - Parameter state: nil if the state command has failed.
@@ -314,6 +353,9 @@ final class StateObserver {
     }
 
     private func hasFollowed(_ item: Item, in state: ProgramState) -> Bool {
+        if let limit = item.maxCount, item.signature.hasCount(above: limit, in: state) {
+            return false
+        }
         // The experiment uses maintenance mode, which a state may list apart from other failures.
         if case .failure = item.change.kind, item.signature.hasMovedMarker(in: state, knownPlaces: run.model.places) {
             return true
@@ -379,7 +421,8 @@ final class StateObserver {
         if rule == .stopsAtOneFailure || !rules.hasStalledClient {
             let count = run.changesBetweenFaults
             let history = count > 0 ? ", which may be due to \(count * 2) earlier changes of the data" : ""
-            let fact = item.change.fact(isOn: isOn) + history
+            let total = item.maxCount.map { " (\(item.change.source.name) has \(counted($0, "instance")))" } ?? ""
+            let fact = item.change.fact(isOn: isOn) + total + history
             run.report(
                 rule,
                 .violation,

@@ -128,4 +128,12 @@ struct ExamReportTests {
         search.isInterrupted = true
         try expectOutcome(search.run(), "inconclusive", saying: "the exam was interrupted")
     }
+
+    @Test func findingThatNoLongerNeedsAFault_isARegression() throws {
+        let report = try examine("no-faults") { $0.poll("GET /v1/agent/check/pass/a") }
+        let findings = try require(JSONValue.reading(Array(report.json.utf8))?["findings"]).compact
+        let old = #"{"test_cases": [{"name": "no-faults"}, {"name": "rpc-limit", "findings": \#(findings)}]}"#
+        try expectEqual(compare(report, with: report.json).verdict.name, "passed")
+        try expect(compare(report, with: old).description, contains: "Regression in no-faults")
+    }
 }

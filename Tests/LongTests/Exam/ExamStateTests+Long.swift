@@ -165,4 +165,21 @@ extension ExamStateTests {
         }
         expectOutcome(report, isIgnored ? "misses updates" : "passed")
     }
+
+    @Test(arguments: [
+        (["web"], true, "trusts dead instances", "web has 0 instances"), (["web"], false, "passed", ""),
+        (["web", "api"], true, "passed", "not checked: misses updates"),
+    ])
+    func count_mustFallToZero(services: [String], ignoresEmptyList: Bool, outcome: String, text: String) throws {
+        let report = try examine("gone", showsState: true) { program in
+            var counts: [String: Int] = [:]
+            for name in services {
+                program.watch("/v1/health/service/\(name)?passing") { response in
+                    counts[name] = max(ignoresEmptyList ? 1 : 0, response.instanceIDs.count)
+                    program.show(services.map { "\($0)=\(counts[$0] ?? 0)" }.joined(separator: "\n"))
+                }
+            }
+        }
+        expectOutcome(report, outcome, saying: text)
+    }
 }
