@@ -111,6 +111,11 @@ final class Calibration: ReplicaObserver {
         if hasFinished, replica.hasLeftChildren {
             return ("the program has exited, and left a process behind: keep it in the foreground", false)
         }
+        let named = replicas.requests.filter { $0.method != "DNS" }.compactMap(\.access?.datacenter).unique
+        if let unknown = named.first(where: { !testbed.datacenters.contains($0) }) {
+            let flag = "-datacenters \(unknown)=3+\(exam.replicas)"
+            return ("the program uses the datacenter \(unknown), which the cluster lacks: add \(flag)", false)
+        }
         if let exit = replica.lastExit, exit.status != 0, replica.quickExits > 1 {
             return ("without any fault, the program " + exit.summary, true)
         }
@@ -282,11 +287,13 @@ final class Calibration: ReplicaObserver {
                 // A state that doesn't react in another way must treat a critical instance like a removed one.
                 // The trial has only seen the place that the instance happened to have in a selection.
                 let leavesSelection = signature?.vanishing?.places.contains(where: selection.contains) == true
-                add(
-                    leavesSelection ? known.signature : signature ?? known.signature,
-                    of: failure,
-                    as: signature == nil ? nil : "follows"
-                )
+                if signature.flatMap(failure.markers)?.onlyRepeatsWords == true {
+                    // The output of `consul watch` lists the check of maintenance mode. Other failures add no check.
+                    model.notShown.append("the health of \(source.name): print only the instances in use")
+                } else {
+                    let shown = leavesSelection ? known.signature : signature ?? known.signature
+                    add(shown, of: failure, as: signature == nil ? nil : "follows")
+                }
                 guard exam.isVirtual, known.signature.alternatives.isEmpty else { return next() }
 
                 let moved = (data.instances[source] ?? []).filter { $0.name == target && known.signature.hasMarkers }

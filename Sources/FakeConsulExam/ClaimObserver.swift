@@ -151,7 +151,9 @@ final class ClaimObserver {
             $0 !== replica && isClaimed(by: $0) && (!isShared || !record.keys.isDisjoint(with: $0.locks.map(\.key)))
         }
         // Without a lock that changes hands, as in a semaphore, another claim is no conflict until the lock-delay ends.
-        let hasSuccessor = other != nil && (learned != nil || !run.usage.has(\.isAcquire))
+        // The same holds if the servers have lost the lock-delay with their data, as consul-config has shown.
+        let changesHands = learned != nil && !run.has(.startsEmpty)
+        let hasSuccessor = other != nil && (changesHands || !run.usage.has(\.isAcquire))
         guard record.isClaiming, !isHolder(replica), isExpired(record) && !isShared || hasSuccessor else {
             records[replica.name]?.unprotectedSince = nil
             return

@@ -236,7 +236,7 @@ final class ExamRun: ReplicaObserver {
         }
     }
 
-    private func has(_ failure: FailureMode) -> Bool {
+    func has(_ failure: FailureMode) -> Bool {
         faults.contains { if case .fail(failure, _) = $0 { true } else { false } }
     }
 

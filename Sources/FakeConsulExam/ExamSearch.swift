@@ -63,7 +63,7 @@ package final class ExamSearch: Sendable {
         }
 
         let calibration = state { $0.report.calibration }
-        if let usage = calibration.usage {
+        if let usage = calibration.usage, calibration.model.gap == nil {
             let plan = TestCase.Planner(usage: usage, model: calibration.model)
             let runs = try makeSearch(plan)
             try work(jobs: exam.jobs) { [self] number in

@@ -85,6 +85,9 @@ struct Signature: Sendable {
     /// The features that the change makes rarer.
     var vanishing: Self? { filter { counts[$0].map { $0.off > $0.on } == true } }
 
+    /// True if the change only adds words where the state already has them.
+    var onlyRepeatsWords: Bool { counts.values.allSatisfy { $0.off > 0 && $0.on > $0.off } }
+
     var places: [String] { Set(counts.keys.map(\.place)).sorted() }
 
     /// The subject of a sentence about it.

@@ -95,7 +95,7 @@ package struct TestCase: Sendable {
         Self("dns-fails", "Consul answers DNS queries with SERVFAIL.") { try $0.dns(.serverFailure) },
         Self("dns-silence", "Consul drops DNS queries.") { try $0.dns(.silence) },
         Self("dns-nxdomain", "Consul returns NXDOMAIN, as if no service existed.") { try $0.dns(.nameError) },
-        Self("dns-cut", "Consul truncates its DNS responses.") { try $0.dns(.truncated) },
+        Self("dns-cut", "Consul truncates its DNS responses over UDP.") { try $0.dns(.truncated) },
     ]
 
     private static let ofAgents: [Self] = [

@@ -188,6 +188,13 @@ CASES = [
         tool="consul",
         command="consul watch -type=service -service=web -passingonly=true 'cat > $TMPDIR/state'",
     ),
+    Case(
+        "consul-watch-all-instances",
+        "untidy-data,dead-node,dead-instance",
+        PASS,
+        tool="consul",
+        command="consul watch -type=service -service=web 'cat > $TMPDIR/state'",
+    ),
     # Locks
     Case(
         "leader-with-two-flags",

@@ -143,4 +143,20 @@ struct ExamTests {
         expectOutcome(report, "inconclusive", saying: reason)
         expect(report.couldNotRun)
     }
+
+    @Test func unknownDatacenter_namesItsFlag() throws {
+        let report = try examine("no-faults") { $0.poll("GET /v1/kv/color?dc=east") }
+        expectOutcome(report, "inconclusive", saying: "-datacenters east=3+1")
+    }
+
+    @Test func exam_endsAfterTheCalibration_whenTheStateFollowsNothing() throws {
+        let report = try examine("connection-refused", showsState: true) { program in
+            program.state = {
+                program.send("GET /v1/health/service/web")
+                return "none"
+            }
+        }
+        expectOutcome(report, "inconclusive", saying: "the state follows nothing")
+        expectEqual(report.testCases.count, 0)
+    }
 }

@@ -194,4 +194,21 @@ extension ExamLockTests {
         script.exam.replicas = 2
         try expectOutcome(script.run(), deletes ? "breaks a lock" : "passed")
     }
+
+    @Test(arguments: [(14, "passed"), (200, "two leaders")])
+    func formerLeader_keepsItsLockDelay_whenTheServersLoseTheirData(lease: Int, outcome: String) throws {
+        var script = ScriptedExam(["starts-empty"], showsState: true) { program in
+            var leaseEnd = program.now
+            let isFirst = program.launch["EXAM_REPLICA"] == "1" && program.launch["EXAM_CASE"] != "calibration"
+            program.watch("/v1/kv/lock?stale")
+            program.work(lockDelay: 30, bug: isFirst ? .givesUp : nil) { hasLock, _ in
+                leaseEnd = hasLock && isFirst ? program.now + .seconds(lease) : leaseEnd
+                return "leader=\(hasLock || program.now < leaseEnd)"
+            }
+            program.every(1) { _ = program.state() }
+        }
+        script.exam.replicas = 2
+        script.exam.disabledRules = [.doesNotReacquireItsLock, .recoversSlowly]
+        try expectOutcome(script.run(), outcome)
+    }
 }

@@ -182,4 +182,19 @@ extension ExamStateTests {
         }
         expectOutcome(report, outcome, saying: text)
     }
+
+    @Test(arguments: [
+        "/v1/health/service/web?stale", "/v1/health/service/web?passing", "/v1/kv/color?stale", "/v1/kv/?recurse",
+    ])
+    func copyOfTheLatestResponse_passes(target: String) throws {
+        let testCases = ["no-faults", "no-leader", "untidy-data", "dead-node", "dead-instance", "gone"]
+        let script = ScriptedExam(testCases, showsState: true) { program in
+            program.watch(target) { response in
+                if [200, 404].contains(response.status) {
+                    program.show(response.text)
+                }
+            }
+        }
+        try expectOutcome(script.run(), "passed")
+    }
 }

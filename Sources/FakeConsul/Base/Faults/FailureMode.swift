@@ -169,7 +169,7 @@ public struct FailureMode: Hashable, Sendable {
     public static let dnsNXDomain = known("dns-nxdomain")
     /// DNS queries succeed, but return no records.
     public static let dnsEmpty = known("dns-empty")
-    /// DNS responses are marked as truncated, and have no records.
+    /// DNS responses over UDP are marked as truncated, and have no records.
     public static let dnsCut = known("dns-cut")
     /// DNS queries never get a response.
     public static let dnsSilence = known("dns-silence")

@@ -154,7 +154,7 @@ public enum Fault: Hashable, Sendable {
         case nameError = "nxdomain"
         /// A successful response without records.
         case empty
-        /// An empty response that is marked as truncated. A retry over TCP also gets an empty response.
+        /// An empty response that is marked as truncated. A retry over TCP gets the whole answer.
         case truncated
         /// No response.
         case silence

@@ -128,7 +128,7 @@ final class DNSResponder {
                 at: cluster.now
             )
 
-            if let failureMode = agent.faults.dns {
+            if let failureMode = agent.faults.dns, failureMode != .truncated || !pending.isTCP {
                 cluster.faults.countDNSQuery(at: agent.number)
                 cluster.journal.recordFaultEffect(on: id, .interception)
                 return respond(to: pending, failingWith: failureMode)
