@@ -5,13 +5,14 @@ import Scenarios
 
 extension ExamReport: CustomStringConvertible {
     private static let lineWidth = 80
+    private static let maxSkipReasons = 3
 
     private var timing: String? { raftMultipliers.isEmpty ? nil : ScenarioRun.timing(raftMultipliers) }
 
     /// The program's output, if it may explain why the exam can't decide.
     private var output: [String] { calibration.usage == nil || calibration.model.gap != nil ? calibration.output : [] }
 
-    /// The report for a terminal: the findings with their advice, followed by a line for each test case.
+    /// The report for a terminal: the findings with their advice, a line for each test case, and one for each bug.
     package var description: String {
         var lines: [String] = []
         func add(_ text: String, after head: String = "") {
@@ -57,9 +58,15 @@ extension ExamReport: CustomStringConvertible {
             add(entry.message, after: "\(pad(entry.name, to: width))  \(entry.verdict?.label ?? "")  ")
         }
 
-        let others = Dictionary(grouping: testCases.filter { !isDecided($0) }, by: \.message)
-        for (reason, group) in others.sorted(by: { $0.key < $1.key }) {
+        let skipped = testCases.filter { $0.verdict == nil }
+        let explainsSkips = Set(skipped.map(\.message)).count <= Self.maxSkipReasons
+        let others = testCases.filter { !isDecided($0) && ($0.verdict != nil || explainsSkips) }
+        for (reason, group) in Dictionary(grouping: others, by: \.message).sorted(by: { $0.key < $1.key }) {
             add("\(group[0].verdict?.label ?? "Skipped") \(group.map(\.name).joined(separator: ", ")): \(reason)")
+            lines += group.compactMap(\.inconclusiveRun).prefix(1).map { "  Repeat it with: " + $0 }
+        }
+        if !explainsSkips {
+            add("Skipped \(skipped.count) test cases that don't apply. To see why, add -report exam.html.")
         }
         for entry in testCases where baseline != nil {
             if case .failed(let reason)? = verdict(of: entry) {
@@ -75,6 +82,8 @@ extension ExamReport: CustomStringConvertible {
 
         lines.append("")
         add(verdict.description)
+        let bugs = findings.filter { $0.severity == .violation }.sorted { $0.rank < $1.rank }
+        lines += bugs.map { "  \($0.rule.name): \($0.message)".replacing("\n", with: " ").shortened(to: 160) }
         return lines.joined(separator: "\n")
     }
 
@@ -127,6 +136,7 @@ extension ExamReport: CustomStringConvertible {
                 "summary": .string(testCase.summary),
                 "verdict": testCase.verdict.map { JSONValue.string($0.name) } ?? .null,
                 "reason": .string(testCase.message),
+                "command": testCase.inconclusiveRun.map(JSONValue.string) ?? .null,
                 "skipped": .bool(testCase.verdict == nil),
                 "findings": .array(findings),
                 "states": .array(testCase.states),

@@ -18,6 +18,8 @@ package struct ExamReport: Sendable {
         var hasRepeated: [ClientRule: Bool] = [:]
         var measurements: [Measurement] = []
         var hasRun = false
+        /// The shell command that reproduces its first inconclusive run.
+        var inconclusiveRun: String?
         var duration = Duration.zero
         /// The data of its diagram, in JSON.
         var history: [UInt8] = []
@@ -51,6 +53,9 @@ package struct ExamReport: Sendable {
             }
             measurements = Measurement.worst(of: measurements + run.measurements)
             hasRun = true
+            if !outcome.gaps.isEmpty, inconclusiveRun == nil {
+                inconclusiveRun = outcome.faults.schedule.assignment + " " + command
+            }
             guard name != TestCase.searchName else { return }
 
             (history, states) = (outcome.history, run.states)
@@ -127,6 +132,16 @@ package struct ExamReport: Sendable {
         let message: String
         let testCases: [String]
         let cause: Cause?
+
+        /// Lower is worse. Broken locks and lost data come first, and then the bugs that need no fault.
+        var rank: Int {
+            switch rule {
+            case .twoLeaders, .keepsLostLock, .breaksALock, .losesUpdates: 0
+            case _ where testCases == [TestCase.noFaultsName]: 1
+            case .noTimeout, .noBackOff: 3
+            default: 2
+            }
+        }
     }
 
     /// The program, as on a command line.
@@ -195,7 +210,11 @@ package struct ExamReport: Sendable {
 
         let verdicts = testCases.compactMap(verdict(of:))
         let (passed, failed) = (verdicts.count { $0.isPass }, verdicts.count { $0.isFailure })
-        let warned = testCases.count { $0.verdict?.isPass == true && $0.findings.contains { $0.severity == .warning } }
+        let shown = findings.filter { $0.severity == .warning }.map(\.rule)
+        let warned = testCases.count { entry in
+            entry.verdict?.isPass == true
+                && entry.findings.contains { $0.severity == .warning && shown.contains($0.rule) }
+        }
         let counts: [(count: Int, name: String)] = [
             (failed, baseline == nil ? "failed" : "with regressions"),
             (verdicts.count - passed - failed, "inconclusive"),

@@ -363,7 +363,7 @@ final class ExamRun: ReplicaObserver {
             replicas.wait(end - now, then: next)
         }
         replicas.perform(
-            steps + (overlaps ? [awaitPolls, recover] : lifeOfKeys),
+            steps + (overlaps ? [awaitPolls, recover] : lifeOfKeys) + [awaitReadableStates],
             then: complete
         )
     }
@@ -480,6 +480,25 @@ final class ExamRun: ReplicaObserver {
                 rules.options.disabledRules.contains(.noTimeout)
                 && replicas.all.contains { rules.isWaiting(process: $0.name) }
             rules.hasStalledClient || isWaiting ? replicas.stop() : resume()
+        }
+    }
+
+    /// A state that could be read before the faults must come back. A published service registry has deadlocked here.
+    private func awaitReadableStates(then resume: @escaping () -> Void) {
+        let unreadable = { [self] in
+            replicas.all.first {
+                observers[$0.name] != nil && $0.runningSince != nil && $0.state == nil && usage.hasAllLocks($0)
+            }
+        }
+        guard unreadable() != nil else { return resume() }
+
+        let limit = rules.retryTime + usage.round + usage.longestWait
+        replicas.wait(limit, orUntil: { unreadable() == nil }) { [self] in
+            guard let replica = unreadable() else { return resume() }
+
+            let failure = "reading the state of \(replica.name) still fails with \(replica.stateError)"
+            report(.recoversSlowly, .violation, "\(limit.roughText) after the recovery, \(failure)")
+            replicas.stop()
         }
     }
 

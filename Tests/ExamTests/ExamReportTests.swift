@@ -56,6 +56,7 @@ struct ExamReportTests {
         let report = try script.run()
         expect(report.description, contains: "INCONCLUSIVE: 1 test case, 1 inconclusive")
         expect(report.json, contains: #""verdict":"inconclusive""#)
+        expect(report.testCases[0].inconclusiveRun ?? "", contains: #""kind":"pause""#)
         expect(report.junit, contains: #"errors="1""#)
         try expectEqual(compare(report, with: report.json).verdict.name, "inconclusive")
     }
@@ -135,5 +136,15 @@ struct ExamReportTests {
         let old = #"{"test_cases": [{"name": "no-faults"}, {"name": "rpc-limit", "findings": \#(findings)}]}"#
         try expectEqual(compare(report, with: report.json).verdict.name, "passed")
         try expect(compare(report, with: old).description, contains: "Regression in no-faults")
+    }
+
+    @Test func report_endsWithItsBugs_theWorstFirst() throws {
+        let report = try examine("no-faults", "frozen") { program in
+            program.timeout = nil
+            program.poll("GET /v1/kv/a", every: 20)
+            program.poll("GET /v1/agent/check/pass/a")
+        }
+        let rules = report.description.split(separator: "\n").suffix(2).map { $0.prefix { $0 != ":" } }
+        expectEqual(rules, ["  sends failing requests", "  no timeout"], report.description)
     }
 }

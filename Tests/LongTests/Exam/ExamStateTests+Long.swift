@@ -197,4 +197,16 @@ extension ExamStateTests {
         }
         try expectOutcome(script.run(), "passed")
     }
+
+    @Test(arguments: [true, false])
+    func state_mustBeReadableAgain(hangs: Bool) throws {
+        let report = try examine("rpc-limit", showsState: true) { program in
+            var isBlocked = false
+            program.watch("/v1/kv/color?raw") { response in
+                isBlocked = response.status == 429 || isBlocked && hangs
+                program.state = { isBlocked ? nil : "color=" + response.text }
+            }
+        }
+        expectOutcome(report, hangs ? "recovers slowly" : "passed")
+    }
 }
