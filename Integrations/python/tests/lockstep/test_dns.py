@@ -40,11 +40,12 @@ def test_getaddrinfo_has_the_errors_and_timeouts_of_glibc(sim):
         "silence": (socket.EAI_AGAIN, 10),
         "nxdomain": (socket.EAI_NONAME, 0),
         "empty": (socket.EAI_NODATA, 0),
-        "truncated": (socket.EAI_NODATA, 0),
     }.items():
         with sim.faults.dns("c1", answers):
             assert failure() == expected
 
+    with sim.faults.dns("c1", "truncated"):
+        assert len(socket.gethostbyname_ex(WEB)[2]) == 5
     with sim.faults.pause("c1"):
         assert failure() == (socket.EAI_AGAIN, 10)
     with sim.faults.crash("c1"):

@@ -290,6 +290,7 @@ struct DNSResponderTests {
             expectEqual(reply.code, code, "\(failure.name)")
             expectEqual(reply.flags, flags, "\(failure.name)")
             expect(reply.answers.isEmpty, "\(failure.name)")
+            expectEqual(world.query("consul.service.consul", isTCP: true).answers.count, failure == .dnsCut ? 1 : 0)
             world.undo(setup)
         }
 
