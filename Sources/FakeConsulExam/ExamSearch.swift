@@ -63,7 +63,8 @@ package final class ExamSearch: Sendable {
         }
 
         let calibration = state { $0.report.calibration }
-        if let usage = calibration.usage, calibration.model.gap == nil {
+        // A bug in the use of a lock can be the reason why the state follows nothing, and the runs would show that.
+        if let usage = calibration.usage, calibration.model.gap == nil || usage.has(\.isOnSessions) {
             let plan = TestCase.Planner(usage: usage, model: calibration.model)
             let runs = try makeSearch(plan)
             try work(jobs: exam.jobs) { [self] number in

@@ -667,13 +667,9 @@ def picks_among_all():
 
 @program
 def ignores_node_address():
-    """Lacks the fallback to the node's address, but only for its second service."""
-    for others in poll("health/service/api?passing"):
-        try:
-            hosts = [each["Service"]["Address"] for each in get(HEALTHY_INSTANCES)]
-        except OSError:
-            continue
-        show(api=addresses(others), web=hosts)
+    """Lacks the fallback to the node's address."""
+    for instances in poll(HEALTHY_INSTANCES):
+        show(web=[each["Service"]["Address"] for each in instances])
 
 
 @program
