@@ -260,7 +260,7 @@ package struct ExamReport: Sendable {
         }
 
         // The test cases that show a finding depend on which of them have shared a start.
-        // But one that has needed a fault is worse without any.
+        // A finding that used to need a fault, and now occurs without one, is a regression.
         let comparable = entry.name == TestCase.noFaultsName && old != .null ? [old] : baseline
         let known = comparable.flatMap { $0.list("findings") }
         let new = entry.findings.filter { finding in

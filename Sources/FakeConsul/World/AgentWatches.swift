@@ -90,7 +90,7 @@ final class AgentWatches {
         }
     }
 
-    /// As in Consul, a handler that has started runs to its end.
+    /// Running handlers are not cancelled, as in Consul.
     private func stop(at agent: Agent) {
         guard let stopped = watches.removeValue(forKey: agent.number) else { return }
 

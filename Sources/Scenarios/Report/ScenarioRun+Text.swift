@@ -181,7 +181,7 @@ extension ScenarioRun: CustomStringConvertible {
         events += timeline.steps.map { (at: $0.at, text: "step \($0.step + 1): \(scenario.steps[$0.step].what)") }
         events += timeline.randomFaults.map { (at: $1.at, text: "step \($0 + 1): \(Step($1).what)") }
         let steps = 1..<events.count
-        // Each agent has its own watches, which would crowd out the other events.
+        // Every agent reports its watches, so show only the last few of these events.
         events += timeline.watchEvents.filter { $0.at <= end }.suffix(4)
         events += lateLoads.map { (at: $0.at, text: "\(scenario.loads[$0.load].name) started") }
 

@@ -157,7 +157,7 @@ struct ExpectationCheck {
         }
     }
 
-    /// An alert pages when it starts to fire. So one that resolves later counts, and one that already fires doesn't.
+    /// Waits for an alert to start firing. It may resolve later, but alerts that were already firing don't count.
     private mutating func awaitAlert(
         _ expected: ResolvedScenario.Expectation,
         _ run: RunningScenario,

@@ -16,7 +16,7 @@ final class ReceiverLog {
     var isCounting = false
 
     private let searchedTexts: Set<String>
-    /// True if it has had a call, even one that doesn't count.
+    /// True after any call, including those during the setup.
     private var wasReached = false
     private var calls: [Call] = []
     /// For the texts of each condition, the number of calls that contain them.

@@ -147,7 +147,7 @@ final class RuleEvaluator: AlertEvaluator {
     private func gap(in alert: AlertTest.Alert) -> String? {
         let inputs = alert.inputs
         let ofJobs = inputs.jobs.compactMap { log.coverage.gaps[$0.name] }
-        // What lint has proved does not depend on the simulated targets.
+        // A definite lint finding does not depend on the simulated targets.
         let ofSimulation = alert.warning?.isCertain == true ? [] : inputs.simulationGaps + ofJobs
         return inputs.configurationGaps.first ?? ofSimulation.first
     }

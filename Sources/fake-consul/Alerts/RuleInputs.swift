@@ -3,7 +3,7 @@
 import FakeConsul
 import Scenarios
 
-/// What a rule depends on, directly or through recording rules and other alerts.
+/// A rule's inputs, including those that it reads through recording rules and other alerts.
 struct RuleInputs: Sendable {
     /// A matcher that excludes all series of its metric.
     struct Mismatch: Sendable {

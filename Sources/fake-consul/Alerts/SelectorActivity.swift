@@ -52,7 +52,7 @@ struct SelectorActivity: Sendable {
     }
 
     private static func changes(_ series: [[ScrapeLog.Sample]], isCounter: Bool) -> Bool {
-        // A gauge that a new leader reports with the old value has not changed. Neither has one that starts at 0.
+        // A new series is no change if it repeats the old leader's value, or if a new gauge starts at 0.
         let healthy = Set(series.joined().filter(\.isHealthy).map(\.value))
         let known = isCounter || healthy.isEmpty ? [0] : healthy
         return series.contains { samples in

@@ -7,7 +7,7 @@ package struct MetricsCollector: Hashable {
     let isTCP: Bool
 }
 
-/// The lines that an agent has yet to send to a collector, in packets.
+/// An agent's unsent lines for one collector, grouped into packets.
 final class StatsdBuffer {
     /// The maximum size of a packet in bytes, which statsd recommends for most networks.
     private static let packetSize = 1400
