@@ -46,7 +46,7 @@ final class CheckObserver {
         else { return }
 
         let behavior = "fails its check \(check.id.withShortIDs) after an error from Consul"
-        checker.report(client.finding(.failsWithConsul, behavior).asWarning)
+        checker.report(client.finding(.failsWithConsul, behavior).about(check.service).asWarning)
     }
 
     var ongoing: [ClientActivity] { checks.filter(\.failsByItself).map { client.activity(.failures, $0.service) } }

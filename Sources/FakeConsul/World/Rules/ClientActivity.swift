@@ -10,6 +10,8 @@ package struct ClientActivity: Hashable, Comparable, Sendable {
         case poll
         /// Any other repeated request.
         case request
+        /// A request that the client sends when its state is read, and so never owes.
+        case demand
         /// A rate of requests at which failures look like retries.
         case load
         case service

@@ -48,6 +48,8 @@ package struct RuleFinding: Hashable, Sendable {
     package let severity: Severity
     /// The program's behaviour, or the reason why it was not checked.
     package let message: String
+    /// The key or the service that the finding is about; empty unless that is the same in every run.
+    package var subject = ""
     /// The activity that the finding is about, if only the run without faults shows that it must go on.
     var activity: ClientActivity?
     /// The time at which the behaviour became a violation; nil for the end of the run.
@@ -72,8 +74,21 @@ package struct RuleFinding: Hashable, Sendable {
         return finding
     }
 
+    /// Returns the finding with a subject, unless that has a number, which may differ between runs.
+    func about(_ name: String?) -> Self {
+        var finding = self
+        finding.subject = name.flatMap { $0.contains(where: \.isNumber) ? nil : $0 } ?? ""
+        return finding
+    }
+
     /// The same finding, but at most a warning.
-    package var asWarning: Self { severity == .violation ? Self(rule, .warning, message) : self }
+    package var asWarning: Self {
+        guard severity == .violation else { return self }
+
+        var warning = Self(rule, .warning, message)
+        warning.subject = subject
+        return warning
+    }
 }
 
 /// The rules that need only requests and Consul's data.
@@ -117,7 +132,10 @@ extension ClientRule {
     public static let failsWithConsul = Self(
         name: "fails with Consul",
         reason: "A Consul outage takes all replicas out of service, although they could do their work.",
-        advice: "Leave Consul out of the health that the program reports to Consul."
+        advice: """
+            Keep working with the last known data while you retry. Leave Consul out of the health that the program \
+            reports.
+            """
     )
     /// Consul rejects a request, or filters its response, because of the process's token.
     public static let lacksAPermission = Self(

@@ -239,7 +239,7 @@ final class HoldingHistory {
     ) -> RuleFinding {
         let record = request.record
         let behavior = "takes \(what) \(key.name.summary) away from \(holding.client.name), with \(record.summary)"
-        let finding = request.client.finding(.breaksALock, behavior, by: record)
+        let finding = request.client.finding(.breaksALock, behavior, by: record).about(key.name.text)
         // Code outside of processes can end unnoticed, and can use several agents.
         return request.client.isProcess && holding.client.isProcess ? finding : finding.asWarning
     }

@@ -237,11 +237,9 @@ final class LockObserver {
     /// Consul waits for twice the TTL. A session that the test has destroyed gets a 404 before that.
     private func checkExpiries() {
         for (lock, session, client, ttl) in leases where stored(session) == nil {
-            if now - session.renewedAt > ttl * 3 / 2, session.rejections == nil {
-                client.report(
-                    .missesRenewals,
-                    "loses \(lock.name) without any fault, because its TTL of \(ttl.roughText) expires"
-                )
+            if now - session.renewedAt > ttl * 3 / 2, session.rejections == nil, !client.rejections.blameForExpiry() {
+                let behavior = "loses \(lock.name) without any fault, because its TTL of \(ttl.roughText) expires"
+                checker.report(client.finding(.missesRenewals, behavior).about(lock.name))
             }
             lock.acquisition = nil
         }
@@ -300,7 +298,9 @@ final class LockObserver {
 
     private func obligation(toReplaceSessionOf client: ObservedClient) -> Obligation? {
         let own = sessions.filter { $0.client === client }
-        guard let session = own.last, let rejections = session.rejections, rejections.continues(at: now) else {
+        guard let session = own.last, let rejections = session.rejections, rejections.continues(at: now),
+            !client.rejections.explainsSessions
+        else {
             return nil
         }
 
@@ -312,7 +312,9 @@ final class LockObserver {
     }
 
     private func obligation(toTake lock: Lock) -> Obligation? {
-        guard !lock.attempts.isEmpty, checker.hasHadFaults else { return nil }
+        guard checker.hasHadFaults, lock.attempts.contains(where: { !$0.client.rejections.explainsSessions }) else {
+            return nil
+        }
 
         let holders = holders(of: lock)
         if holders.contains(where: { isInUse($0, for: lock) }) {

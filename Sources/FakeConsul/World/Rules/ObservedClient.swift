@@ -29,6 +29,8 @@ final class ObservedClient {
     /// The latest failure and the latest success since the process has started.
     private(set) var lastFailure: Instant?
     private(set) var lastSuccess: Instant?
+    /// The end of the latest reading of its state. It is `latest` during one.
+    var probedUntil: Instant?
     /// The obligations with which it has exited after a failure, unless it has started again.
     private var abandoned: [Obligation] = []
     /// Its latest exits in a row that no failed request explains.
@@ -45,6 +47,9 @@ final class ObservedClient {
     }
 
     var now: Instant { checker.now }
+
+    /// True if a request that arrives now may be due to the reading of its state.
+    var isProbed: Bool { probedUntil.map { now - .milliseconds(20) <= $0 } ?? false }
 
     /// True if nothing has succeeded since its latest failure.
     var isFailing: Bool { lastFailure != nil && (lastSuccess.map(hasFailed) ?? true) }
@@ -188,7 +193,8 @@ final class ObservedClient {
     }
 
     var unmet: [Obligation] {
-        Array([abandoned, registrations.unmet, checks.unmet, queries.unmet, timeouts.unmet, unmetStart].joined())
+        let ofServices = rejections.explainsRegistrations ? [] : registrations.unmet + checks.unmet
+        return Array([abandoned, ofServices, queries.unmet, timeouts.unmet, unmetStart].joined())
     }
 
     private var unmetStart: [Obligation] {

@@ -37,6 +37,14 @@ final class ObservedQuery {
     var reactionBalance = 0
     /// The names of the watches that were open at the same time as one of its requests.
     var concurrentWatches: Set<String> = []
+    /// The number of its requests that came while the client's state was read, minus that of the others.
+    var demandBalance = 0
+    /// The data of its latest successful response.
+    private(set) var items: Set<Int> = []
+    private(set) var itemsChangedAt: Instant
+    var causes: [QueryCause] = []
+    /// The time since which the client has had a cause to send it; nil while it has none.
+    var causedSince: Instant?
 
     private static let maxChanges = 16
 
@@ -44,6 +52,8 @@ final class ObservedQuery {
         self.name = name
         self.access = access
         rhythm = Rhythm(at: now)
+        itemsChangedAt = now
+        causedSince = now
     }
 
     /// The wait without Consul's jitter.
@@ -86,6 +96,10 @@ final class ObservedQuery {
         if let old = lastSuccess, access.isRead, old.responseIndex != record.responseIndex || old.bytes != record.bytes
         {
             changes = changes.suffix(Self.maxChanges - 1) + [now]
+        }
+        if access.isRead, lastSuccess == nil || changes.last == now, case let latest = request.items, latest != items {
+            items = latest
+            itemsChangedAt = now
         }
         lastSuccess = record
     }

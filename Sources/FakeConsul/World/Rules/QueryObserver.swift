@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// Checks the watches, polls and periodic writes of one start of a process. Each must go on after a fault.
+/// Checks the watches, polls and periodic writes of one start of a process. Each must go on after a fault, for as long
+/// as its cause exists.
 final class QueryObserver {
     private unowned let client: ObservedClient
     private var byTarget: [String: ObservedQuery] = [:]
@@ -10,13 +11,19 @@ final class QueryObserver {
     private var watches: [ObservedQuery] = []
     /// The query that has most recently got new data.
     private var lastChanged: ObservedQuery?
+    /// The first few reads that have succeeded, and the latest one. Their data may cause further queries.
+    private var firstReads: [ObservedQuery] = []
+    private var lastRead: ObservedQuery?
     /// The latest failure whose request is unknown.
     private var lostConnectionAt: Instant?
 
     private static let maxCancellations = 2
     private static let maxWatchesInTurn = 32
+    private static let maxFirstReads = 8
     /// The time within which a client acts on new data, even if it debounces changes.
     private static let reactionTime = Duration.seconds(3)
+    /// The time by which a contender may be late in ending its wait for a lock.
+    private static let deadlineTolerance = Duration.milliseconds(100)
 
     private var checker: RuleChecker { client.checker }
     private var now: Instant { client.now }
@@ -38,6 +45,7 @@ final class QueryObserver {
         let name = access.has { $0.isRenewal } ? access.requestClass.text : request.record.summary
         if byName[name] == nil {
             all.append(ObservedQuery(name, access, at: now))
+            all.last?.causes = (firstReads + [lastRead, lastChanged].compactMap { $0 }).map(QueryCause.init)
             byName[name] = all.last
         }
         byTarget[access.target] = byName[name]
@@ -49,6 +57,8 @@ final class QueryObserver {
 
         query.open.append(request.record.number)
         query.rhythm.record(at: now, lastFailure: client.lastFailure)
+        query.demandBalance += client.isProbed ? 1 : -1
+        narrowCauses(of: query)
         guard request.access.isRead else { return }
 
         if request.access.isBlocking {
@@ -97,7 +107,11 @@ final class QueryObserver {
     func ended(_ request: ObservedRequest) {
         guard let query = query(of: request) else { return }
 
+        let wasInterrupted = query.interruptedAt != nil
         query.ended(request, at: now)
+        if request.access.isRead, request.hasSucceeded {
+            recordRead(of: query, afterFailure: wasInterrupted)
+        }
         if query.changes.last == now {
             lastChanged = query
         }
@@ -119,6 +133,36 @@ final class QueryObserver {
         }
     }
 
+    // MARK: Causes
+
+    private func narrowCauses(of query: ObservedQuery) {
+        for index in query.causes.indices where now - query.causes[index].source.itemsChangedAt > Self.reactionTime {
+            query.causes[index].narrow()
+        }
+        if query.causedSince == nil, query.causes.allSatisfy(\.exists) {
+            query.causedSince = now
+        }
+    }
+
+    private func recordRead(of source: ObservedQuery, afterFailure: Bool) {
+        lastRead = source
+        guard source.itemsChangedAt == now else { return }
+
+        if firstReads.count < Self.maxFirstReads, !firstReads.contains(where: { $0 === source }) {
+            firstReads.append(source)
+        }
+        guard !source.changes.isEmpty else { return }
+
+        for query in all where query.causes.contains(where: { $0.source === source }) {
+            if query.causes.allSatisfy(\.exists) {
+                query.causedSince = query.causedSince ?? now
+            } else if afterFailure || !isLate(query, at: now) {
+                // New data doesn't explain a silence that has begun long before.
+                query.causedSince = nil
+            }
+        }
+    }
+
     // MARK: Timeouts that are too short
 
     private func checkTimeout(of request: ObservedRequest, in query: ObservedQuery) {
@@ -129,8 +173,9 @@ final class QueryObserver {
         if let earlier = query.cancellations, time > earlier.after + tolerance {
             query.cancellations = nil
         }
-        guard request.isCancelled, time > query.longestOpenTime - tolerance, mayTimeOutEarly(query),
-            time > requested - tolerance || !isClosedBecauseOfAChange(request)
+        guard request.isCancelled, time > query.longestOpenTime - tolerance, !checker.hasHadFaults,
+            time > requested - tolerance || !isClosedBecauseOfAChange(request),
+            time > requested + Self.deadlineTolerance || !mayWaitForLock(query)
         else { return }
 
         let count = (query.cancellations?.count ?? 0) + 1
@@ -153,16 +198,15 @@ final class QueryObserver {
         }
     }
 
-    /// A contender may limit the time for which it waits for a lock, and an error may make a client start over.
-    private func mayTimeOutEarly(_ query: ObservedQuery) -> Bool {
-        guard !checker.hasHadFaults else { return false }
-        guard client.keepsContending, query.access.has({ $0.readsKeys }) else { return true }
-        return !checker.locks.isEmpty && !checker.locks.isOnLock(query.access)
+    /// A contender may limit the time for which it waits for a lock. Patroni 1.5.4 instead gives up during the jitter.
+    private func mayWaitForLock(_ query: ObservedQuery) -> Bool {
+        client.keepsContending && query.access.has { $0.readsKeys }
+            && (checker.locks.isEmpty || checker.locks.isOnLock(query.access))
     }
 
     /// Keeps the run going until a watch has shown whether it stays for its whole wait.
     private func obligation(toAwait query: ObservedQuery) -> Obligation? {
-        guard query.isWatch, client.isProcess, mayTimeOutEarly(query) else { return nil }
+        guard query.isWatch, client.isProcess, !checker.hasHadFaults else { return nil }
 
         if let cancellations = query.cancellations {
             guard cancellations.count <= Self.maxCancellations else { return nil }
@@ -174,10 +218,12 @@ final class QueryObserver {
         }
 
         guard !query.open.isEmpty, query.wait <= checker.maxAwaitedWait, !checker.scheduleFaults.hitInstances,
-            query.longestOpenTime < query.requestedWait
+            query.longestOpenTime < (query.requestedWait + query.wait) / 2
         else { return nil }
 
-        let end = min(query.rhythm.last, checker.recoveryStart ?? now) + query.wait
+        // A response early in the jitter proves little, so a short wait gets further attempts.
+        let lastAttempt = (checker.recoveryStart ?? now) + min(query.wait * 3, checker.maxAwaitedWait - query.wait)
+        let end = min(query.rhythm.last, lastAttempt) + query.wait
         return client.observation(for: .timesOutTooEarly, "waits for \(query.name)", until: end)
     }
 
@@ -191,6 +237,7 @@ final class QueryObserver {
             let isEarly = checker.hasBegunEarly(query.rhythm)
             // Outside of a process, this is probably the test's final check.
             guard isEarly || client.isProcess || query.isWatch else { return [] }
+            guard query.isWatch || query.demandBalance < 0 else { return [client.activity(.demand, query.name)] }
 
             let own = activity(of: query)
             let isPoll = query.isWatch || query.rhythm.isSteady && query.reactionBalance < 0
@@ -240,6 +287,7 @@ final class QueryObserver {
                 !isPartOfAnother(query), !isHandedOver(query.name)
             else { return nil }
 
+            obligation.since = max(obligation.since, query.causedSince ?? obligation.since)
             obligation.request = query.last?.number
             return obligation
         }
@@ -259,6 +307,12 @@ final class QueryObserver {
     private func obligation(toResume query: ObservedQuery) -> Obligation? {
         guard let interruptedAt = query.interruptedAt else { return nil }
 
+        // Without a cause, the error may or may not be the reason. The exam restores its data, and then knows.
+        let hasCause = query.causedSince != nil
+        guard hasCause || !checker.options.hasConstantLoad && checker.isOngoing(activity(of: query)) == true else {
+            return nil
+        }
+
         // A write is repeated only if there is something to write, so all of the client must have stopped.
         let isRead = query.access.isRead
         let isRecurring = query.isWatch || query.rhythm.interval > .zero
@@ -271,7 +325,7 @@ final class QueryObserver {
             .recoversSlowly,
             activity(of: query),
             "has not repeated \(query.name) since an error",
-            isRead || checker.options.hasConstantLoad ? .silence : .suspicion,
+            isRead && hasCause || checker.options.hasConstantLoad ? .silence : .suspicion,
             since: interruptedAt,
             ownTime: isRead ? max(interval, roundTime(for: query)) : interval
         )
@@ -283,31 +337,38 @@ final class QueryObserver {
 
         // A test may stop its load with its faults, so the client must have been late by then.
         let loadEnd = min(now, checker.loadEnd ?? now)
-        let interval = query.rhythm.interval > .zero ? query.rhythm.interval : (loadEnd - checker.start) / 2
-        let ownTime = max(interval, roundTime(for: query))
-        guard max(end, client.unhinderedSince) < loadEnd - ownTime * 3 / 2 - Self.reactionTime else { return nil }
-
-        guard !hasMovedOn(from: query, between: end - ownTime, and: end + ownTime) else { return nil }
+        let ownTime = ownTime(of: query, until: loadEnd)
+        guard isLate(query, at: loadEnd), !isReplaced(query, since: end - ownTime) else { return nil }
 
         let problem = "has stopped sending \(query.name), which it keeps sending without faults"
         let poll = client.activity(.poll, query.name)
         return client.obligation(.recoversSlowly, poll, problem, .silence, since: end, ownTime: ownTime)
     }
 
-    /// Returns true if the data may have told the client to read other names instead, such as those of other nodes.
-    private func hasMovedOn(from query: ObservedQuery, between start: Instant, and end: Instant) -> Bool {
-        let siblings = continuing.filter { $0 !== query && $0.access.endpoint == query.access.endpoint }
-        guard !siblings.contains(where: { $0.rhythm.first > max(start, query.rhythm.first + Self.reactionTime) }) else {
-            return true
-        }
+    /// Returns the pause that the client's own interval and its other watches explain.
+    private func ownTime(of query: ObservedQuery, until time: Instant) -> Duration {
+        let interval = query.rhythm.interval > .zero ? query.rhythm.interval : (time - checker.start) / 2
+        return max(interval, roundTime(for: query))
+    }
 
-        let others = all.filter { $0.access.endpoint != query.access.endpoint }
-        return !siblings.isEmpty && others.contains { $0.changes.contains(where: (start...end).contains) }
+    private func isLate(_ query: ObservedQuery, at time: Instant) -> Bool {
+        guard query.open.isEmpty, let end = query.last?.endedAt else { return false }
+
+        let since = max(end, client.unhinderedSince, query.causedSince ?? time)
+        return since < time - ownTime(of: query, until: time) * 3 / 2 - Self.reactionTime
+    }
+
+    /// Returns true if the client has begun to read another name instead, such as that of another node.
+    private func isReplaced(_ query: ObservedQuery, since start: Instant) -> Bool {
+        continuing.contains {
+            $0.access.endpoint == query.access.endpoint
+                && $0.rhythm.first > max(start, query.rhythm.first + Self.reactionTime)
+        }
     }
 
     private func isExpectedPoll(_ query: ObservedQuery) -> Bool {
-        let hasCause = checker.hasHadFaults || checker.scheduleFaults.hitInstances || checker.hasHadUnusualData
-        guard hasCause, query.access.isRead, !query.isCancelled else { return false }
+        let isDisturbed = checker.hasHadFaults || checker.scheduleFaults.hitInstances || checker.hasHadUnusualData
+        guard isDisturbed, query.causedSince != nil, query.access.isRead, !query.isCancelled else { return false }
 
         return checker.isOngoing(client.activity(.poll, query.name)) == true
     }

@@ -84,6 +84,8 @@ final class RegistrationObserver {
             for index in services.indices where services[index].id == id {
                 recordParts(ofServiceAt: index, replacingEarlierOnes: services[index].isUpdate)
             }
+        case .readService(let name, _)? where client.isProcess:
+            checkLookup(of: name)
         case .registerCheck? where request.hasSucceeded:
             for index in services.indices {
                 recordParts(ofServiceAt: index, replacingEarlierOnes: false)
@@ -91,6 +93,16 @@ final class RegistrationObserver {
         default:
             break
         }
+    }
+
+    /// Consul returns an empty list for an ID, which a published service registry takes for passing checks.
+    private func checkLookup(of name: String) {
+        guard let own = services.first(where: { $0.id == name }),
+            !services.contains(where: { $0.name.lowercased() == name.lowercased() })
+        else { return }
+
+        let behavior = "looks up its own service ID \(name.withShortIDs), but Consul expects the name, \(own.name)"
+        client.checker.report(client.finding(.sendsFailingRequests, behavior).about(own.name).asWarning)
     }
 
     private func recordParts(ofServiceAt index: Int, replacingEarlierOnes: Bool) {
@@ -147,11 +159,9 @@ final class RegistrationObserver {
         // A process that is unhealthy for a while is right to leave out its heartbeats.
         heartbeats[index].lateCount = pause >= ttl ? (heartbeats[index].lateCount ?? 0) + 1 : 0
         if heartbeats[index].lateCount == 2 {
-            client.report(
-                .missesHeartbeats,
-                "updates \(id) every \(pause.roughText), but its TTL is \(ttl.roughText)",
-                by: record
-            )
+            let behavior = "updates \(id) every \(pause.roughText), but its TTL is \(ttl.roughText)"
+            let service = local(agent).state.check(id)?.serviceName
+            client.checker.report(client.finding(.missesHeartbeats, behavior, by: record).about(service))
         }
     }
 

@@ -8,13 +8,18 @@ final class RejectionObserver {
         let count: Int
         let record: JournalRecord
         let time: Instant
-        let isProven: Bool
+        var isProven: Bool
     }
 
     private unowned let client: ObservedClient
     private var rejected: [String: Rejections] = [:]
     private var accepted: Set<String> = []
 
+    /// The endpoints that keep a service or a session alive. An invalid request has no operations that would tell.
+    private static let registrationEndpoints = [
+        "service/register", "check/register", "check/pass", "check/warn", "check/update",
+    ]
+    private static let renewalEndpoints = ["session/renew"]
     private static let maxRejections = 3
     private static let followTime = Duration.seconds(1)
 
@@ -47,6 +52,7 @@ final class RejectionObserver {
         guard client.isProcess || access.isBlocking else { return }
 
         if request.hasSucceeded {
+            accept(access.endpoint)
             accept(Self.form(of: access))
             accept(Self.classForm(of: access))
         } else if isMistake(request) {
@@ -94,6 +100,34 @@ final class RejectionObserver {
 
     var hasInvalidWatch: Bool { rejected.values.contains { $0.isProven && $0.record.access?.isBlocking == true } }
 
+    /// True if this rule explains why the client's services are missing or unhealthy, as with consul-announcer.
+    var explainsRegistrations: Bool { explains(Self.registrationEndpoints) }
+    var explainsSessions: Bool { explains(Self.renewalEndpoints) }
+
+    /// A fault ends the counting, so the run without faults has the proof.
+    private func explains(_ endpoints: [String]) -> Bool {
+        rejections(at: endpoints).values.contains { $0.isProven || client.checker.hasHadFaults && $0.count > 1 }
+    }
+
+    /// Takes the expiry of a session as the proof for its rejected renewals. Returns false if there are none.
+    func blameForExpiry() -> Bool {
+        let forms = rejections(at: Self.renewalEndpoints).filter { $0.value.count > 1 }.keys
+        for form in forms {
+            rejected[form]?.isProven = true
+        }
+        return !forms.isEmpty
+    }
+
+    /// Leaves out the endpoints that have accepted another request of the client.
+    private func rejections(at endpoints: [String]) -> [String: Rejections] {
+        rejected.filter { _, rejections in
+            guard let access = rejections.record.access else { return false }
+
+            let endpoint = (access.redirect ?? access).endpoint
+            return !accepted.contains(endpoint) && endpoints.contains { endpoint.cut(at: $0) != nil }
+        }
+    }
+
     var findings: [RuleFinding] {
         let proven = rejected.values.filter { $0.isProven && ($0.count > 1 || client.now - $0.time > Self.followTime) }
         guard let first = proven.min(by: { $0.record.number < $1.record.number }) else { return [] }
@@ -104,6 +138,8 @@ final class RejectionObserver {
         if record.access?.redirect != nil {
             behavior += ", and doesn't follow the redirect"
         }
-        return [client.finding(.sendsFailingRequests, behavior).at(first.time, request: record.number)]
+        let operation = record.access?.operations.last
+        let finding = client.finding(.sendsFailingRequests, behavior).about(operation?.service ?? operation?.key?.text)
+        return [finding.at(first.time, request: record.number)]
     }
 }

@@ -163,7 +163,8 @@ final class UpdateHistory {
             let behavior =
                 "writes \(pair.key.summary) without check-and-set or a lock, "
                 + "although \(other.client.name) has changed it since the read"
-            update.conflict = (other.value, client.finding(.losesUpdates, behavior, by: write.request.record))
+            let finding = client.finding(.losesUpdates, behavior, by: write.request.record)
+            update.conflict = (other.value, finding.about(pair.key.text))
         }
         history.pattern.add(update)
     }

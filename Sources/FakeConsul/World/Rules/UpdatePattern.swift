@@ -120,6 +120,7 @@ private struct Edit {
     var warning: RuleFinding? {
         finding.map {
             RuleFinding($0.rule, .warning, $0.message + ", which is only right if the last write should win")
+                .about($0.subject)
         }
     }
 
