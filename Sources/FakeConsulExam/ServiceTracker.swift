@@ -6,6 +6,8 @@ import FakeConsul
 final class ServiceTracker {
     /// In the order of their first lookup.
     private(set) var lookedUp: [DataSource] = []
+    /// Those for which the exam has started instances.
+    private(set) var invented: [DataSource] = []
 
     private let testbed: Testbed
     private let agent: Int
@@ -15,6 +17,10 @@ final class ServiceTracker {
     private let foreignIDs: Set<String>
     /// The services whose new instances are not in the catalog yet, and how long lookups wait for them.
     private var deadlines: [DataSource: Instant] = [:]
+    /// The lowercased names of the services whose ports the program has asked for.
+    private var withKnownPorts: Set<String> = []
+    /// The IDs of the program's registrations, unless they are also their names.
+    private var ownIDs: Set<String> = []
 
     private static let maxServices = 100
     private static let instancesPerService = 3
@@ -39,6 +45,17 @@ final class ServiceTracker {
         }.map(\.name)
     }
 
+    /// The cure for a program that looks up only the addresses of a service, and can't reach its instances.
+    var portAdvice: String? {
+        lookedUp.first(where: lacksPorts).map {
+            "An A record has no port, so name the one that the program calls, as in -instances \($0.name)=3:8080"
+        }
+    }
+
+    private func lacksPorts(_ service: DataSource) -> Bool {
+        !withKnownPorts.contains(service.name.lowercased())
+    }
+
     /// Records a lookup, and starts instances of the services that have none.
     ///
     /// - Returns: false if the request has to wait, because the new instances are not in the catalog yet.
@@ -46,7 +63,21 @@ final class ServiceTracker {
         let datacenter = access.datacenter
         guard testbed.datacenters.contains(datacenter) else { return true }
 
+        if case .registerService(let id, let name)? = access.operations.first, id.lowercased() != name.lowercased(),
+            ownIDs.count < Self.maxServices
+        {
+            ownIDs.insert(id)
+            lookedUp.removeAll { $0.name == id && invented.contains($0) }
+        }
         if case .readService(let name, let tags)? = access.operations.last, !name.isEmpty {
+            // Instances would hide that the program has mistaken its ID for its name.
+            guard !ownIDs.contains(name) || existing.contains(where: { $0.name == name }) else { return true }
+
+            if !access.omitsPorts, withKnownPorts.count < Self.maxServices,
+                withKnownPorts.insert(name.lowercased()).inserted
+            {
+                openPorts()
+            }
             return prepare(name, tags: tags, in: datacenter)
         }
         guard access.operations == [.readServices] else { return true }
@@ -76,7 +107,14 @@ final class ServiceTracker {
         return deadlines[service] == nil
     }
 
+    /// A program that resolves only addresses, as nginx does, has the port in its own configuration.
+    private func openPorts() {
+        testbed.setServicesAtAnyPort(invented.filter(lacksPorts).map(\.name))
+    }
+
     private func startInstances(of service: DataSource, tags: [String]) {
+        invented.append(service)
+        openPorts()
         deadlines[service] = testbed.now + Self.registrationTimeout
         // The cluster is in the middle of handling a request.
         testbed.after(.zero) { [testbed] in

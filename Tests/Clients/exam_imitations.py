@@ -135,7 +135,7 @@ def values(entries):
 
 def address(instance):
     service = instance["Service"]
-    return f"{service['Address'] or instance['Node']['Address']}:{service['Port']}"
+    return f"{service['Address'] or instance['Node']['Address']}:{service.get('Port', 80)}"
 
 
 def addresses(instances):
@@ -297,6 +297,16 @@ def follows_pointer():
         except OSError:
             continue
         show(current=current, release=release)
+
+
+@program
+def reads_listed_keys():
+    """Lists the keys of a folder, and then reads each one."""
+    for keys in poll("kv/config/?keys"):
+        try:
+            show(settings={key: value(get("kv/" + key)) for key in keys})
+        except OSError:
+            continue
 
 
 @program
@@ -700,6 +710,64 @@ def calls_healthy_instances():
             print(error, file=sys.stderr)
         for backend in state.get("backends", []):
             call(backend, "/")
+
+
+@program
+def reads_listed_services():
+    """Lists the services, and then looks up each one. A failed lookup ends the round."""
+    for services in poll("catalog/services"):
+        names = sorted({"web", "api"}.intersection(services))
+        try:
+            show(pools={name: addresses(get(f"health/service/{name}?passing")) for name in names})
+        except OSError:
+            continue
+
+
+@program
+def requires_port():
+    """Crashes at an instance without a port, whose field Consul omits."""
+    for instances in watch(HEALTHY_INSTANCES):
+        show(ports={each["Service"]["ID"]: each["Service"]["Port"] for each in instances})
+
+
+@program
+def skips_missing_port():
+    """Leaves out an instance without a port. It shows the node, ID and address of the others."""
+    for instances in watch(HEALTHY_INSTANCES):
+        show(
+            backends=[
+                {"node": each["Node"]["Node"], "id": each["Service"]["ID"], "url": address(each)}
+                for each in instances
+                if "Port" in each["Service"]
+            ]
+        )
+
+
+@program
+def keeps_last_of_an_id():
+    """Keeps its instances in a map by service ID."""
+    for instances in watch(HEALTHY_INSTANCES):
+        show(pool={each["Service"]["ID"]: address(each) for each in instances})
+
+
+@program
+def keeps_first_of_an_id():
+    """Takes a further instance with the same service ID for a duplicate."""
+    for instances in watch(HEALTHY_INSTANCES):
+        pool = {each["Service"]["ID"]: address(each) for each in reversed(instances)}
+        show(backends=sorted(pool.values()))
+
+
+@program
+def removes_by_id():
+    """When an instance goes, it drops all those with its service ID."""
+    pool, listed = set(), set()
+    for instances in watch(HEALTHY_INSTANCES):
+        found = {(each["Service"]["ID"], address(each)) for each in instances}
+        gone = {name for name, _ in listed - found}
+        pool = {each for each in pool if each[0] not in gone} | (found - listed)
+        listed = found
+        show(backends=sorted(backend for _, backend in pool))
 
 
 # Programs that need another setup

@@ -68,10 +68,13 @@ public enum BlockedTraffic: String, CaseIterable, Hashable, Sendable {
     case gossip
     /// All UDP. Gossip falls back to TCP.
     case udp
+    /// Both `rpc` and `gossip`. Programs on the same machines still reach each other.
+    case consul
 
     fileprivate func includes(_ traffic: Traffic) -> Bool {
         switch (self, traffic) {
         case (.rpc, .rpc), (.gossip, .gossipTCP), (.gossip, .gossipUDP), (.udp, .gossipUDP): true
+        case (.consul, _): traffic != .other
         default: false
         }
     }

@@ -125,7 +125,14 @@ final class ProgramNetwork {
         refusedAddresses.filter { !simulated.isInside($0) }.sorted { $0.text < $1.text }
     }
 
-    var gaps: [String] { missingServers.filter { !Self.mayBeClosed($0) }.map(\.text).map(Self.gap) }
+    var gaps: [String] { missingServers.filter { !Self.mayBeClosed($0) }.map(gap).unique }
+
+    private func gap(for address: VirtualAddress) -> String {
+        guard let service = simulated.service(at: address.host) else { return Self.gap(forServer: address.text) }
+
+        return "the program calls \(service) at the port \(address.port), but its instances have another one: "
+            + "use the port from Consul, or pass -instances \(service)=3:\(address.port)"
+    }
 
     var notes: [String] {
         missingServers.filter(Self.mayBeClosed).map {

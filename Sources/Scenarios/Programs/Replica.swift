@@ -58,6 +58,8 @@ package final class Replica {
     private let variables: [String]
     private var handle: (any ProgramHandle)?
     private var hasPatientRequest = false
+    private var lastTrafficFailure: Instant?
+    private var awaitsTrafficSuccess = false
     private var expansions: [String: String] = [:]
     /// The first and the last lines since its latest start.
     private var lines: [String] = []
@@ -156,7 +158,7 @@ package final class Replica {
         }
         // Indented lines are usually those of a stack trace.
         if line.first != " ", onLine == nil {
-            testbed.note("prints: " + line, from: name)
+            testbed.noteOutput(line, from: name)
         }
     }
 
@@ -188,6 +190,7 @@ package final class Replica {
     package func forgetFailures() {
         lastExit = nil
         lastFailure = nil
+        lastTrafficFailure = nil
         quickExits = 0
     }
 
@@ -242,10 +245,26 @@ package final class Replica {
             [weak self] result in
             guard let self else { return }
             hasPatientRequest = hasPatientRequest && !isPatient
+            noteTraffic(result)
             if traffic?.page == nil || result.status == .passing {
                 traffic = result
             }
         }
+    }
+
+    /// Adds the first failure after a minute without any to the timeline, and the next success.
+    private func noteTraffic(_ result: ProbeResult) {
+        // Until the first success, the program is still starting.
+        guard traffic?.status == .passing else { return }
+
+        let hasFailed = result.status != .passing
+        let wasHealthy = lastTrafficFailure.map { testbed.now - $0 > .seconds(60) } ?? true
+        if hasFailed ? wasHealthy : awaitsTrafficSuccess {
+            let event = hasFailed ? "fails: " + result.summary : "succeeds again"
+            testbed.note("a request to \(name) \(event)", from: "traffic", isEvidence: true)
+            awaitsTrafficSuccess = hasFailed
+        }
+        lastTrafficFailure = hasFailed ? testbed.now : lastTrafficFailure
     }
 
     func expanding(_ text: String) -> String {

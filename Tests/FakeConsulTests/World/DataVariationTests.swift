@@ -81,6 +81,27 @@ struct DataVariationTests {
         expect("\(Result { try world.inject(.untidy(variation)) })", contains: "applies to no instance")
     }
 
+    @Test func missingPort_isOmittedOrZero() throws {
+        let world = try world(#""instance_counts":"web=1""#)
+        try world.inject(.untidy(.noPort))
+        try expectEqual(entries(world, "?passing").map { $0["Service"]?["Port"] == nil }, [true])
+        let listed = try world.json("GET", "/v1/catalog/service/web", at: "c1").elements
+        expectEqual(listed.map { $0.text("ServicePort") }, ["0"])
+    }
+
+    @Test func instancesWithTheSameAgent_shareAnID_onAnExternalNode() throws {
+        let world = try world()
+        let tidy = try records(world)
+        let external = try world.inject(.untidy(.externalNode, of: "web-3"))
+        world.advance(by: .seconds(2))
+        try world.inject(.untidy(.sharedID, of: "web-3"))
+        let ids = try entries(world, "?passing").compactMap { $0["Service"]?.text("ID") }
+        expectEqual(ids.sorted(), ["web-1", "web-1", "web-2"])
+
+        world.undo(external)
+        try expectEqual(records(world), tidy)
+    }
+
     @Test func keys_areVaried_whereAClientListsThem() throws {
         let world = try world()
         _ = try world.json("PUT", "/v1/kv/app/db/host", "a", at: "c1")
@@ -234,7 +255,7 @@ struct DataVariationTests {
         for case .untidy(let variation, _) in schedules.joined() {
             seen.insert(variation)
         }
-        expectEqual(seen, Set(DataVariation.allCases.filter { $0.subject != .keys }))
+        expectEqual(seen, Set(DataVariation.allCases.filter { $0.subject != .keys && $0 != .noPort }))
         expect(schedules.joined().contains(.fail(.agentReplaced, agent: "c1")))
 
         let quietCount = schedules.count { $0.count { !$0.isVariation } == 1 }

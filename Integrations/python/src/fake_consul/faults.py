@@ -165,8 +165,8 @@ class Faults:
         """Partitions the network: `partition("leader", ["followers", "clients"])`.
 
         Agents that are in none of the groups form another group. `only` limits the partition to
-        `"rpc"` (port 8300), `"gossip"` (ports 8301 and 8302) or `"udp"`. With `reject`, connections
-        are refused and reset instead of hanging.
+        `"rpc"` (port 8300), `"gossip"` (ports 8301 and 8302), `"consul"` (both) or `"udp"`.
+        With `reject`, connections are refused and reset instead of hanging.
         """
         sides = [_group(group) for group in groups]
         return self._inject("partition", groups=sides, only=only, reject=reject, lifetime=lifetime)

@@ -15,6 +15,8 @@ public enum DataVariation: String, Hashable, Sendable, CaseIterable {
     case ipv6
     /// An instance has another port than the others, above 32767.
     case dynamicPort = "dynamic_port"
+    /// An instance is registered without a port. Calls to it fail, so random faults only pick this if you name it.
+    case noPort = "no_port"
     /// An instance has further tagged addresses, but only one of `lan` and `wan`.
     case taggedAddresses = "tagged_addresses"
     /// An instance has empty, repeated and non-ASCII tags, and tags with separators.
@@ -89,6 +91,7 @@ public enum DataVariation: String, Hashable, Sendable, CaseIterable {
         case .hostName: (.instances, .run, "has a host name as its address")
         case .ipv6: (.instances, .run, "has an IPv6 address")
         case .dynamicPort: (.instances, .run, "has a dynamic port")
+        case .noPort: (.instances, .run, "has no port")
         case .taggedAddresses: (.instances, .run, "has further tagged addresses")
         case .oddTags: (.services, .run, "has odd tags")
         case .oddMeta: (.services, .run, "has odd metadata")
@@ -134,7 +137,7 @@ public enum DataVariation: String, Hashable, Sendable, CaseIterable {
 
     private static let alternatives: [[Self]] = [
         [.noAddress, .hostName, .ipv6], [.oddMeta, .emptyMeta], [.sharedID, .oddID], [.externalNode, .sharedNode],
-        [.sharedID, .sharedNode], [.noChecks, .severalChecks], [.noChecks, .longOutput],
+        [.sharedID, .sharedNode], [.noChecks, .severalChecks], [.noChecks, .longOutput], [.dynamicPort, .noPort],
     ]
 
     /// Returns a text such as `web-2 has no address (no_address)`.

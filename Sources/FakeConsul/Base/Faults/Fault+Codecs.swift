@@ -10,7 +10,10 @@ extension Fault: CodecRepresentable {
     private static let agents = Field.selector("selector", "")
     private static let to = Field.optional(.selector("to", "Only the links to these agents."))
     private static let only = Field<BlockedTraffic?>.optional(
-        Field<BlockedTraffic>.choice("only", "Block only rpc (port 8300), gossip (ports 8301 and 8302) or udp.")
+        Field<BlockedTraffic>.choice(
+            "only",
+            "Block only rpc (port 8300), gossip (8301 and 8302), consul (both) or udp."
+        )
     )
     private static let reject = Field<Bool>.flag("reject", "Refuse and reset connections instead of dropping packets.")
 

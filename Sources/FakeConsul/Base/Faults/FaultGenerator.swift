@@ -132,7 +132,7 @@ struct FaultGenerator {
             }
             return .partition([oneIn(3) ? pickGroup() : [pickAgent()]])
         case .firewall:
-            let only = oneIn(4) ? nil : random.pick(from: BlockedTraffic.allCases)
+            let only = oneIn(4) ? nil : random.pick(from: [BlockedTraffic.rpc, .gossip, .udp])
             return .partition([[pickAgent()]], only: only, reject: only == nil || oneIn(2))
         case .packetLoss:
             return oneIn(2) ? oneWayPartition() : .lose(pickAgent(), Ratio(1, in: pick(2, 4, 10)))

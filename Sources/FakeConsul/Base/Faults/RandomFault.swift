@@ -108,8 +108,8 @@ public struct RandomFault: Hashable, Sendable {
         RandomFault(kind: .variation(variation))
     }
 
-    /// All variations of the data.
-    public static let variations = DataVariation.allCases.map(variation)
+    /// All variations of the data, except ``DataVariation/noPort``.
+    public static let variations = DataVariation.allCases.filter { $0 != .noPort }.map(variation)
 
     /// Gives one seed in eight only a single short fault of the other kinds. Some bugs need silence afterwards.
     public static let quiet = RandomFault(kind: .quiet)
@@ -160,7 +160,8 @@ public struct RandomFault: Hashable, Sendable {
 /// The JSON form: the name of a kind or of a named failure, or a fault without a lifetime.
 extension RandomFault {
     fileprivate static let maxKinds = 1_000
-    private static let defaultsByName = Dictionary(uniqueKeysWithValues: defaults.map { ($0.json.text, $0) })
+    private static let named = defaults + [variation(.noPort)]
+    private static let byName = Dictionary(uniqueKeysWithValues: named.map { ($0.json.text, $0) })
 
     /// The name, or the JSON of a specific fault.
     var name: String {
@@ -203,14 +204,14 @@ extension RandomFault {
         if words == ["variations"] {
             return variations
         }
-        if let kind = defaultsByName[words.joined(separator: "_")] {
+        if let kind = byName[words.joined(separator: "_")] {
             return [kind]
         }
         if let failure = FailureMode.named(words.joined(separator: "-")) {
             return [.fault(.fail(failure))]
         }
 
-        let names = ["defaults", "data_loss", "variations"] + defaults.map { $0.json.text }
+        let names = ["defaults", "data_loss", "variations"] + named.map { $0.json.text }
         let hint = SpellingSuggestion.hint(for: name, among: names + FailureMode.all.map { $0.name })
         let list = "; use \(names.joined(separator: ", ")) or the name of a failure"
         throw FakeConsulError("unknown kind \(GoQuote.quote(name))\(hint ?? list)", field: path)

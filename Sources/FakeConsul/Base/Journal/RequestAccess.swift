@@ -26,6 +26,8 @@ package final class RequestAccess: Hashable, @unchecked Sendable {
     /// True if the response never ends.
     var isStream = false
     var hasFilter = false
+    /// True for a DNS query whose answer has no ports.
+    package internal(set) var omitsPorts = false
     /// The names of the parameters, for telling apart the ways in which a client asks for one target.
     var parameters = ""
     /// The request to which Consul redirects the client.
@@ -41,6 +43,9 @@ package final class RequestAccess: Hashable, @unchecked Sendable {
 
     /// Equal for the repetitions of a request, even if each writes a new key.
     package var series: String { isRead ? target : requestClass.text }
+
+    /// The path of the same requests for any key or name, such as `/v1/kv/*`.
+    package var generalPath: String { requestClass.generalized.path }
 
     package var isBlocking: Bool { wait > .zero }
     /// True if its writes take effect only if a condition holds or a lock is free.

@@ -65,6 +65,7 @@ final class DNSResponder {
         let settings = settings(of: agent)
         let access = RequestAccess(.dns, path: name, query: QueryParameters(pairs: []), datacenter: settings.datacenter)
         access.target += question.type.name
+        access.omitsPorts = question.type != .srv
         guard DNSRouter.route(question, settings) == .zone else { return access }
 
         var answerer = DNSAnswerer(

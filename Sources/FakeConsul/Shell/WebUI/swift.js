@@ -208,7 +208,7 @@ function randomFaults(name) {
   if (name === "variations") {
     return variations.flatMap(randomFaults);
   }
-  if (variations.includes(name)) {
+  if (variations.includes(name) || name === "no_port") {
     return [`.variation(${dataVariation(name)})`];
   }
   if (name === "data_loss") {

@@ -180,6 +180,7 @@ package final class ClientNetwork {
         let isLocal = address.host == VirtualAddress.localhost
         return !isLocal && agent(at: address.host) != nil
             || cluster.instances.all.contains {
+                guard !$0.hasBeenListedWithoutPort || $0.address.description != address.host else { return true }
                 guard !$0.variations.isEmpty || $0.settings.usesNodeAddress else { return false }
 
                 let port = $0.advertised?.port ?? $0.port
@@ -192,9 +193,16 @@ package final class ClientNetwork {
         if usedAddresses.contains(address) || cluster.instances.instance(at: address.text) != nil {
             return true
         }
-        guard address.host == VirtualAddress.localhost || agent(at: address.host) != nil else { return false }
+        guard address.host == VirtualAddress.localhost || agent(at: address.host) != nil else {
+            return cluster.instances.locationForAnyPort(of: address.host) != nil
+        }
         return address.port == agentPort || dns?.owns(port: address.port) == true
             || usedAddresses.contains { $0.port == address.port }
+    }
+
+    /// Returns the service of the instance that has an address to itself.
+    package func service(at host: String) -> String? {
+        cluster.instances.all.first { $0.settings.address == nil && $0.address.description == host }?.settings.service
     }
 
     private func agent(at host: String) -> (number: Int, isCurrent: Bool)? {
@@ -224,6 +232,11 @@ package final class ClientNetwork {
             case .anyAgent: Destination(kind: .http, receiver: firstAvailableAgent)
             }
 
+        if case .port(let address, nil) = destination.kind, !isUDP, address.port != 0,
+            let location = cluster.instances.locationForAnyPort(of: address.host)
+        {
+            destination = resolve(VirtualAddress(location, defaultPort: 0), from: owner, isUDP: false)
+        }
         if let receiver = destination.receiver, receiver >= Instance.first || receiver != owner.agent ?? receiver {
             destination.link = LinkEnds(
                 source: owner.agent.map(MachineID.init) ?? .outside,

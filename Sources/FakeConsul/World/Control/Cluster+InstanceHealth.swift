@@ -10,12 +10,12 @@ extension Cluster {
     /// - Parameter catalog: the catalog of the instance's datacenter; nil if it has no servers.
     func health(of instance: Instance, in catalog: Catalog?) -> (status: InstanceState.Health, reason: String) {
         let node = instance.externalNode ?? agents[instance.agent].identity.nodeName
-        guard let catalog, let listed = catalog.service(instance.serviceID, onNode: node)?.value.service else {
+        guard let catalog, let listed = catalog.service(instance.listedID, onNode: node)?.value.service else {
             return (.notRegistered, reasonForAbsence(of: instance))
         }
 
         let checks =
-            catalog.checks(ofService: "", onNode: node) + catalog.checks(ofService: instance.serviceID, onNode: node)
+            catalog.checks(ofService: "", onNode: node) + catalog.checks(ofService: instance.listedID, onNode: node)
         let failing = checks.map(\.value).filter { $0.status != .passing }
         guard let worst = failing.first(where: { $0.status != .warning }) ?? failing.first else {
             let address = listed.address.isEmpty ? catalog.node(named: node)?.value.address ?? "" : listed.address

@@ -22,6 +22,7 @@ extension Cluster {
             return isOpen("address") && isPortFree
         case .ipv6: return isOpen("address", "tagged_addresses")
         case .dynamicPort: return isOpen("port")
+        case .noPort: return isOpen("port", "connect", "kind")
         case .taggedAddresses: return isOpen("tagged_addresses")
         case .oddTags: return isOpen("tags") && instance.tags == nil
         case .oddMeta, .emptyMeta: return isOpen("meta")
@@ -29,7 +30,9 @@ extension Cluster {
         case .severalChecks, .longOutput: return isOpen("check", "checks")
         case .noChecks: return isOpen("check", "checks", "status", "delay", "forward")
         case .oddID: return isOpen("connect")
-        case .sharedID: return isOpen("connect") && twin(of: instance) != nil
+        case .sharedID:
+            return isOpen("connect")
+                && (twin(of: instance) ?? externalTwin(of: instance, with: instance.variations)) != nil
         case .externalNode, .sharedNode, .failedNode:
             return isOpen("address", "check", "checks", "status", "delay", "forward", "token", "connect", "kind")
                 && agent.identity.nodeMeta.allSatisfy { $0.key.hasPrefix("consul-") }
@@ -43,6 +46,18 @@ extension Cluster {
         let members = members(of: group(of: instance))
         let isFirstOnNode = members.first { $0.agent == instance.agent } === instance
         return isFirstOnNode && members.first !== instance ? members.first : nil
+    }
+
+    /// On an external node of its own, an instance can also share the ID of one with the same agent.
+    private func externalTwin(of instance: Instance, with variations: [DataVariation]) -> Instance? {
+        let first = members(of: group(of: instance)).first
+        return variations.contains(.externalNode) && first !== instance ? first : nil
+    }
+
+    /// Returns the ID under which the catalog lists an instance.
+    func listedID(of instance: Instance, with variations: [DataVariation]) -> String {
+        let twin = variations.contains(.sharedID) ? externalTwin(of: instance, with: variations) : nil
+        return twin?.tidyServiceID ?? serviceID(of: instance, with: variations)
     }
 
     func serviceID(of instance: Instance, with variations: [DataVariation]) -> String {
@@ -74,6 +89,10 @@ extension Cluster {
             tagged["lan_ipv4"] = ServiceAddress(address: instance.address.description, port: port)
             tagged["lan_ipv6"] = ServiceAddress(address: host, port: port)
             registration.service.taggedAddresses = tagged
+        }
+        if variations.contains(.noPort) {
+            registration.service.port = 0
+            instance.hasBeenListedWithoutPort = true
         }
         if variations.contains(.emptyMeta) {
             registration.service.meta = [:]

@@ -31,11 +31,13 @@ package struct RunTimeline: Sendable {
         let kind: String
         var relevance: Relevance
         var isRequest = false
+        /// True for a line that a program has printed.
+        var isOutput = false
         /// The position among the rows of the same instant.
         var order = 0
         /// For a lost lock, the `order` of the faults that may have caused it; nil for other rows.
         var suspects: [Int]?
-        /// The number of equal requests that the row stands for, and the time of the last one.
+        /// The number of equal requests or similar lines that the row stands for, and the time of the last one.
         var repetitions: (count: Int, until: Duration)?
         /// The name of the rule whose violation the request shows.
         var violatedRule: String?

@@ -135,7 +135,7 @@ package final class TimelineRecorder {
     /// Returns the run as it was at a time, or else now.
     func timeline(until time: Instant?, marking mark: RequestRows.Mark?) -> RunTimeline {
         let end = min(time ?? cluster.now, cluster.now)
-        var noteRows = notes.rows.filter { $0.time <= end - start }
+        var noteRows = collapsingOutput(in: notes.rows.filter { $0.time <= end - start })
         for position in noteRows.indices.suffix(Self.prominentNotes) {
             noteRows[position].relevance = .anomaly
         }
@@ -171,8 +171,30 @@ package final class TimelineRecorder {
         )
     }
 
+    private var faultTimes: [Duration] { faults.flatMap { [$0.start - start, ($0.end ?? $0.start) - start] }.sorted() }
+
+    /// Keeps only the first of three or more lines that differ just in their numbers, until a fault starts or ends.
+    private func collapsingOutput(in rows: [RunTimeline.Row]) -> [RunTimeline.Row] {
+        var laterFaults = faultTimes[...]
+        var similar: [String: [Int]] = [:]
+        for (position, row) in rows.enumerated() where row.isOutput {
+            laterFaults = laterFaults.drop { $0 <= row.time }
+            similar["\(laterFaults.count) \(row.source) \(row.text.withoutWordsWithDigits)", default: []].append(
+                position
+            )
+        }
+
+        var result: [RunTimeline.Row?] = rows
+        for positions in similar.values where positions.count > 2 {
+            result[positions[0]]?.repetitions = (positions.count, rows[positions[positions.count - 1]].time)
+            for position in positions.dropFirst() {
+                result[position] = nil
+            }
+        }
+        return result.compactMap { $0 }
+    }
+
     private func allRequests(until end: Instant, marking mark: RequestRows.Mark?) -> Buffer {
-        let faultTimes = faults.flatMap { [$0.start - start, ($0.end ?? $0.start) - start] }.sorted()
         let current = RequestRows(
             of: cluster,
             from: start,
@@ -201,6 +223,12 @@ package final class TimelineRecorder {
     /// Adds an event of the test or of its code.
     package func note(_ text: String, from source: String) {
         notes.append(makeRow(text, from: source, kind: nil, .change))
+    }
+
+    func noteOutput(_ line: String, from source: String) {
+        var row = makeRow("prints: " + line, from: source, kind: nil, .change)
+        row.isOutput = true
+        notes.append(row)
     }
 
     func addEvidence(_ text: String, from source: String) {
@@ -418,5 +446,27 @@ extension World {
         if status != 0 {
             recorder?.end(because: "the command exited with status \(status)")
         }
+    }
+}
+
+extension String {
+    /// The letters of the text, except those of numbers, times and hexadecimal IDs.
+    fileprivate var withoutWordsWithDigits: String {
+        var kept: [UInt8] = []
+        var wordStart = 0
+        var hasDigit = false
+        for byte in utf8 {
+            let isLetter = byte >= 0x80 || byte | 0x20 >= UInt8(ascii: "a") && byte | 0x20 <= UInt8(ascii: "z")
+            if byte >= UInt8(ascii: "0"), byte <= UInt8(ascii: "9") {
+                kept.removeLast(kept.count - wordStart)
+                hasDigit = true
+            } else if !isLetter {
+                wordStart = kept.count
+                hasDigit = false
+            } else if !hasDigit {
+                kept.append(byte)
+            }
+        }
+        return String(decoding: kept, as: UTF8.self)
     }
 }

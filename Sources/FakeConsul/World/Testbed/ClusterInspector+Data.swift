@@ -105,7 +105,7 @@ extension ClusterInspector {
             let (id, node) = (entry.service.id, entry.node.value)
             let simulated =
                 agents[node.name].flatMap { cluster.instances.instance(withServiceID: id, at: $0) }
-                ?? cluster.instances.of(entry.service.name).first { $0.serviceID == id && $0.externalNode == node.name }
+                ?? cluster.instances.of(entry.service.name).first { $0.listedID == id && $0.externalNode == node.name }
             return CatalogInstance(
                 name: simulated?.name ?? id,
                 isSimulated: simulated != nil,

@@ -172,7 +172,7 @@ package struct ClusterInspector {
         if let instance = cluster.instances.named(name) {
             let datacenter = cluster.agents[instance.agent].identity.datacenter
             return cluster.links[instance.machine] == .running
-                && passing(instance.settings.service, in: datacenter).contains(instance.serviceID)
+                && passing(instance.settings.service, in: datacenter).contains(instance.listedID)
         }
 
         guard let agent = cluster.agents.first(where: { $0.name == name }), cluster.links[agent.machine] == .running,
@@ -213,6 +213,8 @@ package struct ClusterInspector {
     /// Returns true if a fault may keep the programs on these agents' machines from using an instance.
     package func isImpaired(instance name: String, from agents: [Int]) -> Bool {
         let instance = cluster.instances.named(name)
+        guard instance?.variations.contains(.noPort) != true else { return true }
+
         return cluster.faults.active.contains { fault in
             switch fault.fault.effect {
             case .onLinks, .partition(only: nil, _):

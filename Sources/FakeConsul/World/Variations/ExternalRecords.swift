@@ -140,6 +140,7 @@ extension Cluster {
         }
 
         var service = registration.service
+        service.id = instance.listedID
         let isShared = instance.variations.contains(.sharedNode)
         let address = isShared ? IPAddress.loopbackV4.description : service.address
         if instance.variations.contains(.externalNode) {

@@ -280,13 +280,13 @@ final class VariationReconciler {
         guard wanted != instance.variations || moving[service] === instance else { return }
 
         report(.changing)
-        let id = cluster.serviceID(of: instance, with: wanted)
+        let id = cluster.listedID(of: instance, with: wanted)
         let isAtAgent = agent.local.state.service(instance.serviceID) != nil
         // A registration that the test has removed stays removed.
         let isListed = isAtAgent || instance.externalNode != nil || moving[service] === instance
 
         // The catalog must neither list an instance twice, nor lose all instances of a service at once.
-        if isListed, id != instance.serviceID || instance.externalNode(with: wanted) != instance.externalNode {
+        if isListed, id != instance.listedID || instance.externalNode(with: wanted) != instance.externalNode {
             if moving[service] !== instance, instance.isRegistered, isUndisturbed,
                 let leader = cluster.runningLeader(of: agent.identity.datacenter)
             {
@@ -315,7 +315,11 @@ final class VariationReconciler {
 
     private func assign(_ variations: [DataVariation], to instance: Instance, registering: Bool) {
         instance.variations = variations
-        cluster.instances.changeServiceID(of: instance, to: cluster.serviceID(of: instance, with: variations))
+        cluster.instances.changeServiceID(
+            of: instance,
+            to: cluster.serviceID(of: instance, with: variations),
+            listedAs: cluster.listedID(of: instance, with: variations)
+        )
         if registering {
             cluster.register(instance, status: cluster.isReachableByAgent(instance) ? "passing" : "")
         }
@@ -324,8 +328,8 @@ final class VariationReconciler {
     /// Changes an instance's ID or node in one write, ahead of its agent's sync, so that no client misses the instance.
     private func move(_ instance: Instance, to variations: [DataVariation], through leader: Agent) {
         let agent = cluster.agents[instance.agent]
-        let (oldID, oldNode) = (instance.serviceID, instance.externalNode ?? agent.identity.nodeName)
-        cluster.withLocal(of: agent) { $0.remove(service: oldID) }
+        let (oldID, oldNode) = (instance.listedID, instance.externalNode ?? agent.identity.nodeName)
+        cluster.withLocal(of: agent) { $0.remove(service: instance.serviceID) }
         assign(variations, to: instance, registering: true)
 
         let local = agent.local.state.service(instance.serviceID).map {

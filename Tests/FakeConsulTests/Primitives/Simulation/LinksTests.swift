@@ -58,6 +58,7 @@ struct LinksTests {
 
         let expected: [BlockedTraffic: [Traffic]] = [
             .rpc: [.rpc], .gossip: [.gossipTCP, .gossipUDP], .udp: [.gossipUDP],
+            .consul: [.rpc, .gossipTCP, .gossipUDP],
         ]
         let all: [Traffic] = [.rpc, .gossipTCP, .gossipUDP, .other]
         expectEqual(all.filter { !links.passes($0, from: a, to: b) }, expected[only])

@@ -13,11 +13,13 @@ final class Instance {
     let name: String
     /// The ID of the instance's registration, which is only unique at its agent.
     fileprivate(set) var serviceID: String
-    /// The same ID without variations.
+    /// The ID in the catalog. On an external node, it can be that of another instance with the same agent.
+    fileprivate(set) var listedID: String
+    /// The ID without variations.
     let tidyServiceID: String
     let settings: InstanceSettings
     /// The number of the agent that has the instance's registration.
-    let agent: Int
+    fileprivate(set) var agent: Int
     /// The real instance that this one stands in for, if the simulation is a copy. It replaces the service definition
     /// of `settings`.
     var source: SourceService?
@@ -33,6 +35,8 @@ final class Instance {
     var advertised: (host: String, port: Int)?
     /// The further locations at which the current process is reached, because it has advertised them.
     fileprivate(set) var aliases: [String] = []
+    /// True if callers may have had to guess its port.
+    var hasBeenListedWithoutPort = false
     var faults = AgentFaults()
     /// False while the instance is removed by scaling down.
     var exists = true
@@ -101,6 +105,7 @@ final class Instance {
         self.settings = settings
         self.name = name
         self.serviceID = serviceID
+        listedID = serviceID
         tidyServiceID = serviceID
         self.agent = agent
         (address, port) = location
@@ -162,6 +167,8 @@ final class Instances {
     var deployedTags: [Group: [String]] = [:]
     /// The names of a copy's agents, which new instances must not get.
     var reservedNames: Set<String> = []
+    /// The services whose instances simulated clients reach at any port.
+    var servicesAtAnyPort: [String] = []
     private(set) var addressRange = InstanceAddressRange()
     /// The agents that are about to sync, because instances have registered or deregistered.
     private var changedAgents: Set<Int> = []
@@ -178,6 +185,16 @@ final class Instances {
     /// The instance that listens at an address, or was the last one to do so.
     func instance(at location: String) -> Instance? {
         byLocation[location]
+    }
+
+    /// Returns the location that stands for all other ports of a host; nil unless it is of `servicesAtAnyPort`.
+    func locationForAnyPort(of host: String) -> String? {
+        let candidates = servicesAtAnyPort.flatMap(of)
+        let prefix = host.withPort(0).dropLast()
+        let current = candidates.filter(\.exists).flatMap { [$0.location] + ($0.advertised == nil ? [] : $0.aliases) }
+        return current.first { $0.hasPrefix(prefix) }
+            ?? candidates.first { byLocation[host.withPort($0.settings.port)] === $0 }
+            .map { host.withPort($0.settings.port) }
     }
 
     func instance(withServiceID id: String, at agent: Int) -> Instance? {
@@ -282,10 +299,17 @@ final class Instances {
         }
     }
 
-    func changeServiceID(of instance: Instance, to id: String) {
+    func changeServiceID(of instance: Instance, to id: String, listedAs listedID: String) {
         byRegistration[Registration(agent: instance.agent, serviceID: instance.serviceID)] = nil
         byRegistration[Registration(agent: instance.agent, serviceID: id)] = instance
         instance.serviceID = id
+        instance.listedID = listedID
+    }
+
+    func changeAgent(of instance: Instance, to agent: Int) {
+        byRegistration[Registration(agent: instance.agent, serviceID: instance.serviceID)] = nil
+        byRegistration[Registration(agent: agent, serviceID: instance.serviceID)] = instance
+        instance.agent = agent
     }
 
     private func allocateAddress(for settings: InstanceSettings) -> (IPAddress, Int) {
