@@ -125,15 +125,31 @@ extension TracedRun {
 
 /// Notices the files through which copies of a program affect each other, although they have separate machines.
 package final class SharedFiles: Sendable {
-    private let start = WallClock().now
+    private let start: Instant
+    /// The real paths that the copies may have written. Any other file was changed by an outside process.
+    private let written = Locked<Set<String>>([])
     /// The first reader of each file that has changed since the start.
     private let readers = Locked<[String: String]>([:])
 
     private static let maxFiles = 100_000
 
-    package init() {}
+    package init(since start: Instant = WallClock().now) {
+        self.start = start
+    }
 
-    /// Records that a copy reads a file. Returns true if the file has changed, and another copy reads it too.
+    /// Records that a copy is about to write or replace a file, which need not exist yet.
+    func recordWrite(to path: String) {
+        guard let name = path.split(separator: "/").last, let folder = Files.realPath(of: Files.directory(of: path))
+        else { return }
+
+        written { written in
+            if written.count < Self.maxFiles {
+                written.insert(folder == "/" ? "/\(name)" : "\(folder)/\(name)")
+            }
+        }
+    }
+
+    /// Records that a copy reads a file. Returns true if any copy has changed the file, and another one reads it too.
     func record(_ path: String, readBy reader: String) -> Bool {
         var status = stat()
         guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG else { return false }
@@ -141,6 +157,7 @@ package final class SharedFiles: Sendable {
         let time = Platform.modificationTime(of: status)
         let changedAt = Instant(nanoseconds: Int64(time.tv_nsec)) + .seconds(time.tv_sec)
         guard changedAt > start, changedAt <= WallClock().now else { return false }
+        guard let realPath = Files.realPath(of: path), written({ $0.contains(realPath) }) else { return false }
 
         return readers { readers in
             if readers[path] == nil, readers.count < Self.maxFiles {

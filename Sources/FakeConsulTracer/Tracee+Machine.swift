@@ -47,7 +47,8 @@ extension Tracee {
             if flags & O_ACCMODE != O_WRONLY {
                 checkSharing(of: path)
             }
-            return flags & (O_TRUNC | O_CREAT) != 0 ? modify(path) : .proceed
+            // O_RDWR allows writes through `mmap`, which the tracer doesn't see.
+            return flags & (O_TRUNC | O_CREAT | O_RDWR) != 0 ? modify(path) : .proceed
         }
 
         let closesOnExec = flags & O_CLOEXEC == 0 ? 0 : 1
@@ -97,7 +98,10 @@ extension Tracee {
 
     /// Performs a call, and replaces the real time that it gives a file or its folder. The user's own files keep it.
     private func modify(_ path: String) -> SystemCall.Action {
-        guard let root = program.launch["TMPDIR"], path.hasPrefix(root + "/") else { return .proceed }
+        guard let root = program.launch["TMPDIR"], path.hasPrefix(root + "/") else {
+            tracer.settings.sharedFiles?.recordWrite(to: path)
+            return .proceed
+        }
 
         // The clock for files lags a little.
         let start = time(nil) - 1

@@ -118,6 +118,18 @@ struct TracerTests {
         expect(TracedRun.runScript("\(probe) look_up db.example"), contains: "needs db.example, which is outside")
     }
 
+    @Test(arguments: [(":", false), ("echo >> file", true), ("echo > new; mv new ./file", true)])
+    func changedFile_isShared_onlyIfACopyWritesIt(script: String, isShared: Bool) {
+        var run = TracedRun()
+        run.sharedFiles = SharedFiles(since: WallClock().now - .seconds(60))
+        folder.write([], to: "file")
+
+        let outputs = ["/a", "/b"].map {
+            TracedRun.runScript("cd \(folder.path); \(script); cat file", variables: ["TMPDIR=" + $0], with: run)
+        }
+        expectEqual(outputs.map { $0.contains("share the file") }, [false, isShared])
+    }
+
     // MARK: Faults
 
     /// Runs a script on the machine of the client agent, and returns its exit status and its output.
