@@ -21,6 +21,11 @@ extension UInt8 {
 
     package var isWordByte: Bool { isASCIILetter || isASCIIDigit || self == 0x5f }
 
+    /// Consul's regular expression for host names also accepts a backslash.
+    package var isHostNameByte: Bool {
+        isASCIILetter || isASCIIDigit || self == UInt8(ascii: "-") || self == UInt8(ascii: "\\")
+    }
+
     package var isBlank: Bool { self == 0x20 || self == 0x09 }
 
     package var hexDigit: UInt8? {
@@ -78,9 +83,8 @@ extension UnsafeBufferPointer<UInt8> {
 
 extension StringProtocol {
     package func trimmingASCIISpaces() -> String {
-        let isSpace: (Character) -> Bool = { $0 == " " || $0 == "\t" }
-        let tail = drop(while: isSpace)
-        return String(tail.reversed().drop(while: isSpace).reversed())
+        var text = String(self)
+        return text.withUTF8 { $0.trimmed.string }
     }
 }
 

@@ -130,3 +130,10 @@ enum AcceptEncoding {
         return Double(parameter.dropFirst(2)) ?? 0
     }
 }
+
+extension ConsulResponse {
+    /// - Parameter head: nil if the client received no response.
+    package init(head: ResponseHead?, body: [UInt8]) {
+        self.init(head.map { Response(status: HTTPStatus($0.code), headers: $0.headers, body: body) })
+    }
+}

@@ -89,7 +89,7 @@ extension AgentConfiguration {
         let name = identity.nodeName
         try reject(if: name.isEmpty, "node_name cannot be empty")
         let quoted = GoQuote.quote(name)
-        if !name.utf8.allSatisfy(Self.isHostNameByte) {
+        if !name.utf8.allSatisfy(\.isHostNameByte) {
             report.warn(
                 "Node name \(quoted) will not be discoverable via DNS due to invalid characters. Valid characters "
                     + "include all alpha-numerics and dashes."
@@ -100,11 +100,6 @@ extension AgentConfiguration {
                     + "between 1 and 63 bytes."
             )
         }
-    }
-
-    /// Consul's regular expression also accepts a backslash.
-    static func isHostNameByte(_ byte: UInt8) -> Bool {
-        byte.isASCIILetter || byte.isASCIIDigit || byte == UInt8(ascii: "-") || byte == UInt8(ascii: "\\")
     }
 
     static let segmentsError = "Network segments are not supported in this version of Consul"

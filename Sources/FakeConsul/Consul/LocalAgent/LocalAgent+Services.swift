@@ -159,7 +159,7 @@ extension LocalAgent {
 
     private mutating func warnAboutDNS(_ subject: String, _ name: String, key: String) {
         let reason: String
-        if !name.utf8.allSatisfy(AgentConfiguration.isHostNameByte) {
+        if !name.utf8.allSatisfy(\.isHostNameByte) {
             reason = "invalid characters. Valid characters include all alpha-numerics and dashes."
         } else if name.utf8.count > 63 {
             reason = "it being too long. Valid lengths are between 1 and 63 bytes."

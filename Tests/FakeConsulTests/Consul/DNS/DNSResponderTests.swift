@@ -5,6 +5,7 @@ import Testing
 
 @testable import FakeConsul
 @testable import FakeConsulHarness
+@testable import FakeConsulPrimitives
 
 /// DNS behavior that the recorded cases do not cover (consul agent/dns_test.go).
 struct DNSResponderTests {

@@ -215,7 +215,7 @@ struct DefinitionReader {
         }
 
         for port in tree.records("ports").compactMap({ $0.string("name") })
-        where !port.utf8.allSatisfy(AgentConfiguration.isHostNameByte) {
+        where !port.utf8.allSatisfy(\.isHostNameByte) {
             report.warn(
                 "Service \(GoQuote.quote(name)) port name \(GoQuote.quote(port)) will not be discoverable via DNS due to "
                     + "invalid characters. Valid characters include all alpha-numerics and dashes."

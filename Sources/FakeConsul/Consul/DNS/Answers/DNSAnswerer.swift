@@ -185,17 +185,8 @@ struct DNSAnswerer {
     /// Returns the zone of a name, keeping the name's letter case. If both of the agent's zones match, the longer one
     /// applies.
     func responseDomain(of name: String) -> String {
-        var domain = settings.domain
-        let labels = DNSName(name).labels
-        for start in labels.indices.reversed() {
-            let suffix = labels[start...].joined(separator: ".") + "."
-            let lower = suffix.lowercased()
-            if lower == settings.domain || lower == settings.alternateDomain {
-                domain = suffix
-            }
-        }
-
-        return domain
+        let zones = [settings.domain, settings.alternateDomain]
+        return DNSName(name).suffixes.first { zones.contains($0.lowercased()) } ?? settings.domain
     }
 
     // MARK: Reverse lookups

@@ -4,6 +4,7 @@ import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
+@testable import FakeConsulPrimitives
 
 struct HTTPProbeRequestTests {
     private func request(_ url: String, _ headers: [HTTPProbeHeader] = []) throws -> HTTPProbeRequest {

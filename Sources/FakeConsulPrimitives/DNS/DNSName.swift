@@ -69,6 +69,9 @@ package struct DNSName: Hashable, Sendable {
         return labels
     }
 
+    /// The name and its parents without the root, as text. The longest comes first.
+    package var suffixes: [String] { labelStarts.map { DNSName(wire: Array(wire[$0...])).text } }
+
     /// The name in lower case. Only ASCII letters change (RFC 4343). Length bytes are unaffected, because they are
     /// below 65, the code of `A`.
     package var lowercased: DNSName {

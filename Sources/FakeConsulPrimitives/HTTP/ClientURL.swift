@@ -9,11 +9,11 @@ package struct ClientURL: Sendable {
     /// With the port, if the URL has one.
     package let host: String
     /// Escaped, as in a request line; empty if missing.
-    private(set) var path: String
+    package private(set) var path: String
     /// Without the `?`; nil if missing.
-    private(set) var query: String?
+    package private(set) var query: String?
     /// Everything between scheme and query if no slash follows the scheme. Such a URL has no host and path.
-    private(set) var opaque: String
+    package private(set) var opaque: String
     /// True if `//` follows the scheme, even with an empty host.
     private let hasAuthority: Bool
 
@@ -59,7 +59,7 @@ package struct ClientURL: Sendable {
     /// Returns the URL with another path and query.
     ///
     /// - Parameter path: escaped.
-    func with(path: String, query: String?) -> ClientURL {
+    package func with(path: String, query: String?) -> ClientURL {
         var url = self
         url.path = path
         url.query = query
@@ -67,10 +67,10 @@ package struct ClientURL: Sendable {
         return url
     }
 
-    var requestTarget: String { (path.isEmpty ? "/" : path) + (query.map { "?" + $0 } ?? "") }
+    package var requestTarget: String { (path.isEmpty ? "/" : path) + (query.map { "?" + $0 } ?? "") }
 
     /// The value of an `Authorization` header for the URL's user; nil without one.
-    var basicAuthorization: String? {
+    package var basicAuthorization: String? {
         userInfo.map { "Basic " + Base64.standard.encode(Array(($0.contains(":") ? $0 : $0 + ":").utf8)) }
     }
 
@@ -88,7 +88,7 @@ package struct ClientURL: Sendable {
     }
 
     /// The host without its port and brackets.
-    var hostName: String {
+    package var hostName: String {
         if host.utf8.first == UInt8(ascii: "[") {
             return String(
                 decoding: host.utf8.dropFirst().prefix { $0 != UInt8(ascii: "]") },
@@ -100,7 +100,7 @@ package struct ClientURL: Sendable {
     }
 
     /// The port, or the scheme's default.
-    var port: String {
+    package var port: String {
         let given = hostAndPort?.port ?? ""
         let defaultPort = scheme == "https" ? "443" : "80"
         return given.isEmpty ? defaultPort : given
@@ -115,7 +115,7 @@ package struct ClientURL: Sendable {
     }
 
     /// Resolves a `Location` header against this URL (RFC 3986 §5.2).
-    func resolving(_ location: String) throws(FormatError) -> ClientURL {
+    package func resolving(_ location: String) throws(FormatError) -> ClientURL {
         let reference = try ClientURL(parsing: location)
         if !reference.scheme.isEmpty {
             return reference
@@ -134,7 +134,7 @@ package struct ClientURL: Sendable {
     }
 
     /// Returns Go's error for a GET request to an address where no server is listening.
-    static func connectionRefusedError(to text: String) -> String {
+    package static func connectionRefusedError(to text: String) -> String {
         let reason: String
         do throws(FormatError) {
             let url = try ClientURL(parsing: text)
@@ -151,7 +151,7 @@ package struct ClientURL: Sendable {
     }
 
     /// Returns the error with which Go's `url.ParseRequestURI` rejects the string, or nil if it is valid.
-    static func validationError(ofRequestURI text: String) -> String? {
+    package static func validationError(ofRequestURI text: String) -> String? {
         let isAbsolute = text == "*" || text.hasPrefix("/")
         do {
             return try ClientURL(parsing: text).scheme.isEmpty && !isAbsolute ? notAbsolute : nil
@@ -228,7 +228,7 @@ package struct ClientURL: Sendable {
 
 extension PercentEncoding {
     /// Returns the first invalid escape, at most three bytes long, as Go reports it.
-    static func invalidEscape(in path: ArraySlice<UInt8>) -> String {
+    package static func invalidEscape(in path: ArraySlice<UInt8>) -> String {
         var rest = path
         while let percent = rest.firstIndex(of: UInt8(ascii: "%")) {
             let escape = rest[percent...].prefix(3)

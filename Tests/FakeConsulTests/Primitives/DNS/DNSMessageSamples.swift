@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 @testable import FakeConsul
+@testable import FakeConsulPrimitives
 
 /// Messages of every kind of record.
 enum DNSSamples {

@@ -3,15 +3,8 @@
 package struct ResponseHead: Sendable {
     package let code: Int
     /// The code and reason phrase as sent: `200 OK`.
-    let status: String
-    let headers: HTTPHeaders
-}
-
-extension ConsulResponse {
-    /// - Parameter head: nil if the client received no response.
-    package init(head: ResponseHead?, body: [UInt8]) {
-        self.init(head.map { Response(status: HTTPStatus($0.code), headers: $0.headers, body: body) })
-    }
+    package let status: String
+    package let headers: HTTPHeaders
 }
 
 /// Parses the single response on a client connection, like Go's HTTP client. The body is delivered incrementally.
@@ -36,7 +29,7 @@ package struct ResponseParser {
     private let isHead: Bool
     private var phase = Phase.head
     /// The bytes that have not been parsed yet.
-    private(set) var buffer: [UInt8] = []
+    package private(set) var buffer: [UInt8] = []
     private var scanned = 0
     private var inputHasEnded = false
     private var sawByte = false

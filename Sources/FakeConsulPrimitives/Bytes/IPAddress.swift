@@ -2,8 +2,13 @@
 
 /// An IP address like Go's `net.IP`: 128 bits. An IPv4 address is in the last 32 bits, after `::ffff:`.
 package struct IPAddress: Hashable, Sendable, Comparable {
-    let high: UInt64
-    let low: UInt64
+    package let high: UInt64
+    package let low: UInt64
+
+    package init(high: UInt64, low: UInt64) {
+        self.high = high
+        self.low = low
+    }
 }
 
 extension IPAddress {
@@ -28,18 +33,18 @@ extension IPAddress {
         }
     }
 
-    var v4: UInt32? { high == 0 && low >> 32 == 0xffff ? UInt32(truncatingIfNeeded: low) : nil }
+    package var v4: UInt32? { high == 0 && low >> 32 == 0xffff ? UInt32(truncatingIfNeeded: low) : nil }
 
-    var bytes: [UInt8] { v4?.bigEndianBytes ?? high.bigEndianBytes + low.bigEndianBytes }
+    package var bytes: [UInt8] { v4?.bigEndianBytes ?? high.bigEndianBytes + low.bigEndianBytes }
 
-    var isUnspecified: Bool { self == Self.anyV4 || self == Self.anyV6 }
+    package var isUnspecified: Bool { self == Self.anyV4 || self == Self.anyV6 }
     package var isLoopback: Bool { v4.map { $0 >> 24 == 127 } ?? (high == 0 && low == 1) }
     /// True for multicast addresses, and for the IPv4 addresses above them, which include the broadcast address.
     package var isMulticastOrReserved: Bool { v4.map { $0 >> 24 >= 224 } ?? (high >> 56 == 0xff) }
 
-    static let anyV4 = IPAddress(v4: 0)
-    static let anyV6 = IPAddress(high: 0, low: 0)
-    static let loopbackV4 = IPAddress(v4: 0x7f00_0001)
+    package static let anyV4 = IPAddress(v4: 0)
+    package static let anyV6 = IPAddress(high: 0, low: 0)
+    package static let loopbackV4 = IPAddress(v4: 0x7f00_0001)
 
     package static func < (a: Self, b: Self) -> Bool {
         (a.high, a.low) < (b.high, b.low)
@@ -61,7 +66,7 @@ extension IPAddress: CustomStringConvertible {
         return Self.text(groups[..<gap.lowerBound]) + "::" + Self.text(groups[gap.upperBound...])
     }
 
-    func description(port: Int) -> String {
+    package func description(port: Int) -> String {
         description.withPort(port)
     }
 
@@ -176,9 +181,9 @@ extension String {
 
 /// A block of IP addresses, or an address within its network: an address and the length of the network's prefix.
 package struct IPNetwork: Hashable, Sendable {
-    let address: IPAddress
+    package let address: IPAddress
     /// At most 32 for IPv4, 128 for IPv6.
-    let prefixLength: Int
+    package let prefixLength: Int
 
     package init(_ address: IPAddress, prefixLength: Int) {
         self.address = address
@@ -202,13 +207,13 @@ package struct IPNetwork: Hashable, Sendable {
         self.init(address, prefixLength: bits)
     }
 
-    var isV4: Bool { address.v4 != nil }
+    package var isV4: Bool { address.v4 != nil }
 
-    var first: IPAddress { masked { $0 & $1 } }
+    package var first: IPAddress { masked { $0 & $1 } }
 
-    var last: IPAddress { masked { $0 | ~$1 } }
+    package var last: IPAddress { masked { $0 | ~$1 } }
 
-    var mask: IPAddress {
+    package var mask: IPAddress {
         isV4
             ? IPAddress(v4: UInt32(truncatingIfNeeded: maskWords.low))
             : IPAddress(high: maskWords.high, low: maskWords.low)
@@ -218,7 +223,7 @@ package struct IPNetwork: Hashable, Sendable {
         isV4 == (other.v4 != nil) && first <= other && other <= last
     }
 
-    func contains(_ other: IPNetwork) -> Bool {
+    package func contains(_ other: IPNetwork) -> Bool {
         contains(other.first) && contains(other.last)
     }
 

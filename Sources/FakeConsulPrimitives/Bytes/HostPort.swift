@@ -5,6 +5,11 @@ package struct HostPort {
     package let host: String
     package let port: UInt16
 
+    package init(host: String, port: UInt16) {
+        self.host = host
+        self.port = port
+    }
+
     /// Splits an address like Go's `net.SplitHostPort`. The port can be any string.
     package static func split(_ text: String) throws(FormatError) -> (host: String, port: String) {
         let bytes = Array(text.utf8)
@@ -48,7 +53,7 @@ package struct HostPort {
         host.hasPrefix("[") && host.hasSuffix("]") ? String(host.dropFirst().dropLast()) : host
     }
 
-    static func failure(_ address: String, _ message: String) -> FormatError {
+    package static func failure(_ address: String, _ message: String) -> FormatError {
         FormatError(address.isEmpty ? message : "address \(address): \(message)")
     }
 }

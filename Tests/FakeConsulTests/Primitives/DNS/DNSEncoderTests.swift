@@ -4,6 +4,7 @@ import FakeConsulTestSupport
 import Testing
 
 @testable import FakeConsul
+@testable import FakeConsulPrimitives
 
 struct DNSEncoderTests {
     @Test(arguments: [true, false])

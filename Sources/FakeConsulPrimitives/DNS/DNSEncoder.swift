@@ -2,10 +2,10 @@
 
 /// Encodes messages. A repeated name becomes a compression pointer where RFC 1035 allows that. The target of an SRV
 /// record is always written in full, but other names can point to it (github.com/miekg/dns `msg.go`).
-struct DNSEncoder {
-    private(set) var bytes: [UInt8] = []
+package struct DNSEncoder {
+    private var bytes: [UInt8] = []
     /// False if a name is invalid, or if a TXT string or a record is too long.
-    private(set) var isValid = true
+    private var isValid = true
     private let compresses: Bool
     private var nameOffsets: [ArraySlice<UInt8>: UInt16] = [:]
 
@@ -16,13 +16,13 @@ struct DNSEncoder {
         self.compresses = compresses
     }
 
-    static func encode(_ message: DNSMessage, compresses: Bool) -> [UInt8]? {
+    package static func encode(_ message: DNSMessage, compresses: Bool) -> [UInt8]? {
         var encoder = DNSEncoder(compresses: compresses)
         encoder.write(message)
         return encoder.isValid && encoder.bytes.count <= 65535 ? encoder.bytes : nil
     }
 
-    static func length(of message: DNSMessage, compresses: Bool) -> Int {
+    package static func length(of message: DNSMessage, compresses: Bool) -> Int {
         var encoder = DNSEncoder(compresses: compresses)
         encoder.write(message)
         return encoder.bytes.count

@@ -1,0 +1,275 @@
+// SPDX-License-Identifier: MIT
+
+/// A DNS request or response (RFC 1035 §4).
+package struct DNSMessage: Hashable, Sendable {
+    package var id: UInt16 = 0
+    package var opcode = DNSOpcode.query
+    package var flags: Flags = []
+    /// The response code. The header has its lower four bits, the OPT record the rest.
+    package var responseCode = 0
+    package var questions: [DNSQuestion] = []
+    package var answers: [DNSRecord] = []
+    package var authorities: [DNSRecord] = []
+    package var additionals: [DNSRecord] = []
+
+    /// The flags, at their positions in the header.
+    package struct Flags: OptionSet, Hashable, Sendable {
+        package let rawValue: UInt16
+
+        package static let response = Flags(rawValue: 1 << 15)
+        package static let authoritative = Flags(rawValue: 1 << 10)
+        package static let truncated = Flags(rawValue: 1 << 9)
+        package static let recursionDesired = Flags(rawValue: 1 << 8)
+        package static let recursionAvailable = Flags(rawValue: 1 << 7)
+        package static let zero = Flags(rawValue: 1 << 6)
+        package static let checkingDisabled = Flags(rawValue: 1 << 4)
+        package static let all = Flags(rawValue: 0x87f0)
+
+        package init(rawValue: UInt16) {
+            self.rawValue = rawValue
+        }
+    }
+
+    package init() {}
+
+    package init(id: UInt16, querying name: DNSName, _ type: DNSType) {
+        self.id = id
+        flags = .recursionDesired
+        questions = [DNSQuestion(name: name, type: type)]
+    }
+
+    package init(answering request: DNSMessage) {
+        id = request.id
+        opcode = request.opcode
+        flags = .response
+
+        if opcode == DNSOpcode.query {
+            flags.formUnion(request.flags.intersection([.recursionDesired, .checkingDisabled]))
+        }
+
+        questions = Array(request.questions.prefix(1))
+    }
+
+    package var options: DNSRecord? { additionals.last { $0.type == .opt } }
+
+    /// The sender's UDP payload size in bytes; nil without an OPT record.
+    package var payloadSize: Int? { options.map { Int($0.recordClass) } }
+
+    package var clientSubnet: DNSClientSubnet? {
+        guard case .options(let all)? = options?.data else { return nil }
+        for case .subnet(let subnet) in all {
+            return subnet
+        }
+        return nil
+    }
+
+    package var code: DNSResponseCode? {
+        get { DNSResponseCode(rawValue: responseCode) }
+        set { responseCode = newValue?.rawValue ?? 0 }
+    }
+}
+
+package struct DNSQuestion: Hashable, Sendable {
+    package var name: DNSName
+    package var type: DNSType
+    package var questionClass: UInt16
+
+    package init(name: DNSName, type: DNSType, questionClass: UInt16 = DNSRecord.internet) {
+        self.name = name
+        self.type = type
+        self.questionClass = questionClass
+    }
+}
+
+package struct DNSRecord: Hashable, Sendable {
+    package var name: DNSName
+    package var type: DNSType
+    /// 1 for the Internet. OPT records use the field for the payload size.
+    package var recordClass: UInt16 = Self.internet
+    /// In seconds.
+    package var ttl: UInt32
+    package var data: Data
+
+    package static let internet: UInt16 = 1
+
+    package enum Data: Hashable, Sendable {
+        /// For A and AAAA.
+        case address(IPAddress)
+        /// For CNAME, NS and PTR.
+        case name(DNSName)
+        case service(DNSService)
+        case authority(DNSAuthority)
+        /// For TXT: strings of at most 255 bytes.
+        case texts([[UInt8]])
+        case mail(preference: UInt16, DNSName)
+        case options([DNSOption])
+        /// For any other type: the raw bytes.
+        case other([UInt8])
+    }
+
+    package init(_ name: DNSName, _ type: DNSType, ttl: UInt32, _ data: Data) {
+        self.name = name
+        self.type = type
+        self.ttl = ttl
+        self.data = data
+    }
+
+    package init(_ name: DNSName, address: IPAddress, ttl: UInt32) {
+        self.init(name, address.v4 == nil ? .aaaa : .a, ttl: ttl, .address(address))
+    }
+
+    /// The record as text: `web.service.consul. 0 A 10.0.0.1`.
+    package var text: String { "\(name.text) \(ttl) \(type.name) \(dataText)" }
+
+    private var dataText: String {
+        switch data {
+        case .address(let address):
+            address.description
+        case .name(let name):
+            name.text
+        case .service(let service):
+            "\(service.priority) \(service.weight) \(service.port) \(service.target.text)"
+        case .authority(let zone):
+            "\(zone.server.text) \(zone.mailbox.text) \(zone.serial) \(zone.refresh) \(zone.retry) "
+                + "\(zone.expire) \(zone.minTTL)"
+        case .texts(let texts):
+            texts.map { String(decoding: $0, as: UTF8.self) }.joined(separator: " ")
+        case .mail(let preference, let name):
+            "\(preference) \(name.text)"
+        case .options(let options):
+            "\(options.count) options"
+        case .other(let bytes):
+            "\\# \(bytes.count)"
+        }
+    }
+}
+
+/// The data of an SRV record (RFC 2782).
+package struct DNSService: Hashable, Sendable {
+    package var priority: UInt16
+    package var weight: UInt16
+    package var port: UInt16
+    package var target: DNSName
+
+    package init(priority: UInt16 = 1, weight: UInt16, port: UInt16, target: DNSName) {
+        self.priority = priority
+        self.weight = weight
+        self.port = port
+        self.target = target
+    }
+}
+
+package struct DNSAuthority: Hashable, Sendable {
+    package var server: DNSName
+    package var mailbox: DNSName
+    package var serial: UInt32
+    /// All four durations are in seconds.
+    package var refresh: UInt32
+    package var retry: UInt32
+    package var expire: UInt32
+    package var minTTL: UInt32
+
+    package init(
+        server: DNSName,
+        mailbox: DNSName,
+        serial: UInt32,
+        refresh: UInt32,
+        retry: UInt32,
+        expire: UInt32,
+        minTTL: UInt32
+    ) {
+        self.server = server
+        self.mailbox = mailbox
+        self.serial = serial
+        self.refresh = refresh
+        self.retry = retry
+        self.expire = expire
+        self.minTTL = minTTL
+    }
+}
+
+/// An option in an OPT record (RFC 6891).
+package enum DNSOption: Hashable, Sendable {
+    case subnet(DNSClientSubnet)
+    case other(code: UInt16, [UInt8])
+}
+
+/// The subnet of a resolver's client (RFC 7871).
+package struct DNSClientSubnet: Hashable, Sendable {
+    package static let code: UInt16 = 8
+
+    /// 1 for IPv4, 2 for IPv6, 0 if the resolver does not specify one.
+    package var family: UInt16
+    package var sourceLength: UInt8
+    package var scopeLength: UInt8
+    package var address: IPAddress
+}
+
+package struct DNSType: RawRepresentable, Hashable, Sendable {
+    package let rawValue: UInt16
+
+    package static let a = DNSType(rawValue: 1)
+    package static let ns = DNSType(rawValue: 2)
+    package static let cname = DNSType(rawValue: 5)
+    package static let soa = DNSType(rawValue: 6)
+    package static let ptr = DNSType(rawValue: 12)
+    package static let mx = DNSType(rawValue: 15)
+    package static let txt = DNSType(rawValue: 16)
+    package static let aaaa = DNSType(rawValue: 28)
+    package static let srv = DNSType(rawValue: 33)
+    package static let opt = DNSType(rawValue: 41)
+    package static let ds = DNSType(rawValue: 43)
+    package static let axfr = DNSType(rawValue: 252)
+    package static let any = DNSType(rawValue: 255)
+
+    package init(rawValue: UInt16) {
+        self.rawValue = rawValue
+    }
+
+    package var name: String { Self.names.first { $0.type == self }?.name ?? "TYPE\(rawValue)" }
+
+    private static let names: [(name: String, type: DNSType)] = [
+        ("A", .a),
+        ("NS", .ns),
+        ("CNAME", .cname),
+        ("SOA", .soa),
+        ("PTR", .ptr),
+        ("MX", .mx),
+        ("TXT", .txt),
+        ("AAAA", .aaaa),
+        ("SRV", .srv),
+        ("OPT", .opt),
+        ("DS", .ds),
+        ("AXFR", .axfr),
+        ("ANY", .any),
+    ]
+}
+
+extension DNSType {
+    package init?(name: String) {
+        guard let type = Self.names.first(where: { $0.name == name })?.type else { return nil }
+        self = type
+    }
+}
+
+package enum DNSOpcode {
+    package static let query = 0
+    package static let notify = 4
+}
+
+package enum DNSResponseCode: Int, Sendable, CaseIterable {
+    case noError = 0
+    case formatError = 1
+    case serverFailure = 2
+    case nameError = 3
+    case notImplemented = 4
+    case refused = 5
+
+    /// The name that `dig` prints.
+    package var name: String { ["NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED"][rawValue] }
+
+    /// Returns the name of any code. Resolvers outside the simulation can send others.
+    package static func name(of code: Int) -> String {
+        Self(rawValue: code)?.name ?? "RESERVED\(code)"
+    }
+}
