@@ -502,7 +502,10 @@ final class Journal {
             if let details {
                 records[position].details?.order = details.nextOrder()
             }
-            countOutcome(of: &records[position])
+            // The observers may read the journal.
+            var record = records[position]
+            countOutcome(of: &record)
+            records[position] = record
         }
     }
 
