@@ -15,6 +15,8 @@ final class Calibration: ReplicaObserver {
         /// True if the program or one of its commands has failed.
         var isError = false
         var output: [String] = []
+        /// The names of the services that the exam has started, because the program looks them up.
+        var inventedServices: [String] = []
     }
 
     private typealias Step = ReplicaSet.Step
@@ -100,6 +102,7 @@ final class Calibration: ReplicaObserver {
             orUntil: hasSeenEnough
         ) { [self] in
             result.output = replica.output
+            result.inventedServices = replicas.services.invented.map(\.name)
             guard let (reason, isError) = problem else { return learn() }
 
             result.isError = isError
@@ -130,7 +133,8 @@ final class Calibration: ReplicaObserver {
         let hasTraffic = replica.traffic.map { $0.status == .passing || $0.page != nil && !replicas.calls.isEmpty }
         if exam.trafficURL != nil, hasTraffic != true {
             let error = replica.traffic?.summary ?? "no response"
-            return ("without any fault, all requests of -traffic fail with " + error, true)
+            let advice = replicas.services.portAdvice.map { ". " + $0 } ?? ""
+            return ("without any fault, all requests of -traffic fail with " + error + advice, true)
         }
         return nil
     }
@@ -157,8 +161,14 @@ final class Calibration: ReplicaObserver {
     }
 
     private func conclude() {
-        let hasData = !usage.services.isEmpty || !usage.keys.isEmpty || !usage.folders.isEmpty
-        if model.indicators.isEmpty, model.claims.isEmpty, exam.claim == nil, hasData || usage.has(\.isOnSessions) {
+        // The list of services doesn't change with an instance.
+        let showsOnlyNames =
+            !usage.services.isEmpty && !usage.usesDNS
+            && usage.services.allSatisfy { service in
+                service.lookupPaths.isEmpty && original.contains { !$0.features(of: [service.source.name]).isEmpty }
+            }
+        let hasData = usage.readsData && !showsOnlyNames
+        if model.indicators.isEmpty, model.claims.isEmpty, exam.claim == nil, hasData || usage.usesLocks {
             let advice = replica.errorPage.map { "check its URL (\($0))" } ?? "see the advice above"
             model.gap = "the state follows nothing that the exam has changed: \(advice), or omit -state"
         }
@@ -230,11 +240,16 @@ final class Calibration: ReplicaObserver {
         let isPromising = { [self] (key: ProgramUsage.Key, all: [Experiment]) in
             exam.secondValues[key.source.name] != nil || all.contains { $0.isVisible(in: original[0]) }
         }
-        let keys = values.filter(isPromising) + values.filter { !isPromising($0.key, $0.all) }
+        let keys = values.filter(isPromising) + values.filter { !isPromising($0.key, $0.all) && $0.key.value != nil }
+        let missing = values.filter { $0.key.value == nil && $0.all.isEmpty }.map(\.key.source)
+        if !missing.isEmpty {
+            let names = abbreviated(missing, to: 3, name: \.name)
+            model.notShown.append("the value of \(names): if it is a setting, create it with -setup")
+        }
 
         let untried = usage.services.dropFirst(maxServices).map(\.source) + keys.dropFirst(maxKeys).map(\.key.source)
         if !untried.isEmpty {
-            model.notShown.append(abbreviated(untried, name: \.name) + ": not tried, because there are too many")
+            model.notShown.append(abbreviated(untried, to: 3, name: \.name) + ": not tried, because there are too many")
         }
         for name in exam.secondValues.keys.sorted() where !usage.keys.contains(where: { $0.source.name == name }) {
             model.notShown.append("\(name): -value has no effect, because the program writes it, or doesn't read it")
@@ -252,6 +267,11 @@ final class Calibration: ReplicaObserver {
         for folder in usage.folders.unique.prefix(maxKeys) {
             let experiments = [Experiment.newKey(in: folder, among: usage.keys)].compactMap { $0 }
             steps.append(step(experiments, orList: "new keys below \(folder.name): name a valid one with -value"))
+        }
+        // a3consul lists its own key among those of the other members.
+        for case .readKeys(let prefix, _) in usage.accesses.flatMap(\.operations).unique.prefix(maxKeys)
+        where !(usage.folders + usage.keys.map(\.source)).contains(where: { $0.name.hasPrefix(prefix.text) }) {
+            model.notShown.append("new keys below \(prefix.text): name a valid one with -value KEY=VALUE")
         }
         return steps + [learnClaims]
     }
@@ -281,15 +301,25 @@ final class Calibration: ReplicaObserver {
         }
 
         let others: Step = { [self] next in
-            guard let known = model.indicators.first(where: { $0.change == removal.change }) else { return next() }
+            guard let known = model.indicators.first(where: { $0.change == removal.change }) else {
+                // A list of the critical checks shows no healthy instance.
+                return trial(switching(failure.change, settlingFor: settlingTimes[0])) { [self] signature in
+                    signature.map { addListedChecks($0, of: failure) }
+                    next()
+                }
+            }
 
             trial(switching(failure.change, settlingFor: model.settlingTime)) { [self] signature in
                 // A state that doesn't react in another way must treat a critical instance like a removed one.
                 // The trial has only seen the place that the instance happened to have in a selection.
                 let leavesSelection = signature?.vanishing?.places.contains(where: selection.contains) == true
-                if signature.flatMap(failure.markers)?.onlyRepeatsWords == true {
-                    // The output of `consul watch` lists the check of maintenance mode. Other failures add no check.
-                    model.notShown.append("the health of \(source.name): print only the instances in use")
+                let markers = signature.flatMap(failure.markers)
+                let staysListed = markers?.vanishing == nil
+                if signature != nil, staysListed, known.signature.hasMarkers {
+                    model.listsUnhealthyInstances = true
+                }
+                if markers?.onlyRepeatsWords == true || staysListed && copiesResponses(about: source) {
+                    addListedChecks(signature, of: failure)
                 } else {
                     let shown = leavesSelection ? known.signature : signature ?? known.signature
                     add(shown, of: failure, as: signature == nil ? nil : "follows")
@@ -305,6 +335,23 @@ final class Calibration: ReplicaObserver {
 
         add(picked, of: removal, as: "shows some of")
         return [others]
+    }
+
+    /// Returns true if the state passes on Consul's records, as `consul watch` does, or the status of single checks.
+    /// It then doesn't say which instances the program would use.
+    private func copiesResponses(about service: DataSource) -> Bool {
+        !original[0].features(of: usage.readsOnlyChecks(of: service) ? ["ModifyIndex", "passing"] : ["ModifyIndex"])
+            .isEmpty
+    }
+
+    /// The experiment adds the check of maintenance mode. Other failures change other checks, or those of the node.
+    private func addListedChecks(_ signature: Signature?, of failure: Experiment) {
+        guard let shown = signature?.appearing else {
+            return model.notShown.append("\(failure.change.subject): print only the instances in use")
+        }
+
+        model.indicators.append(Indicator(change: failure.change, signature: shown, coversFaults: false))
+        model.learned.append("\(shown.name) follows the maintenance mode of \(failure.change.source.name)")
     }
 
     /// Returns the places that always show some instances, if those change by themselves, or if the state divides them,
@@ -427,6 +474,10 @@ final class Calibration: ReplicaObserver {
     private func add(_ found: Signature, of experiment: Experiment, as verb: String?) {
         let change = experiment.change
         var signature = completed(experiment).markers(in: found) ?? found
+        if usage.readsOnlyChecks(of: change.source) {
+            // An address is only in the output of some checks.
+            signature = signature.filter { !$0.word.hasPrefix(DataSwitch.addressMarker(of: "")) } ?? signature
+        }
         signature.instanceCount = experiment.instanceCount(in: signature)
         if change.instance != nil, signature.hasMarkers, !showsAll(of: change.source) {
             signature.alternatives = healthyInstances(of: change.source).flatMap(DataSwitch.markers)
@@ -477,10 +528,15 @@ final class Calibration: ReplicaObserver {
     }
 
     private func learnClaims(then resume: @escaping () -> Void) {
-        guard exam.claim == nil, usage.has(\.isOnSessions) else { return resume() }
+        guard exam.claim == nil, usage.usesLocks else { return resume() }
 
         let keys = permanentLocks.filter(\.isContended).map(\.key)
-        let values = keys.flatMap { ProgramState(testbed.state.value(of: $0, in: replicas.datacenter) ?? "").values }
+        let words = keys.map { ProgramState(testbed.state.value(of: $0, in: replicas.datacenter) ?? "").values }
+        // Patroni also locks a key that is named after the leader. Its value is no name, but a status with the role.
+        let names = words.filter { $0.count == 1 }.joined()
+        let values = zip(keys, words).flatMap { key, words in
+            words.count > 1 && names.contains { key.hasSuffix("/" + $0) } ? [] : words
+        }
         let separately: Step = { self.learnElections(for: keys, lockValues: values, then: $0) }
         // A program that never steps down still starts as a follower.
         let together: [Step] = [false, true].map { restarts in
@@ -507,6 +563,7 @@ final class Calibration: ReplicaObserver {
     }
 
     /// Takes each of several locks alone. If no two share their part of the state, replicas can divide them.
+    /// Otherwise, a program with two elections would get a false `keeps a lost lock`.
     private func learnElections(for keys: [String], lockValues: [String], then resume: @escaping () -> Void) {
         guard (2...(exam.isVirtual ? 8 : 2)).contains(keys.count) else { return resume() }
 

@@ -10,7 +10,6 @@ final class CallObserver {
     private unowned let run: ExamRun
     /// The times during which Consul has reported a previously healthy instance as unhealthy.
     private var unhealthyPeriods: [Period] = []
-    private var indexes: [UInt64] = []
     private var healthy: Set<String> = []
     /// The successful lookups. Unlike the journal of this schedule, they include a watch from the previous one.
     private var lookups: [DataSource: [(end: Instant, isEmpty: Bool)]] = [:]
@@ -33,10 +32,8 @@ final class CallObserver {
         }
     }
 
-    func tick() {
-        guard indexes != run.data.indexes else { return }
-
-        indexes = run.data.indexes
+    /// Must be called whenever the catalog has changed.
+    func recordHealth() {
         let current = Set(run.data.instances.values.joined().filter(\.isPassing).map(\.name))
         unhealthyPeriods += healthy.subtracting(current).sorted().map { ($0, now, nil) }
         for (index, period) in unhealthyPeriods.enumerated() where period.to == nil && current.contains(period.instance)
@@ -53,8 +50,14 @@ final class CallObserver {
         let rules = replicas.log.rules
         guard !services.isEmpty, replicas.settings.schedule.faults != nil,
             outages.count <= (rules.scheduleFaults.hitOthers ? 1 : 2),
-            replicas.all[0].lastExit == nil, !rules.scheduleFaults.hitProcesses
+            !rules.scheduleFaults.hitProcesses
         else { return resume() }
+
+        if let exit = replicas.all[0].lastExit {
+            let rule: ClientRule = rules.scheduleFaults.hitInstances ? .callsDeadInstances : .stopsCalling
+            run.report(rule, .notChecked, "its calls are not judged, because the program " + exit.summary)
+            return resume()
+        }
 
         let deadline = now + run.reactionTimeout
         func awaitCalls() {
@@ -97,7 +100,7 @@ final class CallObserver {
                 checkReturn(of: period, among: connections, instanceCount: service.instances.count)
             }
         } else if !replicas.log.rules.scheduleFaults.hitInstances, !run.hasImpairedInstances,
-            !run.usage.has(\.isOnSessions),
+            !run.usage.usesLocks,
             faults.first != .fail(.startsEmpty)
         {
             checkOutage(calls, to: service, during: window)
@@ -126,23 +129,32 @@ final class CallObserver {
         let before = calls.filter { $0.agent == period.instance && $0.at < period.from - .seconds(1) }
         let all = calls.filter { $0.at > period.from && $0.at < end }
         let late = all.filter { $0.agent == period.instance }
-        guard let first = before.first, let last = late.last else { return }
+        guard let last = late.last else { return }
 
-        let time = last.at - period.from
-        let usualCount = Double(before.count) * (time / (period.from - first.at))
+        // The others show the usual calls. Prometheus may not have scraped this one before the fault.
+        let others = all.filter { $0.agent != period.instance && $0.at <= last.at }
+        let usual = before.isEmpty ? others : before
+        let usualCount = Double(others.count) / Double(max(1, Set(others.map(\.agent)).count))
         // A refused connection has no path.
         let hasPath = { (call: JournalEntry) in call.method != "TCP" }
         let latest = late.filter(hasPath).suffix(Self.minSampleSize)
-        let paths = latest.isEmpty ? [first.path] : latest.map(\.path).unique
+        let paths = latest.isEmpty ? usual.prefix(1).map(\.path) : latest.map(\.path).unique
         let hasOtherPaths = all.count { hasPath($0) && !paths.contains($0.path) } >= Self.minSampleSize
         let writes = latest.contains { !["GET", "HEAD", "OPTIONS"].contains($0.method) }
-        let isAsBefore = before.contains { paths.contains($0.path) }
+        let isAsBefore = usual.contains { paths.contains($0.path) }
         let isTraffic = paths.count > Self.maxProbePaths || isAsBefore && (writes || !hasOtherPaths)
         guard isTraffic, Double(late.count) >= usualCount / 5 else { return }
 
-        let isNever = end - period.from >= run.reactionTimeout && time > (end - period.from) * 0.9
+        let (time, length) = (last.at - period.from, end - period.from)
+        let usualPause = late.map(\.at).longestGap?.time ?? .zero
+        let isNever = length >= run.reactionTimeout && length - time < max(length / 10, usualPause + .seconds(1))
         let behavior = "keeps calling \(period.instance) for \(time.roughText) after Consul has marked it unhealthy"
-        record(.callsDeadInstances, time, isNever: isNever, behavior)
+        // Prometheus scrapes unhealthy instances on purpose.
+        if isNever, run.model.listsUnhealthyInstances {
+            run.report(.callsDeadInstances, .warning, "the program \(behavior), although its state shows that")
+        } else {
+            record(.callsDeadInstances, time, isNever: isNever, behavior)
+        }
     }
 
     private func checkReturn(of period: Period, among connections: [JournalEntry], instanceCount: Int) {

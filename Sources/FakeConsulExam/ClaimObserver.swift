@@ -25,6 +25,7 @@ final class ClaimObserver {
     /// True once several replicas have rightly made the learned claim, as if each locks a key of its own.
     private var isShared = false
     private var hasReported = false
+    private var leaderlessSince: Instant?
 
     /// Locks and states are sampled, and a program needs a moment to react.
     private static let tolerance = Duration.seconds(2)
@@ -61,9 +62,10 @@ final class ClaimObserver {
         return hasHeld ? held.intersection(learned.keys) : held.subtracting(learned.unrelatedKeys)
     }
 
+    private var neededKeyCount: Int { learned?.unrelatedKeys.isEmpty == false ? 1 : max(1, run.usage.lockCount) }
+
     private func isHolder(_ replica: Replica) -> Bool {
-        let isOneOfSeveral = learned?.unrelatedKeys.isEmpty == false
-        return keys(of: replica).count >= (isOneOfSeveral ? 1 : max(1, run.usage.lockCount))
+        keys(of: replica).count >= neededKeyCount
     }
 
     private func isExpired(_ record: Record) -> Bool {
@@ -72,8 +74,9 @@ final class ClaimObserver {
 
     func tick() {
         for replica in replicas.all {
-            if isHolder(replica) {
-                records[replica.name, default: Record()].keys = keys(of: replica)
+            let keys = keys(of: replica)
+            if keys.count >= neededKeyCount {
+                records[replica.name, default: Record()].keys = keys
                 records[replica.name, default: Record()].protectedUntil =
                     now + (replica.locks.map(\.lockDelay).max() ?? .zero)
             } else if isClaimed(by: replica), !hasReported, run.usage.has(\.isAcquire) || isPending {
@@ -102,6 +105,27 @@ final class ClaimObserver {
         }
         for replica in replicas.all {
             checkClaim(of: replica)
+        }
+        measureTimeWithoutALeader()
+    }
+
+    /// The time counts from the end of an outage, in which a program rightly steps down.
+    private func measureTimeWithoutALeader() {
+        guard records.values.contains(where: \.isClaiming) else {
+            let hasRival = replicas.rivals.contains(where: \.isActive)
+            leaderlessSince = hasSeenClaim && !hasRival ? leaderlessSince ?? now : nil
+            return
+        }
+        guard let since = leaderlessSince.take(), run.usage.lockCount > 0,
+            !replicas.log.rules.scheduleFaults.hitProcesses, learned?.isName != true
+        else { return }
+
+        let time = now - max(since, replicas.log.rules.healthySince)
+        run.measure(.doesNotReacquireItsLock, time, "has no leader for \(time.roughText) while Consul is healthy")
+        // Patroni demotes its primary.
+        if run.failsOneRequest {
+            let behavior = "has no leader for \((now - since).roughText) because of a single failed request"
+            run.report(.failsWithConsul, .warning, "the program " + behavior)
         }
     }
 

@@ -53,6 +53,24 @@ struct DataChange: Hashable, Sendable {
         }
     }
 
+    /// True for an empty or a deleted key, which may have any effect on a state.
+    var isUnusual: Bool { [.emptyValue, .deletion].contains(scheduled().kind) }
+
+    /// - Parameter time: nil to follow the recovery.
+    func scheduled(at time: Duration? = nil) -> ScheduledChange {
+        let (kind, target): (ScheduledChange.Kind, String) =
+            switch kind {
+            case .value(_, nil): (.deletion, source.name)
+            case .value(_, ""): (.emptyValue, source.name)
+            case .value: (.newValue, source.name)
+            case .addition: (.newInstance, source.name)
+            case .removal(let name): (.deregistration, name)
+            case .failure(let name): (.maintenance, name)
+            case .port(let name, _): (.newPort, name)
+            }
+        return ScheduledChange(kind, of: target, in: source.datacenter, at: time)
+    }
+
     /// Returns a clause about Consul's data, such as `web-1 is critical`.
     func fact(isOn: Bool) -> String {
         switch kind {
@@ -74,7 +92,9 @@ final class DataSwitch {
     typealias Instance = ClusterInspector.CatalogInstance
 
     /// For the ID and the address of each instance, a marker that is the same in all runs.
-    private(set) var aliases: [String: String] = [:]
+    private(set) var aliases: [String: String] = [:] {
+        didSet { parsed = aliases == oldValue ? parsed : [:] }
+    }
     /// The change that the exam itself has switched on.
     private(set) var current: DataChange?
     private(set) var instances: [DataSource: [Instance]] = [:]
@@ -87,6 +107,8 @@ final class DataSwitch {
     private var known: [String: Instance] = [:]
     /// The Raft index of each datacenter at the latest update.
     private(set) var indexes: [UInt64] = []
+    /// The latest state of each replica, because parsing is expensive.
+    private var parsed: [String: (text: String, state: ProgramState)] = [:]
 
     init(on testbed: Testbed, for usage: ProgramUsage) {
         self.testbed = testbed
@@ -113,29 +135,47 @@ final class DataSwitch {
         "address of " + instance
     }
 
-    func set(_ change: DataChange, isOn: Bool) {
-        let source = change.source
-        current = isOn ? change : nil
-        testbed.note(change.fact(isOn: isOn), from: "exam", isEvidence: true)
+    func state(of replica: Replica) -> ProgramState? {
+        guard let text = replica.state else { return nil }
 
+        if parsed[replica.name]?.text != text {
+            parsed[replica.name] = (text, ProgramState(text, aliases: aliases))
+        }
+        return parsed[replica.name]?.state
+    }
+
+    /// Returns false if that is impossible now, as without a leader.
+    @discardableResult
+    func set(_ change: DataChange, isOn: Bool) -> Bool {
+        guard let edit = edit(for: change, isOn: isOn), let result = try? testbed.perform(.edit(edit)) else {
+            return false
+        }
+
+        current = isOn ? change : nil
+        if let name = result.instance {
+            addedInstances[change.source] = name
+        }
+        testbed.note(change.fact(isOn: isOn), from: "exam", isEvidence: true)
+        return true
+    }
+
+    private func edit(for change: DataChange, isOn: Bool) -> DataEdit? {
+        let source = change.source
         switch change.kind {
         case .value(let original, let other):
-            guard let leader = testbed.state.leader(of: source.datacenter) else { return }
-            let value = isOn ? other : original
-            let target = Client.path(of: source.name) + "?flags=\(usage.keys.first { $0.source == source }?.flags ?? 0)"
-            testbed.write(value == nil ? "DELETE" : "PUT", target, value ?? "", at: leader)
+            let flags = usage.keys.first { $0.source == source }?.flags ?? 0
+            return .key(source.name, datacenter: source.datacenter, value: isOn ? other : original, flags: flags)
         case .addition:
             if let name = addedInstances[source] {
-                testbed.setRegistered(isOn, instance: name)
-            } else if isOn {
-                addedInstances[source] = testbed.addInstance(of: source.name, in: source.datacenter)
+                return .registration(isOn, instance: name)
             }
+            return isOn ? .newInstance(service: source.name, datacenter: source.datacenter) : nil
         case .removal(let name):
-            testbed.setRegistered(!isOn, instance: name)
+            return .registration(!isOn, instance: name)
         case .failure(let name):
-            testbed.setMaintenance(isOn, instance: name)
+            return .maintenance(isOn, instance: name)
         case .port(let name, let original):
-            testbed.setPort(isOn ? DataChange.otherPort : original, instance: name)
+            return .port(isOn ? DataChange.otherPort : original, instance: name)
         }
     }
 
@@ -148,8 +188,9 @@ final class DataSwitch {
         for service in usage.services {
             let listed = instances[service.source]?.map(\.name) ?? []
             for name in service.instances where !listed.contains(name) {
-                testbed.setRegistered(false, instance: name)
-                testbed.setRegistered(true, instance: name)
+                for isRegistered in [false, true] {
+                    _ = try? testbed.perform(.edit(.registration(isRegistered, instance: name)))
+                }
             }
         }
     }

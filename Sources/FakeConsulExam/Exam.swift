@@ -47,7 +47,7 @@ package struct Exam: Sendable {
     /// The rules that can have a limit.
     package static let measuredRules: [ClientRule] = [
         .exits, .noTimeout, .doesNotReacquireItsLock, .forgetsState, .missesUpdates, .callsDeadInstances,
-        .forgetsReturnedInstances, .waitsForSilentInstance, .stopsCalling, .failsInDeployments,
+        .forgetsReturnedInstances, .waitsForSilentInstance, .stopsCalling, .failsInDeployments, .failsWithConsul,
     ]
 
     package init(command: [String]) {

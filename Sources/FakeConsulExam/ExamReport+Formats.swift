@@ -20,7 +20,7 @@ extension ExamReport: CustomStringConvertible {
             lines += parts.enumerated().map { ($0 == 0 ? head : pad("", to: max(2, head.count))) + $1 }
         }
 
-        for finding in allFindings {
+        for finding in bugs + allFindings.filter({ $0.severity != .violation }) {
             let label =
                 switch finding.severity {
                 case .violation: "FAIL"
@@ -32,6 +32,12 @@ extension ExamReport: CustomStringConvertible {
             if finding.severity != .notChecked {
                 add(finding.rule.reason, after: "  ")
                 add(finding.rule.advice, after: "  ")
+            }
+            if !finding.symptoms.isEmpty {
+                add("It also violates: " + finding.symptoms.map(\.name).joined(separator: ", "), after: "  ")
+            }
+            if finding.severity == .warning, finding.cause == nil {
+                add("This may be intended. If it is not, expect the right behaviour in a scenario.", after: "  ")
             }
             if let cause = finding.cause {
                 lines += [""] + cause.lines.map { "  " + $0 } + ["  Repeat it with: " + cause.command]
@@ -66,7 +72,7 @@ extension ExamReport: CustomStringConvertible {
             lines += group.compactMap(\.inconclusiveRun).prefix(1).map { "  Repeat it with: " + $0 }
         }
         if !explainsSkips {
-            add("Skipped \(skipped.count) test cases that don't apply. To see why, add -report exam.html.")
+            add("Skipped \(skipped.count) test cases. To see why, add -report exam.html.")
         }
         for entry in testCases where baseline != nil {
             if case .failed(let reason)? = verdict(of: entry) {
@@ -82,9 +88,15 @@ extension ExamReport: CustomStringConvertible {
 
         lines.append("")
         add(verdict.description)
-        let bugs = findings.filter { $0.severity == .violation }.sorted { $0.rank < $1.rank }
-        lines += bugs.map { "  \($0.rule.name): \($0.message)".replacing("\n", with: " ").shortened(to: 160) }
+        lines += summaryOfBugs.map { ("  " + $0).replacing("\n", with: " ").shortened(to: 160) }
         return lines.joined(separator: "\n")
+    }
+
+    private var summaryOfBugs: [String] {
+        var listed = Set(testCases.flatMap(\.violatedRules))
+        let unconfirmed = testCases.flatMap(\.unconfirmed).filter { listed.insert($0.rule).inserted }
+        return bugs.map { "\($0.rule.name): \($0.message)" }
+            + unconfirmed.map { "\($0.rule.name) (not confirmed): \($0.message)" }
     }
 
     /// The report as JSON. A later exam can use it as its baseline.
@@ -127,7 +139,7 @@ extension ExamReport: CustomStringConvertible {
             let findings = testCase.findings.map { finding -> JSONValue in
                 [
                     "rule": .string(finding.rule.name), "severity": .string(finding.severity.rawValue),
-                    "message": .string(finding.message),
+                    "message": .string(finding.message), "subject": .string(finding.subject),
                     "cause": .array(testCase.causes[finding.rule]?.lines.map(JSONValue.string) ?? []),
                 ]
             }
@@ -139,6 +151,9 @@ extension ExamReport: CustomStringConvertible {
                 "command": testCase.inconclusiveRun.map(JSONValue.string) ?? .null,
                 "skipped": .bool(testCase.verdict == nil),
                 "findings": .array(findings),
+                "steps": .array(
+                    testCase.steps.map { ["summary": .string($0.summary), "result": .string($0.delivery.rawValue)] }
+                ),
                 "states": .array(testCase.states),
                 "history": JSONValue.reading(testCase.history) ?? .null,
             ]
@@ -151,6 +166,7 @@ extension ExamReport: CustomStringConvertible {
                 "message": .string(finding.message),
                 "reason": .string(finding.rule.reason),
                 "advice": .string(finding.rule.advice),
+                "symptoms": .array(finding.symptoms.map { .string($0.name) }),
                 "test_cases": .array(finding.testCases.map { .string($0) }),
                 "cause": .array(finding.cause?.lines.map(JSONValue.string) ?? []),
                 "command": finding.cause.map { JSONValue.string($0.command) } ?? .null,

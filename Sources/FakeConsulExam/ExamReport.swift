@@ -14,8 +14,10 @@ package struct ExamReport: Sendable {
         var evidence = Verdict.inconclusive(ExamReport.interruption)
         var findings: [RuleFinding] = []
         var causes: [ClientRule: Cause] = [:]
-        /// The rules that were checked again, with true if the violation repeated.
-        var hasRepeated: [ClientRule: Bool] = [:]
+        /// The violations that no rerun has confirmed. `findings` has them as warnings.
+        var unconfirmed: [RuleFinding] = []
+        /// The result of each fault and change.
+        var steps: [ScheduleEvidence.Entry] = []
         var measurements: [Measurement] = []
         var hasRun = false
         /// The shell command that reproduces its first inconclusive run.
@@ -37,9 +39,13 @@ package struct ExamReport: Sendable {
 
         var message: String { verdict?.reason ?? skipReason ?? "" }
 
-        mutating func add(_ run: ExamRun.Result, repeatedBy command: String) {
+        mutating func add(_ run: ExamRun.Result, of schedule: RunSchedule, repeatedBy command: String) {
             let outcome = run.outcome
-            for finding in outcome.violations + outcome.warnings {
+            // A run of the search has no target that it must judge.
+            let optional: [ClientRule] =
+                name == TestCase.searchName ? [.missesUpdates, .callsDeadInstances, .stopsCalling] : []
+            let warnings = outcome.warnings.filter { $0.severity != .notChecked || !optional.contains($0.rule) }
+            for finding in outcome.violations + warnings {
                 let same = findings.filter { $0.rule == finding.rule && $0.severity == finding.severity }.map(\.message)
                 if same.count < (finding.rule == .lacksAPermission ? Self.maxPermissions : 1),
                     !same.contains(finding.message)
@@ -58,8 +64,12 @@ package struct ExamReport: Sendable {
             }
             guard name != TestCase.searchName else { return }
 
-            (history, states) = (outcome.history, run.states)
-            setEvidence(outcome.evidence, gap: outcome.gaps.isEmpty ? nil : outcome.gaps.unique.joined(separator: "; "))
+            (history, states, steps) = (outcome.history, run.states, run.entries)
+            let lack = TestCase.named(name) == nil ? nil : run.lackOfEvidence(for: schedule)
+            setEvidence(
+                lack.map(Verdict.inconclusive) ?? outcome.evidence,
+                gap: outcome.gaps.isEmpty ? nil : outcome.gaps.unique.joined(separator: "; ")
+            )
         }
 
         /// Replaces the first example of a violation with the shrunk one, whose message can differ.
@@ -92,13 +102,14 @@ package struct ExamReport: Sendable {
             skipReason = gap == nil && !verdict.isPass ? verdict.reason : nil
         }
 
-        /// Turns unknown violations, and those that did not repeat here, into warnings. The result is inconclusive.
-        mutating func discardViolations(exceptOf known: Set<ClientRule>, because reason: String) {
-            let confirmed = known.filter { hasRepeated[$0] != false }
-            if !confirmed.isSuperset(of: violatedRules) {
-                findings = findings.map { confirmed.contains($0.rule) ? $0 : $0.asWarning }
-                setEvidence(evidence, gap: reason)
-            }
+        /// Turns the unconfirmed violations into warnings. The result is inconclusive.
+        mutating func discardViolations(exceptOf confirmed: Set<ClientRule>, because reason: String) {
+            unconfirmed = findings.filter { $0.severity == .violation && !confirmed.contains($0.rule) }
+            guard let first = unconfirmed.first else { return }
+
+            findings = findings.map { confirmed.contains($0.rule) ? $0 : $0.asWarning }
+            inconclusiveRun = causes[first.rule]?.command
+            setEvidence(evidence, gap: reason)
         }
     }
 
@@ -125,25 +136,6 @@ package struct ExamReport: Sendable {
         }
     }
 
-    /// The worst result of one rule.
-    struct Finding: Sendable {
-        let rule: ClientRule
-        let severity: RuleFinding.Severity
-        let message: String
-        let testCases: [String]
-        let cause: Cause?
-
-        /// Lower is worse. Broken locks and lost data come first, and then the bugs that need no fault.
-        var rank: Int {
-            switch rule {
-            case .twoLeaders, .keepsLostLock, .breaksALock, .losesUpdates: 0
-            case _ where testCases == [TestCase.noFaultsName]: 1
-            case .noTimeout, .noBackOff: 3
-            default: 2
-            }
-        }
-    }
-
     /// The program, as on a command line.
     let program: String
     var calibration = Calibration.Result(problem: interruption)
@@ -158,11 +150,24 @@ package struct ExamReport: Sendable {
     private(set) var isOfCopy = false
     private(set) var raftMultipliers: [Int] = []
 
-    static let interruption = "the exam was interrupted"
+    static let interruption = "the exam was interrupted: give it more time, or select test cases with -only"
+    static let lackOfRepetition =
+        "a violation did not repeat: keep the program's files in $TMPDIR, or repeat the run to look for a race"
 
     mutating func describeCluster(_ state: ClusterInspector) {
         isOfCopy = state.copy != nil
         raftMultipliers = [state.raftMultiplier]
+    }
+
+    /// No fault is to blame for something that also happens without one.
+    mutating func discardViolationsThatNeedNoFault() {
+        let known = testCases.first { $0.name == TestCase.noFaultsName }?.violatedRules ?? []
+        for (index, entry) in testCases.enumerated() where entry.name != TestCase.noFaultsName {
+            guard entry.violatedRules.contains(where: known.contains) else { continue }
+
+            testCases[index].findings.removeAll { known.contains($0.rule) }
+            testCases[index].skipReason = "the program fails in the same way without faults"
+        }
     }
 
     /// True if the program, the setup command or the state command fails without any fault.
@@ -170,6 +175,8 @@ package struct ExamReport: Sendable {
 
     /// The violations, followed by the warnings.
     var findings: [Finding] { allFindings.filter { $0.severity != .notChecked } }
+    /// The violations, the worst first.
+    var bugs: [Finding] { allFindings.filter { $0.severity == .violation }.sorted { $0.rank < $1.rank } }
     var notChecked: [Finding] { allFindings.filter { $0.severity == .notChecked } }
 
     var measurements: [Measurement] {
@@ -183,12 +190,10 @@ package struct ExamReport: Sendable {
             for rule in ClientRule.all where !all.contains(where: { $0.rule == rule }) {
                 let isThis = { (finding: RuleFinding) in finding.rule == rule && finding.severity == severity }
                 let entries = testCases.filter { $0.findings.contains(where: isThis) }
-                let example = entries.first { $0.hasRepeated[rule] == true } ?? entries.first
-                guard let example, let message = example.findings.first(where: isThis)?.message else {
+                guard let example = entries.first, let message = example.findings.first(where: isThis)?.message else {
                     continue
                 }
 
-                // No fault is to blame for something that also happens without one.
                 let names = example.name == TestCase.noFaultsName ? [example.name] : entries.map(\.name)
                 all.append(
                     Finding(
@@ -201,7 +206,7 @@ package struct ExamReport: Sendable {
                 )
             }
         }
-        return all
+        return Finding.mergingSymptoms(in: all)
     }
 
     /// Passed if all test cases that apply to the program have passed, and some fault has reached it.
@@ -227,7 +232,7 @@ package struct ExamReport: Sendable {
         let limit = notChecked.isEmpty ? "" : "; not checked: " + notChecked.map(\.rule.name).joined(separator: ", ")
         let summary = "\(counted(testCases.count, "test case")), \(detail)"
         return Verdict(
-            violation: failed > 0 ? summary : nil,
+            violation: failed > 0 ? "\(counted(bugs.count, "bug")); \(summary)" : nil,
             gaps: [passed < verdicts.count ? summary : lackOfEffect, calibration.model.gap].compactMap { $0 },
             evidence: passed > 0 ? Verdict.Evidence(testCases.count, "test case", detail: detail + limit) : nil,
             otherwise: "no test case applies to the program: select others"
@@ -236,7 +241,9 @@ package struct ExamReport: Sendable {
 
     private var lackOfEffect: String? {
         let withFaults = testCases.filter { $0.hasRun && $0.name != TestCase.noFaultsName }
-        guard !withFaults.isEmpty, withFaults.allSatisfy({ $0.verdict == nil }) else { return nil }
+        guard !withFaults.isEmpty, withFaults.allSatisfy({ $0.verdict == nil && !$0.evidence.isPass }) else {
+            return nil
+        }
         return "no fault has reached the program: give it more work, or select other test cases"
     }
 
@@ -268,6 +275,7 @@ package struct ExamReport: Sendable {
             return finding.severity != .notChecked
                 && !known.contains {
                     $0.text("rule") == finding.rule.name && accepted.contains($0.text("severity"))
+                        && (finding.subject.isEmpty || ["", finding.subject].contains($0.text("subject")))
                 }
         }
         let hasGap = entry.skipReason == nil && !entry.evidence.isPass

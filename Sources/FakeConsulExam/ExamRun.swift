@@ -5,7 +5,7 @@ import Scenarios
 
 /// Performs one schedule on the replicas of a program, and checks all rules. It doesn't matter who has chosen it.
 ///
-/// After the faults and the recovery, the data changes, which the state must still follow.
+/// It injects the faults, makes the changes that have a time, waits for the recovery, and makes the other changes.
 final class ExamRun: ReplicaObserver {
     struct Request: Sendable {
         var name: String
@@ -13,10 +13,13 @@ final class ExamRun: ReplicaObserver {
         var replicas = 1
         /// The rules that need no further example.
         var skippedRules: Set<ClientRule> = []
+        /// False once the report says that a standby doesn't follow the data, so that no run waits for that again.
+        var awaitsStandbys = true
     }
 
     struct Result: Sendable {
         var outcome: SimulationOutcome
+        let entries: [ScheduleEvidence.Entry]
         let measurements: [ExamReport.Measurement]
         /// The changes of the first replica's state, as `[seconds, text]`.
         let states: [JSONValue]
@@ -25,26 +28,29 @@ final class ExamRun: ReplicaObserver {
 
         var violatedRules: Set<ClientRule> { Set(outcome.violations.map(\.rule)) }
 
-        mutating func confirm(by other: Self) {
-            outcome.confirmedRules = violatedRules.intersection(other.violatedRules)
+        /// Returns nil if the program has received what a test case is about: its first fault, and its own changes.
+        func lackOfEvidence(for testCase: RunSchedule) -> String? {
+            guard outcome.evidence.isPass else { return outcome.evidence.reason }
+
+            let missed = entries.first { entry in
+                let isEssential = entry.fault.map { $0 == testCase.faults?.first } ?? (testCase.changes != nil)
+                return isEssential && entry.delivery != .received
+            }
+            return missed.map { "a step was \($0.delivery.rawValue): \($0.summary)" }
         }
     }
 
     let replicas: ReplicaSet
-    let usage: ProgramUsage
-    let model: StateModel
     private(set) lazy var data = DataSwitch(on: testbed, for: usage)
     private(set) lazy var claims =
         model.claims.isEmpty ? [ClaimObserver(of: nil, in: self)] : model.claims.map { ClaimObserver(of: $0, in: self) }
     private var hasBegunFaults = false
-    /// The instances that a fault keeps from working, whatever Consul says about them.
-    private(set) var impairedInstances: [String] = []
     /// The reason why the run can't pass, although it has violated no rule.
     var doubt: String?
     private(set) var hasImpairedInstances = false
-    /// The number of changes that were made and undone in the pauses of a long schedule.
-    private(set) var changesBetweenFaults = 0
 
+    private let plan: TestCase.Planner
+    private let evidence: ScheduleEvidence
     private let finish: (Result) -> Void
     private let handover: ProgramStart.Handover
     private let faults: [Fault]
@@ -53,7 +59,8 @@ final class ExamRun: ReplicaObserver {
     private var delay = Duration.zero
     /// Nil until the schedule is complete.
     private var result: Result?
-    private var parsed: [String: (text: String, indexes: [UInt64], state: ProgramState)] = [:]
+    /// Nil until the faults begin.
+    private var conditions: DataConditions?
     private lazy var calls = CallObserver(in: self)
     private lazy var features = (model.indicators.map(\.signature) + model.claims.map(\.signature)).flatMap(
         \.counts.keys
@@ -65,22 +72,19 @@ final class ExamRun: ReplicaObserver {
     private var featureCounts: [String: [Int]] = [:]
     private var rivalCount = 0
     private var isWarm = false
-    /// True once a fault has left the program something to restore, or it has read the data of one.
-    private var hasHadEffect = false
-    /// The latest index of each target, and whether one has gone back.
-    private var indexes: [String: UInt64] = [:]
-    private var hasGotLowerIndex = false
 
     static let lackOfTime = #"real time is too short to tell "never" from "late": use virtual time, or -limit"#
     /// The longest pause between calls that a warm-up waits for.
     private static let maxCallPause = Duration.seconds(120)
     private static let rivalTime = Duration.seconds(15)
-    private static let maxChangesAfterFaults = 6
     private static let maxStates = 100
 
+    var usage: ProgramUsage { plan.usage }
+    var model: StateModel { plan.model }
     private var testbed: Testbed { replicas.testbed }
     private var rules: RuleChecker { replicas.log.rules }
     private var schedule: RunSchedule { replicas.settings.schedule }
+    private var changes: [ScheduledChange] { schedule.changes ?? [] }
     private var now: Instant { testbed.now }
     var reactionTimeout: Duration { usage.reactionTimeout + model.settlingTime }
 
@@ -94,8 +98,8 @@ final class ExamRun: ReplicaObserver {
         self.replicas = replicas
         self.handover = handover
         self.finish = finish
-        usage = plan.usage
-        model = plan.model
+        self.plan = plan
+        evidence = ScheduleEvidence(of: replicas)
         faults = request.settings.schedule.faults?.map(\.injection.fault) ?? []
     }
 
@@ -112,8 +116,15 @@ final class ExamRun: ReplicaObserver {
         replicas.start(for: self, restart: usage.lifetime == nil ? .always : .onFailure, then: warmUp)
     }
 
-    func report(_ rule: ClientRule, _ severity: RuleFinding.Severity, _ message: String) {
-        rules.report(RuleFinding(rule, severity, message).at(now, request: nil))
+    func report(
+        _ rule: ClientRule,
+        _ severity: RuleFinding.Severity,
+        _ message: String,
+        about source: DataSource? = nil
+    ) {
+        var finding = RuleFinding(rule, severity, message).at(now, request: nil)
+        finding.subject = source?.name ?? ""
+        rules.report(finding)
     }
 
     /// Records how slow the program is. That only violates the rule if the user has set a limit.
@@ -130,18 +141,20 @@ final class ExamRun: ReplicaObserver {
     }
 
     func recordLackOfState(of replica: Replica) {
-        doubt =
-            "although Consul is healthy, reading the state of \(replica.name) fails with " + replica.stateError
+        doubt = """
+            although Consul is healthy, reading the state of \(replica.name) fails with \(replica.stateError): \
+            pass a -state that always responds, or a longer -warm-up
+            """
     }
 
     // MARK: Observing
 
-    var needsStates: Bool {
-        isWarm && (!model.indicators.isEmpty || !model.claims.isEmpty || replicas.exam.claim != nil)
-    }
+    var needsStates: Bool { isWarm && replicas.exam.state != nil && usage.lifetime == nil }
 
     func tick() {
-        guard replicas.log.flood == nil else { return replicas.stop() }
+        guard replicas.log.flood == nil, replicas.settings.diagnosedRule.map(rules.hasReported) != true else {
+            return replicas.stop()
+        }
 
         claims.forEach { $0.tick() }
         for replica in replicas.all where usage.lifetime != nil && replica.hasFinished && !rules.hasHadFaults {
@@ -151,36 +164,43 @@ final class ExamRun: ReplicaObserver {
         }
         guard hasBegunFaults else { return }
 
-        data.update()
-        let suspects = rules.hasActiveFaults ? data.instances.values.flatMap { $0.map(\.name) } : []
-        impairedInstances = suspects.filter {
-            testbed.state.isImpaired(instance: $0, from: replicas.all.map(\.agent))
-        }
-        hasImpairedInstances = hasImpairedInstances || !impairedInstances.isEmpty
-        calls.tick()
+        updateConditions()
         for replica in replicas.all {
             observers[replica.name]?.tick()
         }
         replicas.expectsChange = isStatePending && !rules.isInOutage
-        // A real port doesn't count the connections that it refuses, but a virtual one does.
-        if !hasHadEffect, rules.hasHadFaults, !usage.isVirtual || !rules.isInOutage,
-            replicas.exposure.affected == 0
-        {
-            hasHadEffect = !rules.unmet.isEmpty
-        }
+        evidence.tick()
     }
 
-    private func state(of replica: Replica) -> ProgramState? {
-        guard let text = replica.state else { return nil }
+    /// Passes any change of the data on to the observers.
+    func updateConditions() {
+        data.update()
+        let variations = testbed.state.variations
+        let mayBeImpaired = rules.hasActiveFaults || variations.contains(.noPort)
+        let suspects = mayBeImpaired ? data.instances.values.flatMap { $0.map(\.name) }.sorted() : []
+        let latest = DataConditions(
+            indexes: data.indexes,
+            change: data.current,
+            variations: variations,
+            impaired: suspects.filter { testbed.state.isImpaired(instance: $0, from: replicas.all.map(\.agent)) }
+        )
+        guard latest != conditions else { return }
 
-        if parsed[replica.name]?.text != text || parsed[replica.name]?.indexes != data.indexes {
-            parsed[replica.name] = (text, data.indexes, ProgramState(text, aliases: data.aliases))
+        conditions = latest
+        hasImpairedInstances = hasImpairedInstances || !latest.impaired.isEmpty
+        calls.recordHealth()
+        let expected = ExpectedState(of: data, under: latest)
+        for replica in replicas.all {
+            observers[replica.name]?.expect(expected)
         }
-        return parsed[replica.name]?.state
     }
 
     func sampled() {
-        let states = replicas.all.map(state)
+        if hasBegunFaults {
+            updateConditions()
+        }
+
+        let states = replicas.all.map(data.state)
         for case (let replica, let state?) in zip(replicas.all, states) {
             let hasClaim = replicas.exam.claim.flatMap { replica.state?.contains($0) } == true
             let counts = features.map { state[$0] } + [hasClaim ? 1 : 0]
@@ -192,12 +212,15 @@ final class ExamRun: ReplicaObserver {
         for (replica, state) in zip(replicas.all, states) {
             observers[replica.name]?.compare(state)
         }
+        if let change = data.current, observers.values.contains(where: { $0.shows(change) }) {
+            evidence.recordReceiptOfLatestChange()
+        }
     }
 
     /// Adds the latest state to the timeline. Of a long one, it shows only the learned places.
     func noteState(of replica: Replica) {
         var text = replica.state?.split(whereSeparator: \.isWhitespace).joined(separator: " ") ?? ""
-        if text.count > 240, !features.isEmpty, let state = state(of: replica) {
+        if text.count > 240, !features.isEmpty, let state = data.state(of: replica) {
             text = state.excerpt(around: features)
         }
         testbed.note("has the state " + text, from: replica.name, isEvidence: true)
@@ -211,14 +234,9 @@ final class ExamRun: ReplicaObserver {
         guard !request.hasFailed, let access = request.access, access.isRead else { return }
 
         calls.recordSuccess(of: request)
-        if let index = request.responseIndex, access.usesServers {
-            hasGotLowerIndex = hasGotLowerIndex || index < indexes[access.target, default: 0]
-            indexes[access.target] = index
-        }
-        if !hasHadEffect,
-            rules.scheduleFaults.hitInstances && request.service != nil || !testbed.state.variations.isEmpty
-        {
-            hasHadEffect = true
+        evidence.recordRead(request, access)
+        if hasBegunFaults, data.current?.source.isRead(by: request) == true {
+            evidence.recordReceiptOfLatestChange()
         }
     }
 
@@ -234,6 +252,12 @@ final class ExamRun: ReplicaObserver {
         for rival in replicas.rivals {
             testbed.after(rival.lock.lockDelay + Self.rivalTime, rival.release)
         }
+    }
+
+    /// True if the schedule does nothing but fail a single request.
+    var failsOneRequest: Bool {
+        guard faults.count == 1, case .wire(let rule) = faults[0] else { return false }
+        return rule.count == 1
     }
 
     func has(_ failure: FailureMode) -> Bool {
@@ -268,7 +292,7 @@ final class ExamRun: ReplicaObserver {
             return false
         }
         return !needsStates
-            || replicas.all.filter(usage.hasAllLocks).map(state).allSatisfy { state in
+            || replicas.all.filter(usage.hasAllLocks).map(data.state).allSatisfy { state in
                 guard let state else { return false }
                 return !model.indicators.contains {
                     $0.isExercised && $0.signature.isLost(in: state, knownPlaces: model.places)
@@ -292,9 +316,12 @@ final class ExamRun: ReplicaObserver {
         delay = now - (firstFaults ?? now)
         rules.expect(usage.activities, maxAwaitedWait: usage.durations.maxAwaitedWait)
         testbed.omitSetupFromTimeline()
-        calls.tick()
+        data.update()
+        calls.recordHealth()
         for replica in replicas.all {
-            observers[replica.name] = state(of: replica).map { StateObserver(of: replica, startingWith: $0, in: self) }
+            observers[replica.name] = data.state(of: replica).map {
+                StateObserver(of: replica, startingWith: $0, in: self)
+            }
             if needsStates, replica.state == nil, usage.hasAllLocks(replica) {
                 recordLackOfState(of: replica)
             }
@@ -314,34 +341,9 @@ final class ExamRun: ReplicaObserver {
 
         let start = now
         let areOver = { [self] in now >= start + minLength && !rules.hasActiveFaults }
-        let canChange = { [self] in now - start >= .seconds(10) && !changesDuringFaults.isEmpty }
-        let starts = schedule.faults?.map { start + $0.at }.sorted() ?? []
-        let isLong = starts.contains { $0 > start + period }
-        let steps: [ReplicaSet.Step] = [
-            { self.keepChanging(between: isLong ? starts : [], then: $0) },
-            { self.replicas.wait(start + length - self.now, orUntil: { areOver() || canChange() }, then: $0) },
-            { self.exercise(self.changesDuringFaults[...], then: $0) },
-            { self.replicas.wait(start + length - self.now, orUntil: areOver, then: $0) },
-        ]
-        replicas.perform(steps) { [self] in check(after: start...min(now, start + length)) }
-    }
-
-    /// A sequence of schedules lists only their faults, but its violation can also need their changes of the data.
-    ///
-    /// - Parameter starts: those of the faults, in order.
-    private func keepChanging(between starts: [Instant], then resume: @escaping () -> Void) {
-        guard let nextFault = starts.first(where: { $0 > now }) else { return resume() }
-
-        let latestChange = nextFault - (usage.round + model.settlingTime + .seconds(2)) * 2
-        let canChange = { [self] in
-            now < latestChange && !rules.hasActiveFaults && !rules.isInOutage && !isStatePending
-        }
-        replicas.wait(nextFault - now, orUntil: canChange) { [self] in
-            let all = canChange() ? changes : []
-            let selected = all.dropFirst(changesBetweenFaults % max(1, all.count)).prefix(1)
-            exercise(selected) { [self] in
-                changesBetweenFaults += selected.count
-                keepChanging(between: starts, then: resume)
+        make(changes.filter { $0.at != nil }[...], since: start) { [self] in
+            replicas.wait(start + length - now, orUntil: areOver) { [self] in
+                check(after: start...min(now, start + length))
             }
         }
     }
@@ -349,31 +351,27 @@ final class ExamRun: ReplicaObserver {
     private func check(after window: ClosedRange<Instant>) {
         // A poll that has stopped is only late after more than a round. If that is long, the data changes meanwhile.
         let end = window.upperBound + usage.round * 2 + .seconds(10)
-        let overlaps = usage.round > .seconds(60) && !faults.isEmpty && !rules.scheduleFaults.hitInstances
+        let overlaps =
+            usage.round > .seconds(60) && rules.scheduleFaults.hitOthers && !rules.scheduleFaults.hitInstances
         let steps: [ReplicaSet.Step] = [
             { self.replicas.wait(overlaps ? .seconds(30) : end - self.now, then: $0) },
             awaitLowerIndex,
             restoreLostData,
             { self.calls.check(self.faults, during: window, then: $0) },
             recover,
-            exerciseChanges,
+            { self.make(self.changes.filter { $0.at == nil }[...], since: window.lowerBound, then: $0) },
         ]
         let awaitPolls: ReplicaSet.Step = { [self] next in
             rules.restartRecovery()
             replicas.wait(end - now, then: next)
         }
-        replicas.perform(
-            steps + (overlaps ? [awaitPolls, recover] : lifeOfKeys) + [awaitReadableStates],
-            then: complete
-        )
+        replicas.perform(steps + (overlaps ? [awaitPolls, recover] : []) + [awaitReadableStates], then: complete)
     }
-
-    private var lacksLowerIndex: Bool { (has(.indexGoesBack) || has(.startsEmpty)) && !hasGotLowerIndex }
 
     /// An agent repeats the whole wait after an election, so the program's first query may have timed out.
     private func awaitLowerIndex(then resume: @escaping () -> Void) {
-        guard usage.isVirtual, lacksLowerIndex else { return resume() }
-        replicas.wait(usage.longestWait * 2, orUntil: { !self.lacksLowerIndex }, then: resume)
+        guard usage.isVirtual, evidence.lacksLowerIndex else { return resume() }
+        replicas.wait(usage.longestWait * 2, orUntil: { !self.evidence.lacksLowerIndex }, then: resume)
     }
 
     /// Must follow `awaitLowerIndex`, because the restored data can get a higher index than it had before.
@@ -384,57 +382,60 @@ final class ExamRun: ReplicaObserver {
         replicas.wait(usage.round + .seconds(10), then: resume)
     }
 
-    /// The changes that the state has followed. Each seed starts with another one.
-    private var changes: [DataChange] {
-        let all = model.indicators.filter { $0.isExercised && (!$0.isOfPort || schedule.faults == []) }.map(\.change)
-        let first = Int(schedule.seed / 2 % UInt64(max(1, all.count)))
-        return (all[first...] + all[..<first]).filter { data.isOn($0) == false }
-    }
-
-    private var oneChangePerSource: [DataChange] {
-        var sources: Set<DataSource> = []
-        return changes.filter { sources.insert($0.source).inserted }
-    }
-
-    private var changesDuringFaults: [DataChange] {
-        // A change could repair a state that has been wrong since a start.
-        guard let observer = observers[replicas.all[0].name], !rules.scheduleFaults.hitProcesses else { return [] }
-
-        // The program misses a change at the end of an outage, and has to catch up.
-        guard !rules.isInOutage else {
-            // If a fault has made one, a second change could repair the state.
-            guard !rules.scheduleFaults.hitInstances || data.changedSources.isEmpty else { return [] }
-            return rules.outageEnd.map { $0 - now <= .seconds(3) } == true ? Array(changes.prefix(1)) : []
-        }
-        let isUntidy = !testbed.state.variations.isEmpty
-        guard isUntidy || usage.services.contains(where: { observer.isSpared($0.source) }) else { return [] }
-        return Array(changes.filter { isUntidy || observer.isSpared($0.source) }.prefix(Self.maxChangesAfterFaults))
-    }
-
-    // MARK: Recovery
+    // MARK: Changes
 
     private var isStatePending: Bool { observers.values.contains(where: \.isPending) }
 
-    private func awaitState(after time: Duration = .seconds(2), then resume: @escaping () -> Void) {
-        replicas.wait(time) { [self] in
-            replicas.wait(rules.maxRecoveryTime, orUntil: { [self] in !isStatePending }, then: resume)
+    /// Makes one change after the other, until the state has missed one.
+    private func make(_ entries: ArraySlice<ScheduledChange>, since start: Instant, then resume: @escaping () -> Void) {
+        guard let entry = entries.first, !observers.values.contains(where: \.hasReported) else { return resume() }
+        guard let change = plan.change(for: entry) else {
+            let advice = "print that, or remove it from the schedule"
+            return replicas.stop(
+                because: "the schedule changes \(entry.target), which the state doesn't show: \(advice)"
+            )
         }
+
+        let rest = entries.dropFirst()
+        var steps: [ReplicaSet.Step] = [
+            { self.replicas.wait(start + (entry.at ?? .zero) - self.now, then: $0) },
+            { self.switchOnAndOff(change, as: entry, then: $0) },
+        ]
+        if change.isUnusual, entry.at == nil, rest.first.flatMap(plan.change)?.isUnusual != true {
+            steps += [awaitStoppedWatches, recover]
+        }
+        replicas.perform(steps) { [self] in make(rest, since: start, then: resume) }
     }
 
-    /// Switches each change on and off, and waits for the state after each step.
-    private func exercise(
-        _ changes: ArraySlice<DataChange>,
-        for time: Duration = .seconds(2),
-        then resume: @escaping () -> Void
-    ) {
-        guard let change = changes.first, !observers.values.contains(where: \.hasReported) else { return resume() }
+    private func switchOnAndOff(_ change: DataChange, as entry: ScheduledChange, then resume: @escaping () -> Void) {
+        let isMade = data.isOn(change) == false && data.set(change, isOn: true)
+        evidence.record(change, isMade: isMade)
+        guard isMade else { return resume() }
 
-        func set(_ isOn: Bool, then resume: @escaping () -> Void) {
-            data.set(change, isOn: isOn)
-            awaitState(after: time, then: resume)
+        replicas.log.faults.record(entry, summary: change.fact(isOn: true))
+        if change.isUnusual {
+            rules.recordUnusualData()
         }
-        set(true) { set(false) { [self] in exercise(changes.dropFirst(), for: time, then: resume) } }
+
+        let awaitRead: ReplicaSet.Step = { [self] next in
+            replicas.wait(change.isUnusual ? usage.round + .seconds(12) : .seconds(2), then: next)
+        }
+        let awaitState: ReplicaSet.Step = { [self] next in
+            replicas.wait(rules.maxRecoveryTime, orUntil: { !self.isStatePending }, then: next)
+        }
+        // A fault can make that impossible for a while.
+        let undo: ReplicaSet.Step = { [self] next in
+            replicas.wait(rules.maxRecoveryTime, orUntil: { self.data.set(change, isOn: false) }, then: next)
+        }
+        replicas.perform([awaitRead, awaitState, undo, awaitRead, awaitState], then: resume)
     }
+
+    /// A watch that has stopped without an error is only late after more than its wait.
+    private func awaitStoppedWatches(then resume: @escaping () -> Void) {
+        replicas.wait((usage.round + min(usage.longestWait, usage.reactionTimeout)) * 2, then: resume)
+    }
+
+    // MARK: Recovery
 
     /// The replica that its supervisor has not repaired yet. A standby may exit for as long as another one leads.
     private var crashingReplica: Replica? {
@@ -486,9 +487,7 @@ final class ExamRun: ReplicaObserver {
     /// A state that could be read before the faults must come back. A published service registry has deadlocked here.
     private func awaitReadableStates(then resume: @escaping () -> Void) {
         let unreadable = { [self] in
-            replicas.all.first {
-                observers[$0.name] != nil && $0.runningSince != nil && $0.state == nil && usage.hasAllLocks($0)
-            }
+            replicas.all.first { observers[$0.name]?.mustRespond == true && $0.state == nil }
         }
         guard unreadable() != nil else { return resume() }
 
@@ -496,54 +495,13 @@ final class ExamRun: ReplicaObserver {
         replicas.wait(limit, orUntil: { unreadable() == nil }) { [self] in
             guard let replica = unreadable() else { return resume() }
 
-            let failure = "reading the state of \(replica.name) still fails with \(replica.stateError)"
+            let failure = "\(replica.name) has stopped serving: reading its state fails with \(replica.stateError)"
             report(.recoversSlowly, .violation, "\(limit.roughText) after the recovery, \(failure)")
             replicas.stop()
         }
     }
 
-    private func exerciseChanges(then resume: @escaping () -> Void) {
-        // A program may reload everything for each change, so later schedules take turns with the kinds of change.
-        // A fresh start has all of them, and can therefore confirm any violation.
-        let selected = delay == .zero ? changes : oneChangePerSource
-        let hasAll = delay == .zero && usage.isVirtual || schedule.faults == []
-        exercise(selected.prefix(hasAll ? .max : Self.maxChangesAfterFaults), then: resume)
-    }
-
-    /// Without faults, each key goes through the rest of its life: it is empty, deleted, and created again.
-    private var lifeOfKeys: [ReplicaSet.Step] {
-        let keys = usage.keys.filter { $0.isReadAgain && $0.value?.isEmpty == false }
-        guard schedule.faults == [], usage.lifetime == nil, !keys.isEmpty else { return [] }
-
-        let changes = keys.prefix(usage.isVirtual ? 12 : 2).flatMap { key in
-            ["", nil].map { DataChange(source: key.source, kind: .value(from: key.value, to: $0)) }
-        }
-        let change: ReplicaSet.Step = { [self] next in
-            rules.recordUnusualData()
-            exercise(changes[...], for: usage.round + .seconds(12), then: next)
-        }
-        // A watch that has stopped is only late after more than its wait.
-        let time = (usage.round + min(usage.longestWait, usage.reactionTimeout)) * 2
-        return [change, { self.replicas.wait(time, then: $0) }, recover, exerciseChanges]
-    }
-
     // MARK: The outcome
-
-    /// Passed if the program has received the faults.
-    private var evidence: Verdict {
-        let exposure = replicas.exposure
-        let hasEffect = hasHadEffect || exposure.affected > 0
-        var gaps: [String] = []
-        if lacksLowerIndex {
-            gaps = ["the program never received the lower index"]
-        } else if !hasEffect, schedule.faults != [] {
-            gaps = ["the fault affected none of the program's requests"]
-        }
-
-        let detail = exposure.affected > 0 ? "\(exposure.affected) affected by a fault" : ""
-        let evidence = Verdict.Evidence(exposure.requests, "request", detail: detail)
-        return Verdict(violation: nil, gaps: gaps, evidence: evidence, otherwise: Exposure.noRequest)
-    }
 
     private func addFinalFindings() {
         if let (start, time, request, hasGivenUp) = rules.slowestWait {
@@ -562,6 +520,10 @@ final class ExamRun: ReplicaObserver {
                 !rules.scheduleFaults.hitProcesses
             {
                 measure(.exits, success - exit.at, "\(exit.summary), and works \((success - exit.at).roughText) later")
+                // consul-announcer ends the healthy service that it wraps.
+                if usage.registers, !usage.readsData, !usage.hasSharedData, rules.scheduleFaults.hitOthers {
+                    report(.exits, .warning, "the program needs Consul only to register, but " + exit.summary)
+                }
             }
         }
         if usage.has(\.isAcquire), !claims.contains(where: \.hasSeenClaim), usage.lifetime == nil {
@@ -585,21 +547,34 @@ final class ExamRun: ReplicaObserver {
         finish(result ?? makeResult(gap: gap))
     }
 
+    /// A bug that the report already has can explain a lack of responses or states, as servicecatalog's deadlock does.
+    private var lackOfData: String? {
+        let known = replicas.request.skippedRules
+        let hasStopped = !known.isEmpty && (rules.hasStalledClient || rules.hasReported(.recoversSlowly))
+        let lackOfSuccess = known.contains(.sendsFailingRequests) ? nil : replicas.lackOfSuccess
+        return lackOfSuccess ?? (hasStopped ? nil : doubt)
+    }
+
     private func makeResult(gap: String?) -> Result {
         if gap == nil, replicas.log.flood == nil {
             addFinalFindings()
         }
 
         var outcome = replicas.log.finishExam(
-            evidence: evidence,
+            evidence: evidence.verdict,
             exposure: replicas.exposure,
             isInRealTime: !usage.isVirtual
         )
         outcome.faults.delay = delay
-        let lackOfData = outcome.violations.isEmpty ? replicas.lackOfSuccess ?? doubt : nil
-        outcome.add(gaps: [gap ?? lackOfData].compactMap { $0 })
+        outcome.add(gaps: [gap ?? (outcome.violations.isEmpty ? lackOfData : nil)].compactMap { $0 })
         let isUndecided = outcome.violations.isEmpty && !rules.unmet.isEmpty
-        return Result(outcome: outcome, measurements: measurements, states: states, isUndecided: isUndecided)
+        return Result(
+            outcome: outcome,
+            entries: evidence.entries,
+            measurements: measurements,
+            states: states,
+            isUndecided: isUndecided
+        )
     }
 
     // MARK: The next schedule
@@ -631,15 +606,9 @@ final class ExamRun: ReplicaObserver {
                 rules.endSchedule(longestPause: usage.round + usage.longestWait), let request = handover(result)
             else { return replicas.stop() }
 
-            let next = ExamRun(
-                request,
-                on: replicas,
-                .init(usage: usage, model: model),
-                handover: handover,
-                finish: finish
-            )
+            let next = ExamRun(request, on: replicas, plan, handover: handover, finish: finish)
             next.data = data
-            next.indexes = indexes
+            next.evidence.indexes = evidence.indexes
             next.firstFaults = firstFaults
             replicas.resume(with: request, for: next)
             next.warmUp()

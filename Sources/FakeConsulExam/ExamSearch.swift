@@ -22,9 +22,7 @@ package final class ExamSearch: Sendable {
         /// The positions of the named schedules in the report, by the ID of their run.
         var positions: [Int] = []
         var findings: [SeedSearch.Finding] = []
-        var announced: Set<ClientRule> = []
         var completedRuns = 0
-        var isInterrupted = false
         /// True once a thread has kept the clock from moving in two attempts at a run.
         var hasBusyLoop = false
         var runningJobs = 0
@@ -34,22 +32,27 @@ package final class ExamSearch: Sendable {
     private let exam: Exam
     private let driver: ProgramDriver
     private let output: Output
+    private let isInterrupted: @Sendable () -> Bool
     private let state: Locked<State>
     private let jobEnded = ConditionVariable()
 
     private static let maxNotes = 5
+    /// A user who has a bug to fix waits only for the search's most promising runs.
+    private static let seedsAfterFailure = 20
 
-    package init(_ exam: Exam, output: Output = Output(), driver: @escaping ProgramDriver) {
+    /// - Parameter isInterrupted: returns true once the exam must end. The driver must then end its runs, and `run`
+    ///   returns what is known so far.
+    package init(
+        _ exam: Exam,
+        output: Output,
+        isInterrupted: @escaping @Sendable () -> Bool,
+        driver: @escaping ProgramDriver
+    ) {
+        self.isInterrupted = isInterrupted
         self.exam = exam
         self.driver = driver
         self.output = output
         state = Locked(State(report: ExamReport(program: exam.name)))
-    }
-
-    /// True once the exam must end. The driver must then end its runs, and `run` returns what is known so far.
-    package var isInterrupted: Bool {
-        get { state { $0.isInterrupted } }
-        set { state { $0.isInterrupted = newValue } }
     }
 
     /// Blocks until the exam has ended.
@@ -64,7 +67,7 @@ package final class ExamSearch: Sendable {
 
         let calibration = state { $0.report.calibration }
         // A bug in the use of a lock can be the reason why the state follows nothing, and the runs would show that.
-        if let usage = calibration.usage, calibration.model.gap == nil || usage.has(\.isOnSessions) {
+        if let usage = calibration.usage, calibration.model.gap == nil || usage.usesLocks {
             let plan = TestCase.Planner(usage: usage, model: calibration.model)
             let runs = try makeSearch(plan)
             try work(jobs: exam.jobs) { [self] number in
@@ -82,6 +85,10 @@ package final class ExamSearch: Sendable {
             try work(jobs: 1) { [self] _ in try separateVariations(plan) }
         }
 
+        if !calibration.inventedServices.isEmpty {
+            let names = abbreviated(calibration.inventedServices.unique, name: \.self)
+            state { $0.report.notes.append("the exam has started instances of \(names): check these names") }
+        }
         state { $0.report.duration = .now - start }
         return state { $0.report }
     }
@@ -94,7 +101,7 @@ package final class ExamSearch: Sendable {
                 do {
                     try body(job)
                 } catch is CancellationError {
-                    assert(isInterrupted)
+                    assert(isInterrupted())
                 } catch {
                     state { $0.error = $0.error ?? error as? FakeConsulError ?? FakeConsulError("\(error)") }
                 }
@@ -131,6 +138,7 @@ package final class ExamSearch: Sendable {
         options.stopsAtGap = true
         options.skipsSimilarReads = true
         options.timeBudget = exam.timeBudget
+        options.seedsAfterFailure = exam.timeBudget == nil ? nil : Self.seedsAfterFailure
         options.shrinkBudget = exam.isVirtual ? exam.shrinkBudget : 0
 
         var entries: [ExamReport.Entry] = []
@@ -138,9 +146,7 @@ package final class ExamSearch: Sendable {
         let ordered = TestCase.all.sorted { rank($0) < rank($1) }
         for testCase in ordered where exam.testCases.contains(testCase.name) {
             do {
-                // With an odd seed, the first replica leads.
-                let seed = (exam.seed &+ FNV1a.hash(testCase.name) % 1_000) &* 2 &- 1
-                var settings = RunSettings(RunSchedule(try testCase.faults(plan), seed: seed))
+                var settings = RunSettings(try testCase.schedule(plan, seed: exam.seed))
                 settings.recordsTimeline = true
                 options.named.append((testCase.name, settings))
                 entries.append(.init(name: testCase.name, summary: testCase.summary))
@@ -175,7 +181,7 @@ package final class ExamSearch: Sendable {
         _ observe: @escaping (ReplicaSet, @escaping (Result) -> Void) -> any ReplicaObserver
     ) throws -> (Result, RunRemarks) {
         var busyThread: String?
-        while !isInterrupted {
+        while !isInterrupted() {
             let folders = try (0..<request.replicas).map { _ in try TemporaryFolder(modeForRoot: 0o1777) }
             defer { folders.forEach { $0.remove() } }
 
@@ -201,9 +207,9 @@ package final class ExamSearch: Sendable {
                 }
                 return replicas.stop
             }
-            guard !remarks.needsRepetition, !isInterrupted else { continue }
+            guard !remarks.needsRepetition, !isInterrupted() else { continue }
 
-            // On a busy machine, a runtime's thread can spin by chance. `repeatAlone` repeats a later schedule.
+            // On a busy machine, a runtime's thread can spin by chance. `perform` repeats a later schedule.
             if let busyThread {
                 state { $0.hasBusyLoop = $0.hasBusyLoop || remarks.busyThread != nil }
                 remarks.notes += remarks.busyThread != nil ? [] : ["a run was repeated, because " + busyThread]
@@ -225,7 +231,7 @@ package final class ExamSearch: Sendable {
     }
 
     private func showProgress(of replicas: ReplicaSet, after time: Duration) {
-        let name = (replicas.settings.isRerun ? "shrinking " : "") + replicas.request.name
+        let name = (replicas.settings.isRerun ? "repeating " : "") + replicas.request.name
         let interval = exam.durations.progressInterval
         output.progress(state { $0.completedRuns }, "\(name) at \(time.roughText)")
         replicas.testbed.after(interval) { [self, weak replicas] in
@@ -248,8 +254,15 @@ package final class ExamSearch: Sendable {
         state { id < $0.positions.count ? $0.positions[id] : $0.report.testCases.count - 1 }
     }
 
-    private func request(_ name: String, _ settings: RunSettings, for usage: ProgramUsage) -> ExamRun.Request {
+    private func request(_ name: String, _ settings: RunSettings, _ plan: TestCase.Planner) -> ExamRun.Request {
+        let (usage, schedule) = (plan.usage, settings.schedule)
         var request = ExamRun.Request(name: name, settings: settings)
+        request.settings.schedule.changes =
+            schedule.changes ?? plan.usualChanges(for: schedule.faults ?? [], seed: schedule.seed)
+        request.awaitsStandbys = !state { $0.report.testCases.flatMap(\.findings) }.contains {
+            $0.rule == .missesUpdates && $0.severity == .warning
+        }
+
         let canInteract = usage.hasSharedData || exam.claim != nil
         if canInteract || settings.isSupplied || TestCase.named(name)?.need == .allReplicas {
             request.replicas = exam.replicas
@@ -258,17 +271,17 @@ package final class ExamSearch: Sendable {
             request.skippedRules = settings.knownRules
         }
         // A later schedule needs to know the holders of locks.
-        request.settings.recordsProfile = settings.recordsProfile || usage.has(\.isOnSessions)
+        request.settings.recordsProfile = settings.recordsProfile || usage.usesLocks
         // Real time can't afford to start a run again after a flood has ended it.
         request.settings.knownRules.formUnion(exam.isVirtual ? [] : ClientRule.floods)
         return request
     }
 
     private func perform(_ run: SeedSearch.Run, _ plan: TestCase.Planner, as job: ExamJob) throws -> SimulationOutcome {
-        guard !isInterrupted else { throw CancellationError() }
+        guard !isInterrupted() else { throw CancellationError() }
 
         let (position, start, settings) = (position(ofRun: run.id), ContinuousClock.now, run.settings)
-        let request = request(state { $0.report.testCases[position].name }, settings, for: plan.usage)
+        var request = request(state { $0.report.testCases[position].name }, settings, plan)
         guard !settings.isRerun else { return try job.perform(request, fromStart: true).outcome }
 
         let isAboutTheStart =
@@ -277,105 +290,69 @@ package final class ExamSearch: Sendable {
             request,
             fromStart: isAboutTheStart || settings.isSupplied || TestCase.named(request.name)?.need == .freshStart
         )
-        if job.scheduleCount > 1 {
-            result = try repeatAlone(result, of: request, at: position, as: job)
-        } else if exam.isVirtual, exam.shrinkBudget > 0, !settings.isSupplied, !unconfirmedRules(of: result).isEmpty {
-            result.confirm(by: try job.perform(request, fromStart: true))
-            recordNoRepetition(of: result.violatedRules.subtracting(result.outcome.confirmedRules), at: position)
+        // An earlier schedule can be the reason for a lack of evidence.
+        let isTestCase = TestCase.named(request.name) != nil
+        if result.outcome.sequence != nil, result.violatedRules.isEmpty,
+            isTestCase && result.lackOfEvidence(for: settings.schedule) != nil || result.isUndecided
+                || !result.outcome.gaps.isEmpty
+        {
+            request.settings.schedule.faults = result.outcome.faults.schedule.faults ?? settings.schedule.faults
+            result = try job.perform(request, fromStart: true)
         }
 
-        record(result, at: position)
         state { state in
+            state.report.testCases[position].add(result, of: settings.schedule, repeatedBy: output.command)
             state.report.testCases[position].duration += .now - start
             state.completedRuns += result.outcome.isCutShort ? 0 : 1
         }
         return result.outcome
     }
 
-    private func unconfirmedRules(of result: ExamRun.Result) -> Set<ClientRule> {
-        result.violatedRules.subtracting(state { $0.announced })
-    }
-
-    /// Replaces the result of a schedule that has followed others, if it is in doubt or has a new violation. If that
-    /// needs the others, the result is that of the whole sequence, which the search then shrinks.
-    private func repeatAlone(
-        _ first: ExamRun.Result,
-        of request: ExamRun.Request,
-        at position: Int,
-        as job: ExamJob
-    ) throws -> ExamRun.Result {
-        let (rules, sequence) = (unconfirmedRules(of: first), job.sequence)
-        let lacksEvidence = request.name != TestCase.searchName && !first.outcome.evidence.isPass
-        guard !rules.isEmpty || lacksEvidence || first.isUndecided || !first.outcome.gaps.isEmpty else { return first }
-
-        var request = request
-        request.settings.schedule.faults = first.outcome.faults.schedule.faults ?? request.settings.schedule.faults
-        var alone = try job.perform(request, fromStart: true)
-        alone.confirm(by: first)
-        let missing = rules.subtracting(alone.outcome.confirmedRules)
-        guard !missing.isEmpty else { return alone }
-
-        request.settings.schedule = sequence
-        var whole = try job.perform(request, fromStart: true)
-        whole.confirm(by: first)
-        let hasRepeated = !missing.isDisjoint(with: whole.outcome.confirmedRules)
-        recordNoRepetition(of: missing.subtracting(whole.outcome.confirmedRules), at: position)
-        record(hasRepeated ? alone : first, at: position)
-        return hasRepeated ? whole : alone
-    }
-
-    /// A violation that doesn't repeat makes its test case inconclusive, unless a later run confirms it.
-    private func recordNoRepetition(of rules: Set<ClientRule>, at position: Int) {
-        state { $0.report.testCases[position].hasRepeated.merge(rules.map { ($0, false) }) { known, _ in known } }
-    }
-
-    private func record(_ result: ExamRun.Result, at position: Int) {
-        state { $0.report.testCases[position].add(result, repeatedBy: output.command) }
-        for violation in result.outcome.violations
-        where !exam.isVirtual || result.outcome.confirmedRules.contains(violation.rule) {
-            announce(violation, at: position)
-        }
-    }
-
     // MARK: Findings
 
-    private func announce(_ violation: RuleFinding, at position: Int) {
-        state { $0.report.testCases[position].hasRepeated[violation.rule] = true }
-        if state({ $0.announced.insert(violation.rule).inserted }) {
-            output.announce(
-                "FAIL: \(violation.rule.name) (\(state { $0.report.testCases[position].name })): \(violation.message)"
-            )
-        }
+    /// Real time can't afford to repeat a violation.
+    private func isConfirmed(_ finding: SeedSearch.Finding) -> Bool {
+        finding.isRepeatable || !exam.isVirtual
     }
 
-    /// Keeps the confirmed findings, because an interrupted search forgets them.
+    /// Announces the new findings. It also keeps them, because an interrupted search forgets them.
     private func collectFindings(of runs: SharedSearch) {
-        let findings = runs.snapshot.findings.filter(\.isRepeatable)
-        state { $0.findings = findings.count > $0.findings.count ? findings : $0.findings }
-        for finding in findings {
-            announce(finding.violation, at: position(ofRun: finding.run))
+        let (old, all) = state { state in
+            let (old, latest) = (state.findings, runs.snapshot.findings)
+            state.findings = latest.isEmpty ? old : latest
+            return (old, state.findings)
+        }
+
+        var known = Set(old.filter(isConfirmed).map(\.violation.rule))
+        for finding in all where isConfirmed(finding) && known.insert(finding.violation.rule).inserted {
+            let position = position(ofRun: finding.run)
+            let name = state { $0.report.testCases[position].name }
+            output.announce("FAIL: \(finding.violation.rule.name) (\(name)): \(finding.violation.message)")
         }
     }
 
     private func conclude(_ runs: SharedSearch) {
-        var (report, findings, confirmed) = state { ($0.report, $0.findings, $0.announced) }
+        var (report, findings) = state { ($0.report, $0.findings) }
         let search = runs.snapshot
-        if exam.searchSeeds != nil, !isInterrupted {
+        if exam.searchSeeds != nil, !isInterrupted() {
             report.testCases[report.testCases.count - 1].conclude(search)
             report.notes += (search.coverage.map { ["the search's runs were " + $0] } ?? []) + runs.notes
             report.notes += limits(of: search, runs.runCount, in: report)
         }
-        for finding in findings {
-            report.testCases[position(ofRun: finding.run)].adopt(finding, repeatedBy: output.command)
-        }
 
-        let doubt =
-            isInterrupted
-            ? ExamReport.interruption
-            : "a violation did not repeat: the program may have a race, or keep files between runs"
-        for position in report.testCases.indices {
-            report.testCases[position].discardViolations(exceptOf: confirmed, because: doubt)
+        let confirmed = findings.filter(\.isRepeatable)
+        for index in report.testCases.indices where exam.isVirtual {
+            let own = findings.filter { position(ofRun: $0.run) == index }
+            var rules = Set(confirmed.map(\.violation.rule)).subtracting(own.map(\.violation.rule))
+            for finding in own where finding.isRepeatable {
+                rules.insert(finding.violation.rule)
+                report.testCases[index].adopt(finding, repeatedBy: output.command)
+            }
+
+            let doubt = isInterrupted() ? ExamReport.interruption : ExamReport.lackOfRepetition
+            report.testCases[index].discardViolations(exceptOf: rules, because: doubt)
         }
+        report.discardViolationsThatNeedNoFault()
         state { $0.report = report }
     }
 
@@ -388,8 +365,10 @@ package final class ExamSearch: Sendable {
         {
             let left = runCount - search.passedCount
             let time = entry.duration * left / (search.passedCount * exam.jobs)
+            let reason =
+                search.findings.contains(where: \.isRepeatable) ? "after a failure, the exam" : "the time budget"
             notes.append(
-                "the time budget has left out \(left) of the search's \(runCount) runs, which would take about "
+                "\(reason) has left out \(left) of the search's \(runCount) runs, which would take about "
                     + "\(time.roughText): to run all, pass -seeds \(runCount)"
             )
         }
@@ -414,7 +393,7 @@ package final class ExamSearch: Sendable {
             guard case .untidy(let variation, _) = fault.injection.fault else { continue }
 
             let settings = RunSettings(RunSchedule([fault], seed: exam.seed))
-            let result = try job.perform(request(variation.rawValue, settings, for: plan.usage), fromStart: true)
+            let result = try job.perform(request(variation.rawValue, settings, plan), fromStart: true)
             for rule in result.violatedRules {
                 names[rule, default: []].append(variation.rawValue)
             }

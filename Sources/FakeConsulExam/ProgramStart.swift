@@ -76,9 +76,9 @@ final class ExamJob {
     typealias Launch = @Sendable (ExamRun.Request, @escaping ProgramStart.Handover) throws -> ExamRun.Result
 
     /// The number of schedules since the latest start.
-    private(set) var scheduleCount = 0
+    private var scheduleCount = 0
     /// All of those as a single one.
-    private(set) var sequence = RunSchedule([], seed: 0)
+    private var sequence = RunSchedule([], seed: 0)
 
     private let launch: Launch
     private var start: ProgramStart?
@@ -92,7 +92,7 @@ final class ExamJob {
     }
 
     func perform(_ request: ExamRun.Request, fromStart: Bool) throws -> ExamRun.Result {
-        let result: ExamRun.Result
+        var result: ExamRun.Result
         if !fromStart, let start, start.isWaiting, replicas == request.replicas, scheduleCount < Self.maxSchedules {
             start.resume(with: request)
             result = try start.awaitResult()
@@ -107,7 +107,8 @@ final class ExamJob {
         }
 
         scheduleCount += 1
-        sequence.faults? += result.outcome.faults.inSequence
+        result.outcome.faults.append(to: &sequence)
+        result.outcome.sequence = scheduleCount > 1 ? sequence : nil
         return result
     }
 

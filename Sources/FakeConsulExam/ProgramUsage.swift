@@ -9,6 +9,8 @@ struct ProgramUsage: Sendable {
         let source: DataSource
         /// The names of its healthy simulated instances.
         let instances: [String]
+        /// The patterns of the paths at which the program asks for it by name.
+        let lookupPaths: [String]
         let isCalled: Bool
         /// The longest time between two calls; nil unless the program keeps calling.
         let longestPause: Duration?
@@ -27,9 +29,9 @@ struct ProgramUsage: Sendable {
         let isReadAgain: Bool
     }
 
-    let agent: String
+    /// The agent of each replica.
+    let agents: [String]
     let serverCount: Int
-    let replicaCount: Int
     let isVirtual: Bool
     let durations: ExamDurations
     /// The meaning of each different HTTP request.
@@ -48,6 +50,8 @@ struct ProgramUsage: Sendable {
     let round: Duration
     /// True if it has closed a blocking query by itself.
     let leavesWaits: Bool
+    /// True if all its requests have ended within the warm-up.
+    let sendsOnlyAtStart: Bool
     /// The time from its first request until it has looked up each service.
     private(set) var startupTime = Duration.zero
     private let expiryTime: Duration
@@ -64,9 +68,8 @@ struct ProgramUsage: Sendable {
     init(of replicas: ReplicaSet, values: [String: String]) {
         let (testbed, requests, calls) = (replicas.testbed, replicas.requests, replicas.calls)
         let start = requests.first?.at ?? testbed.now
-        agent = testbed.agents[replicas.all[0].agent].name
+        agents = testbed.agents(for: nil).prefix(replicas.exam.replicas).map { testbed.agents[$0].name }
         serverCount = testbed.agents.count { $0.isServer && $0.datacenter == replicas.datacenter }
-        replicaCount = replicas.exam.replicas
         isVirtual = replicas.exam.isVirtual
         durations = replicas.exam.durations
         accesses = requests.filter { $0.method != "DNS" }.compactMap(\.access).unique
@@ -75,6 +78,9 @@ struct ProgramUsage: Sendable {
         rate = Double(requests.count + calls.count) * 1_000 / Double(max(1_000, (testbed.now - start).milliseconds))
         round = Self.round(of: requests, until: testbed.now)
         leavesWaits = requests.contains { $0.wakeReason == .hangUp }
+        sendsOnlyAtStart =
+            requests.allSatisfy { $0.endedAt.map { $0 - start < replicas.exam.warmUpTime } == true }
+            && testbed.now - start > replicas.exam.warmUpTime + replicas.exam.durations.observation / 2
         expiryTime = replicas.log.faults.expiryTime
 
         let own = replicas.services.registered
@@ -86,7 +92,16 @@ struct ProgramUsage: Sendable {
             let pause = times.longestGap.flatMap {
                 times.count > 2 && testbed.now - times[times.count - 1] <= $0.time * 2 + .seconds(5) ? $0.time : nil
             }
-            let service = Service(source: source, instances: names, isCalled: !times.isEmpty, longestPause: pause)
+            let paths = requests.filter { $0.method != "DNS" && source.isRead(by: $0) }.compactMap {
+                $0.path.hasSuffix("/" + source.name) ? $0.path : $0.access?.generalPath
+            }
+            let service = Service(
+                source: source,
+                instances: names,
+                lookupPaths: paths.unique,
+                isCalled: !times.isEmpty,
+                longestPause: pause
+            )
             if service.isCalled || !own.contains(source.name) && source.name != "consul" {
                 services.append(service)
                 startupTime = max(startupTime, (requests.first(where: source.isRead)?.at ?? start) - start)
@@ -149,6 +164,16 @@ struct ProgramUsage: Sendable {
         accesses.contains { $0.has(condition) }
     }
 
+    var registers: Bool { has { $0.registersWithAgent || $0.isHeartbeat } }
+    var usesLocks: Bool { has { $0.isOnSessions && $0 != .readSessions } }
+    var readsData: Bool { !services.isEmpty || !keys.isEmpty || !folders.isEmpty }
+
+    /// Returns true for a service that it knows only from lists of checks or of names.
+    func readsOnlyChecks(of source: DataSource) -> Bool {
+        let paths = services.first { $0.source == source }?.lookupPaths
+        return !usesDNS && paths?.allSatisfy { $0.hasPrefix("/v1/health/checks/") } == true
+    }
+
     /// True if replicas can affect each other: through locks, keys, or the lookups of their own service.
     var hasSharedData: Bool {
         looksUpItself || accesses.contains { !$0.isRead && !$0.has { $0.registersWithAgent || $0.isHeartbeat } }
@@ -198,6 +223,7 @@ extension JournalEntry {
     var endedAt: Instant? { duration.map { at + $0 } }
     /// The service that it looks up.
     var service: String? { access?.operations.last?.service }
+    var listsServices: Bool { access?.operations == [.readServices] }
     /// True for a successful read that has found nothing.
     var isEmptyResult: Bool {
         !hasFailed

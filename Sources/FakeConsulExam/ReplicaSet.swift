@@ -77,6 +77,7 @@ final class ReplicaSet {
         self.observer = observer
         testbed.journal.setCapacity(RunningScenario.journalCapacity)
         testbed.raiseIndexes(to: Self.firstIndex)
+        testbed.moveInstances(awayFrom: Array(testbed.agents(for: nil).prefix(exam.replicas)))
         testbed.after(.seconds(1), tick)
         wait(.seconds(1)) { [self] in
             setUp { [self] in
@@ -234,7 +235,9 @@ final class ReplicaSet {
             observer?.sampled()
         }
         for replica in running {
+            log.rules.setProbing(true, process: replica.name)
             replica.queryState(from: source) { [weak self] in
+                self?.log.rules.setProbing(false, process: replica.name)
                 self?.pendingQueries -= 1
                 if self?.pendingQueries == 0 {
                     self?.updateLocks()

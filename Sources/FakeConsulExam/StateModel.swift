@@ -9,6 +9,8 @@ struct StateModel: Sendable {
     var claims: [Claim] = []
     /// False if the program is known to keep showing its data without its locks.
     var mayDropDataWithLock = true
+    /// True if the state keeps a critical instance, and shows its health in another way.
+    var listsUnhealthyInstances = false
     /// The longest time that the state may need to show a response.
     var settlingTime = Duration.zero
     /// All places that the state has had.
@@ -40,9 +42,8 @@ struct Indicator: Sendable {
     var signature: Signature
     /// True if runs make this change, to see that the state still follows.
     var isExercised = true
-
-    /// A fault can't affect a port by itself, so only runs without faults change it.
-    var isOfPort: Bool { if case .port = change.kind { true } else { false } }
+    /// False if the state may show a fault with the same effect in another way, or not at all.
+    var coversFaults = true
 }
 
 /// The features that have followed an experiment, with their counts.
@@ -84,6 +85,9 @@ struct Signature: Sendable {
 
     /// The features that the change makes rarer.
     var vanishing: Self? { filter { counts[$0].map { $0.off > $0.on } == true } }
+
+    /// The features that only the change brings.
+    var appearing: Self? { filter { counts[$0]?.off == 0 } }
 
     /// True if the change only adds words where the state already has them.
     var onlyRepeatsWords: Bool { counts.values.allSatisfy { $0.off > 0 && $0.on > $0.off } }

@@ -3,72 +3,53 @@
 import FakeConsul
 import Scenarios
 
-/// Compares the state of one replica with Consul's data, as far as the calibration has learned its meaning.
+/// Checks that the state of one replica follows Consul's data, keeps it in an outage, and can be read.
 final class StateObserver {
     /// One indicator in this run.
     private final class Item {
-        let change: DataChange
-        let signature: Signature
-        /// Nil while the state may be either way.
-        var isOn: Bool?
-        /// The most instances that the state may count; nil if it shows no count, or may show any.
-        var maxCount: Int?
-        /// The reason why a change that is on can't be judged.
-        var obstacle: String?
-        /// The latest change of `isOn` or `maxCount`.
+        let indicator: Indicator
+        var expectation = ExpectedState.Expectation.shows(isOn: false)
+        /// The latest change of the expectation.
         var changedAt: Instant
         /// The latest time at which a fault has kept the program from following.
         var hinderedAt: Instant?
         /// True if the state has agreed with the data in its latest sample since the change.
         var agrees = true
         var isReported = false
-        /// The latest successful read, whether it is new since the last tick, and whether it had the original data.
-        var read: (at: Instant, isNew: Bool, isOriginal: Bool)?
-        /// The time since which all reads have returned the original data.
-        var readsOriginalSince: Instant?
-        /// True if the state has shown the original data since then.
-        var hasShownOriginal = true
+        var retention: Retention
 
-        init(_ change: DataChange, _ signature: Signature, at now: Instant) {
-            self.change = change
-            self.signature = signature
+        var change: DataChange { indicator.change }
+        var signature: Signature { indicator.signature }
+        var disagrees: Bool { !agrees && expectation.isOn != nil }
+
+        init(_ indicator: Indicator, at now: Instant) {
+            self.indicator = indicator
             changedAt = now
-            isOn = false
-            readsOriginalSince = now - .seconds(3_600)
+            retention = Retention(at: now)
         }
-    }
-
-    private enum Expectation {
-        case shows(isOn: Bool)
-        case unknown(because: String)
-    }
-
-    /// Everything on which the expectations depend.
-    private struct Inputs: Equatable {
-        let indexes: [UInt64]
-        let change: DataChange?
-        let variations: [DataVariation]
-        let impaired: [String]
     }
 
     private unowned let run: ExamRun
     private let replica: Replica
+    /// True if the replica has shown its first state without its locks.
+    private let wasStandby: Bool
+    private var followsAsStandby: Bool
     private var items: [Item] = []
-    private var inputs: Inputs?
+    private var expected: ExpectedState
     private var incarnation: Int?
-    private var aliases: [String: String]
-    /// The latest failure of a lookup of each service, by its lowercased name, and under nil of any other request.
-    private var failures: [String?: Instant] = [:]
+    /// The lowercased names of the services whose lookups the active faults have failed, and nil for other requests.
+    private var failures: Set<String?> = []
     /// The true instances of each service for which the program has got a false, empty list. Until they change, the
     /// index stays the same, and so the program may skip the responses.
     private var concealed: [DataSource: [DataSwitch.Instance]] = [:]
     private var outage: ClosedRange<Instant>?
+    /// The latest sample that the running process has responded to, and the first since then that it has not.
+    private var samples: (readable: Instant, unreadable: Instant?)?
 
     private static let minRetention = Duration.seconds(300)
-    /// A program may reject a key that it doesn't know, and may resolve a host name.
-    private static let ambiguousVariations: [DataVariation] = [.emptyKeys, .siblingKeys, .hostName]
+    private static let unreadableTimeForWarning = Duration.seconds(30)
 
-    private var retention: Duration { run.replicas.exam.limits[.forgetsState] ?? Self.minRetention }
+    private var retentionTime: Duration { run.replicas.exam.limits[.forgetsState] ?? Self.minRetention }
     private var now: Instant { run.replicas.now }
     private var rules: RuleChecker { run.replicas.log.rules }
 
@@ -76,170 +57,192 @@ final class StateObserver {
     init(of replica: Replica, startingWith state: ProgramState, in run: ExamRun) {
         self.run = run
         self.replica = replica
+        wasStandby = !run.usage.hasAllLocks(replica)
+        followsAsStandby = wasStandby && run.replicas.request.awaitsStandbys
         incarnation = replica.process?.incarnation
-        aliases = run.data.aliases
-        // A state can show the new port by chance, so only runs without faults check that.
-        let hasFaults = run.replicas.settings.schedule.faults != []
-        for indicator in run.model.indicators where !(hasFaults && indicator.isOfPort) {
-            let signature = indicator.signature
-            if !signature.isLost(in: state, knownPlaces: run.model.places),
-                let own = signature.filter({ !signature.alternatives.isEmpty || signature.isOff($0, count: state[$0]) })
-            {
-                items.append(Item(indicator.change, own, at: now))
-            } else if indicator.isExercised, signature.alternatives.isEmpty, run.usage.hasAllLocks(replica) {
-                run.report(
-                    .missesUpdates,
-                    .notChecked,
-                    "after another start, the state didn't show \(indicator.change.subject)"
-                )
-            }
+        expected = ExpectedState(of: run.data, under: DataConditions())
+        samples = (run.replicas.now, nil)
+
+        // A state can show the new port by chance.
+        let changesPorts = run.replicas.settings.schedule.changes?.contains { $0.kind == .newPort } == true
+        for indicator in run.model.indicators where changesPorts || indicator.change.scheduled().kind != .newPort {
+            add(indicator, asShownIn: state)
+        }
+        if wasStandby {
+            let shown = items.filter { $0.signature.vanishing != nil }.map(\.change.source)
+            items.removeAll { !shown.contains($0.change.source) }
         }
     }
 
-    /// A standby need not follow the data.
-    private var mustFollow: Bool { replica.runningSince != nil && run.usage.hasAllLocks(replica) }
+    private func add(_ indicator: Indicator, asShownIn state: ProgramState) {
+        let signature = indicator.signature
+        let isSelection = !signature.alternatives.isEmpty
+        if !signature.isLost(in: state, knownPlaces: run.model.places),
+            let shown = signature.filter({ isSelection || signature.isOff($0, count: state[$0]) })
+        {
+            var own = indicator
+            own.signature = shown
+            items.append(Item(own, at: now))
+        } else if indicator.isExercised, !isSelection, !wasStandby {
+            let reason = "after another start, the state didn't show \(indicator.change.subject)"
+            run.report(.missesUpdates, .notChecked, reason)
+        }
+    }
+
+    /// A former leader may stop showing its state, or following the data.
+    var mustRespond: Bool { replica.runningSince != nil && (wasStandby || run.usage.hasAllLocks(replica)) }
+    private var isJudged: Bool { followsAsStandby || run.usage.hasAllLocks(replica) }
+    private var mustFollow: Bool { replica.runningSince != nil && isJudged }
 
     /// True until the state agrees with the data, or has had the time to.
-    var isPending: Bool {
-        run.usage.hasAllLocks(replica) && items.contains { $0.isOn != nil && !$0.agrees && !$0.isReported }
-    }
+    var isPending: Bool { items.contains { $0.disagrees && !$0.isReported } && isJudged }
     /// True if the state is right, even if it was wrong before.
-    var agrees: Bool { !mustFollow || items.allSatisfy { $0.agrees || $0.isOn == nil } }
+    var agrees: Bool { !mustFollow || !items.contains(where: \.disagrees) }
     var hasReported: Bool { items.contains(where: \.isReported) }
 
-    /// Returns true if the lookups of another service have failed recently, and nothing else has.
-    func isSpared(_ source: DataSource) -> Bool {
-        let failing = failures.filter { now - $0.value < run.usage.round + .seconds(65) }.keys
-        return source.isService && !failing.isEmpty
-            && failing.allSatisfy { $0 != nil && $0 != source.name.lowercased() }
+    func shows(_ change: DataChange) -> Bool {
+        items.contains { $0.agrees && $0.expectation.isOn == true && $0.change == change }
     }
+
+    // MARK: Consul's data
+
+    func expect(_ new: ExpectedState) {
+        let haveMoved = expected.aliases.contains { new.aliases[$0] != $1 }
+        expected = new
+        concealed = concealed.filter { run.data.instances[$0] == $1 }
+
+        for item in items {
+            let old = item.expectation
+            let isConcealed = concealed[item.change.source] != nil
+            item.expectation =
+                isConcealed
+                ? .unknown(because: "the program has got a false, empty list") : new.expectation(of: item.indicator)
+
+            if haveMoved || (old.isOn, old.maxCount) != (item.expectation.isOn, item.expectation.maxCount) {
+                item.changedAt = now
+                item.agrees = false
+                run.replicas.recordEvent()
+            }
+            if haveMoved {
+                item.retention.excuse()
+            }
+        }
+    }
+
+    // MARK: The program's requests
 
     func record(_ request: JournalEntry) {
-        guard !request.hasFailed else {
-            if request.isAffected {
-                failures[request.service?.lowercased()] = now
-                outage = (currentOutageStart ?? now)...now
-            }
-            return
+        if !request.hasFailed {
+            recordResponse(to: request)
+        } else if request.isAffected {
+            failures.insert(request.service?.lowercased())
+            extendOutage()
         }
+    }
 
+    private func recordResponse(to request: JournalEntry) {
+        guard !items.isEmpty, request.access != nil else { return }
+
+        // The data can change and change back between two ticks.
+        run.updateConditions()
         // An injected answer to a DNS query can be empty without an error.
         let isFalse = request.isAffected && (request.isEmptyResult || request.method == "DNS" && rules.isInOutage)
-        // A state may show a setting with each instance, and so lose it with the last one.
-        let isEmptyLookup = request.service != nil && request.isEmptyResult && (isFalse || run.data.hasEmptyService)
-        let listsServices = request.access?.operations == [.readServices]
         for item in items {
-            // A program doesn't ask for a service that the list lacks, and a computed value can depend on any data.
-            let isIndirect =
-                listsServices ? isFalse || !hasOriginalData(request, of: item) : isFalse && !item.signature.hasMarkers
-            if isEmptyLookup, !item.change.source.isService {
-                item.read = (now, true, false)
+            if item.change.source.isRead(by: request) {
+                item.retention.recordRead(isOriginal: !isFalse && hasOriginalData(request, of: item), at: now)
+            } else if mayDrop(item, after: request, isFalse: isFalse) {
+                item.retention.recordRead(isOriginal: false, at: now)
             }
-            guard isIndirect || item.change.source.isRead(by: request) else { continue }
-
-            if isFalse, request.responseIndex != nil, listsServices || isEmptyLookup,
-                !run.data.lacksInstances(item.change.source)
-            {
-                concealed[item.change.source] = run.data.instances[item.change.source]
-                inputs = nil
-            }
-
-            let wasOriginal = item.read?.isNew != true || item.read?.isOriginal == true
-            item.read = (now, true, wasOriginal && !isFalse && hasOriginalData(request, of: item))
+        }
+        if isFalse, request.responseIndex != nil {
+            concealInstances(missingFrom: request)
         }
     }
 
-    /// The data can change and change back between two ticks, or while a response is on its way.
     private func hasOriginalData(_ read: JournalEntry, of item: Item) -> Bool {
-        run.data.update()
+        // The data can change while a response is on its way.
         let readAt = read.at + (read.blockedFor ?? .zero)
-        return read.outdatedFor == .zero && !mayBeDisplaced(item) && item.changedAt <= readAt + .seconds(1)
-            && run.data.isOn(item.change) == false && (item.signature.hasMarkers || run.data.changedSources.isEmpty)
+        return item.expectation.isOn == false && read.outdatedFor == .zero && item.changedAt <= readAt + .seconds(1)
     }
 
+    /// Returns true if the response about other data is a reason to drop the item.
+    private func mayDrop(_ item: Item, after request: JournalEntry, isFalse: Bool) -> Bool {
+        // A program doesn't ask for a service that the list lacks.
+        if request.listsServices {
+            return isFalse || !hasOriginalData(request, of: item)
+        }
+        // One key may name another.
+        if !hasOriginalData(request, of: item), run.usage.keys.contains(where: { $0.source.isRead(by: request) }) {
+            return true
+        }
+        // A state may show a setting with each instance, and so lose it with the last one.
+        if request.service != nil, request.isEmptyResult, !item.change.source.isService {
+            return isFalse || run.data.hasEmptyService
+        }
+        // A computed value can depend on any data.
+        return isFalse && !item.signature.hasMarkers
+    }
+
+    private func concealInstances(missingFrom request: JournalEntry) {
+        for item in items where !run.data.lacksInstances(item.change.source) {
+            let source = item.change.source
+            if request.listsServices || source.isRead(by: request)
+                || request.service != nil && !item.signature.hasMarkers
+            {
+                concealed[source] = run.data.instances[source]
+            }
+        }
+        expect(expected)
+    }
+
+    // MARK: The passing of time
+
     func tick() {
+        guard !items.isEmpty else { return }
+
+        recordRestart()
+        recordHindrances()
+        sampleAtTheRetentionLimit()
+    }
+
+    private func recordRestart() {
+        guard replica.process?.incarnation != incarnation else { return }
+
+        incarnation = replica.process?.incarnation
+        for item in items {
+            item.agrees = false
+            item.retention.recordRestart()
+        }
+    }
+
+    private func recordHindrances() {
         let isCutOff = rules.isInOutage || rules.isWaiting(process: replica.name)
         let hasFailed = replica.lastFailure.map { now - $0 <= .seconds(1) } ?? false
         if isCutOff || hasFailed {
-            outage = (currentOutageStart ?? now)...now
+            extendOutage()
+        }
+        if !failures.isEmpty, !rules.hasActiveFaults {
+            failures = []
         }
 
-        let variations = run.replicas.testbed.state.variations
-        let latest = Inputs(
-            indexes: run.data.indexes,
-            change: run.data.current,
-            variations: variations,
-            impaired: run.impairedInstances
-        )
-        let changed = latest == inputs ? nil : run.data.changedSources
-        inputs = latest
-        if changed != nil {
-            concealed = concealed.filter { run.data.instances[$0] == $1 }
-        }
-
-        let haveMoved = changed != nil && aliases.contains { run.data.aliases[$0] != $1 }
-        let hasRestarted = replica.process?.incarnation != incarnation
-        aliases = run.data.aliases
-        incarnation = replica.process?.incarnation
-
-        let outageStart = currentOutageStart
+        let isExcused = isCutOff || !mustFollow
         for item in items {
-            if let changed {
-                expect(expectation(of: item, changed: changed, variations: variations), of: item, haveMoved: haveMoved)
-            }
-            reportObstacle(of: item)
-            if isCutOff || !mustFollow || hasFailed && !isSpared(item.change.source) {
+            if isExcused || hasFailed && !isSpared(item.change.source) {
                 item.hinderedAt = now
             }
-
-            if let read = item.read, read.isNew {
-                item.readsOriginalSince = read.isOriginal && item.isOn == false ? item.readsOriginalSince ?? now : nil
-                item.read?.isNew = false
-            }
-            // Until a new process has read the data, the state may be a file that the old one has left behind.
-            if hasRestarted {
-                item.readsOriginalSince = nil
-            }
-            if item.readsOriginalSince == nil || haveMoved || isImpaired(item) {
-                item.hasShownOriginal = false
-            }
-            item.agrees = item.agrees && !hasRestarted
-            // Samples are rare by then, and a later one can't tell on which side of the limit the data was dropped.
-            if let outageStart, (retention - age(of: item, inOutageSince: outageStart)).components.seconds == 2 {
-                run.replicas.recordEvent()
+            if expected.isImpaired(item.indicator) {
+                item.retention.excuse()
             }
         }
     }
 
-    private func expect(_ expectation: Expectation, of item: Item, haveMoved: Bool) {
-        let old = (item.isOn, item.maxCount)
-        switch expectation {
-        case .shows(let isOn):
-            item.isOn = isOn
-            item.obstacle = nil
-        case .unknown(let reason):
-            item.isOn = nil
-            item.obstacle = run.data.isOn(item.change) == true ? reason : nil
-        }
-
-        let isCounted = item.isOn == true && item.signature.instanceCount != nil && inputs?.variations == []
-        item.maxCount = isCounted ? run.data.instances[item.change.source]?.count : nil
-        if old != (item.isOn, item.maxCount) || haveMoved {
-            item.changedAt = now
-            item.agrees = false
-            run.replicas.recordEvent()
-        }
+    /// Returns true if the lookups of another service fail, and nothing else does.
+    private func isSpared(_ source: DataSource) -> Bool {
+        source.isService && !failures.isEmpty && failures.isDisjoint(with: [nil, source.name.lowercased()])
     }
 
-    /// A test case must not pass silently if the state could have ignored its change for good.
-    private func reportObstacle(of item: Item) {
-        guard let reason = item.obstacle, now - item.changedAt > run.reactionTimeout else { return }
-
-        item.obstacle = nil
-        if mustFollow, run.replicas.request.name != TestCase.searchName {
-            let fact = item.change.fact(isOn: true)
-            run.report(.missesUpdates, .notChecked, "the state need not show that \(fact), because \(reason)")
-        }
+    private func extendOutage() {
+        outage = (currentOutageStart ?? now)...now
     }
 
     /// A program can drop its data some time after a failure, and a sample can be later still.
@@ -247,103 +250,84 @@ final class StateObserver {
         outage.flatMap { now - $0.upperBound < run.usage.round + .seconds(35) ? $0.lowerBound : nil }
     }
 
-    /// Returns true if the program may have found out by itself that an instance doesn't work.
-    private func isImpaired(_ item: Item) -> Bool {
-        guard item.change.source.isService else { return false }
-        guard item.signature.hasMarkers, let name = item.change.instance else { return !run.impairedInstances.isEmpty }
-        return run.impairedInstances.contains(name)
+    /// Samples are rare by then, and a later one can't tell on which side of the limit the data was dropped.
+    private func sampleAtTheRetentionLimit() {
+        guard let start = currentOutageStart, now - start < retentionTime else { return }
+
+        if items.contains(where: { (retentionTime - age(of: $0, inOutageSince: start)).components.seconds == 2 }) {
+            run.replicas.recordEvent()
+        }
     }
 
-    /// With a further instance, a program may use only some of the others. After an outage, that one can appear late.
-    private func mayBeDisplaced(_ item: Item) -> Bool {
-        let addition = DataChange(source: item.change.source, kind: .addition)
-        guard addition.source.isService, item.change != addition else { return false }
-        return run.data.current?.kind == .addition || run.data.isOn(addition) != false
-    }
+    // MARK: Samples of the state
 
-    private func expectation(of item: Item, changed: [DataSource], variations: [DataVariation]) -> Expectation {
-        let source = item.change.source
-        let others = changed.filter { $0 != source }
-        guard let isOn = run.data.isOn(item.change), !variations.contains(where: Self.ambiguousVariations.contains)
-        else { return .unknown(because: "a program may treat this data either way") }
-
-        let isPresent = isOn == (item.change.instance == nil)
-        if !others.allSatisfy(\.isService) {
-            return .unknown(because: "another key has changed, which may decide what the program reads")
-        }
-        if !source.isService, others.contains(where: run.data.lacksInstances) {
-            return .unknown(because: "a state may show a setting only with its instances")
-        }
-        if case .port = item.change.kind, !others.isEmpty {
-            return .unknown(because: "another service may have the same port")
-        }
-        if isPresent, isImpaired(item) {
-            return .unknown(because: "the program may have found that the instance doesn't work")
-        }
-        if source.isService, !isPresent, variations.contains(.noAddress) {
-            return .unknown(because: "another service may have the address of its node")
-        }
-        if mayBeDisplaced(item) {
-            return .unknown(because: "a further instance may have taken its place")
-        }
-        if concealed[source] != nil {
-            return .unknown(because: "the program has got a false, empty list")
-        }
-
-        if item.signature.hasMarkers {
-            let isRecognizable =
-                item.change.instance == nil && item.change.kind != .addition
-                || item.signature.counts.keys.allSatisfy { aliases.values.contains($0.word) }
-            return isRecognizable ? .shows(isOn: isOn) : .unknown(because: "its ID or address is not unique")
-        }
-        if run.usage.services.count > 1, run.data.lacksInstances(source) {
-            return .unknown(because: "the program may count another service instead: print the instances' IDs")
-        }
-
-        let isOnlyChange = others.isEmpty && (isOn || changed.isEmpty && variations.isEmpty)
-        return isOnlyChange ? .shows(isOn: isOn) : .unknown(because: "other data has changed too")
-    }
-
-    /// - Parameter state: nil if the state command has failed.
+    /// - Parameter state: nil if reading it has failed.
     func compare(_ state: ProgramState?) {
+        recordRestart()
+        checkAvailability(isReadable: state != nil)
         for item in items where run.replicas.sampledAt >= item.changedAt {
             let agreed = item.agrees
             if let state {
                 let isLost = isLost(item, in: state)
                 let isOriginal = !isLost && !item.signature.hasAddedMarker(in: state)
-                item.agrees = item.isOn == true ? hasFollowed(item, in: state) : isOriginal
-                // Only the next tick finds out whether a new response explains the loss.
-                let isUndecided = item.hasShownOriginal && item.read?.isNew == true
-                if isLost, !item.isReported, item.hasShownOriginal, !isUndecided,
-                    replica.process?.incarnation == incarnation
-                {
-                    checkLoss(of: item)
-                }
-                item.hasShownOriginal = isUndecided || !isLost && item.readsOriginalSince != nil
+                item.agrees = item.expectation.isOn == true ? hasFollowed(item, in: state) : isOriginal
+                checkRetention(of: item, isLost: isLost)
             }
-
-            guard let isOn = item.isOn, mustFollow, !item.isReported else { continue }
-
-            let time = now - max(item.changedAt, item.hinderedAt ?? item.changedAt)
-            if item.agrees, !agreed {
-                run.measure(
-                    .missesUpdates,
-                    time,
-                    "follows after \(time.roughText) when \(item.change.fact(isOn: isOn))"
-                )
-            } else if agreed, !item.agrees, !isOn {
-                // A program may set good data aside for a while, but must not return to outdated data.
-                item.changedAt = now
-            } else if !item.agrees, now > deadline(of: item) {
-                reportMismatch(of: item, isOn: isOn, after: time, hasState: state != nil)
+            if mustFollow, !item.isReported {
+                checkProgress(of: item, whichAgreed: agreed, hasState: state != nil)
             }
+        }
+    }
+
+    /// Each request to django-memcached-consul waits for Consul, and then fails.
+    private func checkAvailability(isReadable: Bool) {
+        let sampledAt = run.replicas.sampledAt
+        guard let (readable, unreadable) = samples, mustRespond, (replica.runningSince ?? now) <= readable else {
+            samples = isReadable ? (sampledAt, nil) : nil
+            return
+        }
+
+        samples = isReadable ? (sampledAt, nil) : (readable, unreadable ?? sampledAt)
+        if isReadable, let unreadable {
+            let behavior = "does not serve its state for \((sampledAt - unreadable).roughText) (\(replica.stateError))"
+            run.measure(.failsWithConsul, sampledAt - unreadable, behavior)
+            if sampledAt - unreadable > Self.unreadableTimeForWarning, rules.scheduleFaults.hitOthers {
+                run.report(.failsWithConsul, .warning, "the program " + behavior)
+            }
+        }
+    }
+
+    private func checkProgress(of item: Item, whichAgreed agreed: Bool, hasState: Bool) {
+        guard let isOn = item.expectation.isOn else { return reportLackOfExpectation(of: item) }
+
+        let time = now - max(item.changedAt, item.hinderedAt ?? item.changedAt)
+        if item.agrees, !agreed {
+            run.measure(.missesUpdates, time, "follows after \(time.roughText) when \(item.change.fact(isOn: isOn))")
+        } else if agreed, !item.agrees, !isOn {
+            // A program may set good data aside for a while, but must not return to outdated data.
+            item.changedAt = now
+        } else if !item.agrees, now > deadline(of: item) {
+            reportMismatch(of: item, isOn: isOn, after: time, hasState: hasState)
+        }
+    }
+
+    /// A test case must not pass silently if the state could have ignored its change for good.
+    private func reportLackOfExpectation(of item: Item) {
+        if case .unknown(let reason) = item.expectation, now - item.changedAt > run.reactionTimeout,
+            run.data.isOn(item.change) == true
+        {
+            let fact = item.change.fact(isOn: true)
+            run.report(.missesUpdates, .notChecked, "the state need not show that \(fact), because \(reason)")
         }
     }
 
     private func isLost(_ item: Item, in state: ProgramState) -> Bool {
         guard item.signature.isLost(in: state, knownPlaces: run.model.places) else { return false }
+        if let address = expected.decidingAddress(of: item.indicator) {
+            return state.features(of: [address]).isEmpty
+        }
         guard let name = item.change.instance,
-            inputs?.variations.contains(where: { $0 == .noAddress || $0 == .externalNode }) == true
+            expected.variations.contains(where: { $0 == .noAddress || $0 == .externalNode })
         else { return true }
 
         // A state may have another place for the address of a node.
@@ -353,7 +337,7 @@ final class StateObserver {
     }
 
     private func hasFollowed(_ item: Item, in state: ProgramState) -> Bool {
-        if let limit = item.maxCount, item.signature.hasCount(above: limit, in: state) {
+        if let limit = item.expectation.maxCount, item.signature.hasCount(above: limit, in: state) {
             return false
         }
         // The experiment uses maintenance mode, which a state may list apart from other failures.
@@ -371,63 +355,65 @@ final class StateObserver {
 
     /// The age of a cache counts from its last refresh.
     private func age(of item: Item, inOutageSince start: Instant) -> Duration {
-        now - start + min(.seconds(60), max(.zero, start - (item.read?.at ?? start - run.usage.round)))
+        now - start + min(.seconds(60), max(.zero, start - (item.retention.lastRead ?? start - run.usage.round)))
     }
 
-    private func checkLoss(of item: Item) {
-        let mayStepDown =
-            run.usage.has(\.isOnSessions) && run.model.mayDropDataWithLock
-            && !run.claims.allSatisfy { $0.isClaimed(by: replica) }
-        guard let start = currentOutageStart ?? (rules.isInOutage ? now : nil), let since = item.readsOriginalSince,
-            !mayStepDown,
-            run.data.current == nil, now - since > run.model.settlingTime + .seconds(5)
+    private func checkRetention(of item: Item, isLost: Bool) {
+        let since = now - run.model.settlingTime - .seconds(5)
+        guard item.retention.recordSample(isLost: isLost, reflectingReadsSince: since), !item.isReported,
+            item.indicator.coversFaults, run.data.current == nil, !mayHaveSteppedDown,
+            let start = currentOutageStart ?? (rules.isInOutage ? now : nil)
         else { return }
 
         let behavior =
             "drops \(item.change.subject) from \(item.signature.name), \((now - start).roughText) into an outage"
-        if age(of: item, inOutageSince: start) < retention {
-            run.report(.forgetsState, .violation, "the program " + behavior)
+        if age(of: item, inOutageSince: start) < retentionTime {
+            run.report(.forgetsState, .violation, "the program " + behavior, about: item.change.source)
         } else {
             run.measure(.forgetsState, now - start, behavior)
         }
     }
 
-    private func reportMismatch(of item: Item, isOn: Bool, after time: Duration, hasState: Bool) {
-        // The data, and with it the state, may have changed since the last tick.
-        run.data.update()
-        guard run.data.isOn(item.change) == isOn else { return }
+    private var mayHaveSteppedDown: Bool {
+        run.usage.usesLocks && run.model.mayDropDataWithLock && !run.claims.allSatisfy { $0.isClaimed(by: replica) }
+    }
 
-        if hasState, !hasReported {
-            run.noteState(of: replica)
-        }
-        item.isReported = true
+    private func reportMismatch(of item: Item, isOn: Bool, after time: Duration, hasState: Bool) {
         guard hasState else {
+            item.isReported = true
             return run.recordLackOfState(of: replica)
         }
+        if !hasReported {
+            run.noteState(of: replica)
+        }
 
+        let source = item.change.source
+        let total = item.expectation.maxCount.map { " (\(source.name) has \(counted($0, "instance")))" } ?? ""
+        let fact = item.change.fact(isOn: isOn) + total
+        let message = "after \(time.roughText), \(item.signature.name) still doesn't show that \(fact)"
+        // A standby of consul-config serves outdated data. Another may rightly refresh it only when it takes over.
+        guard run.usage.hasAllLocks(replica) else {
+            followsAsStandby = false
+            return run.report(.missesUpdates, .warning, "on the standby \(replica.name), " + message, about: source)
+        }
+
+        item.isReported = true
+        if isSpared(source) {
+            run.report(.stopsAtOneFailure, .violation, message, about: source)
+        } else if !rules.hasStalledClient {
+            // Otherwise, another rule reports that the program has stopped reading.
+            run.report(rule(forMissing: item.change, isOn: isOn), .violation, message, about: source)
+        }
+    }
+
+    private func rule(forMissing change: DataChange, isOn: Bool) -> ClientRule {
         // With unusual data or after errors, a program that keeps an instance has probably ignored the response.
-        let rule: ClientRule =
-            switch item.change.kind {
-            case _ where isSpared(item.change.source): .stopsAtOneFailure
-            case .removal where isOn && !rules.scheduleFaults.hitOthers,
-                .addition where !isOn && !rules.scheduleFaults.hitOthers:
-                .trustsDeadInstances
-            case .failure where isOn && !rules.scheduleFaults.hitOthers:
-                .ignoresHealthChecks
-            default: .missesUpdates
-            }
+        guard !rules.scheduleFaults.hitOthers else { return .missesUpdates }
 
-        // Another rule reports a program that has stopped reading.
-        if rule == .stopsAtOneFailure || !rules.hasStalledClient {
-            let count = run.changesBetweenFaults
-            let history = count > 0 ? ", which may be due to \(count * 2) earlier changes of the data" : ""
-            let total = item.maxCount.map { " (\(item.change.source.name) has \(counted($0, "instance")))" } ?? ""
-            let fact = item.change.fact(isOn: isOn) + total + history
-            run.report(
-                rule,
-                .violation,
-                "after \(time.roughText), \(item.signature.name) still doesn't show that \(fact)"
-            )
+        return switch (change.kind, isOn) {
+        case (.removal, true), (.addition, false): .trustsDeadInstances
+        case (.failure, true): .ignoresHealthChecks
+        default: .missesUpdates
         }
     }
 }

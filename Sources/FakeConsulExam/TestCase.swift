@@ -15,12 +15,17 @@ package struct TestCase: Sendable {
         case freshStart
         /// A further replica matters even if it shares no data: it must start, and it keeps its service listed.
         case allReplicas
+        /// A standby gets the same fault beforehand. Only Patroni's standby lacks a back-off.
+        case standby
     }
 
     package let name: String
     package let summary: String
     let need: Need?
+    /// The test case is about the first of these. The others prepare or repeat that.
     let faults: @Sendable (Planner) throws -> [ScheduledFault]
+    /// The changes that it is about; nil for the usual ones.
+    let changes: (@Sendable (Planner) throws -> [ScheduledChange])?
 
     static let noFaultsName = "no-faults"
     package static let searchName = "search"
@@ -30,12 +35,33 @@ package struct TestCase: Sendable {
         _ name: String,
         _ summary: String,
         needs need: Need? = nil,
-        _ faults: @escaping @Sendable (Planner) throws -> [ScheduledFault]
+        _ faults: @escaping @Sendable (Planner) throws -> [ScheduledFault],
+        changes: (@Sendable (Planner) throws -> [ScheduledChange])? = nil
     ) {
         self.name = name
         self.summary = summary
         self.need = need
         self.faults = faults
+        self.changes = changes
+    }
+
+    /// - Parameter seed: that of the exam.
+    /// - Throws: `Skip` if the test case doesn't apply.
+    func schedule(_ plan: Planner, seed: UInt64) throws -> RunSchedule {
+        var all = try faults(plan)
+        if need == .standby, plan.usage.usesLocks, plan.usage.agents.count > 1 {
+            let fault = try faults(Planner(usage: plan.usage, model: plan.model, target: 1))[0].injection.fault
+            let length = min(plan.usage.outage, plan.usage.round * 2 + .seconds(30))
+            for index in all.indices {
+                all[index].at += length * 2
+            }
+            all.append(ScheduledFault(fault, for: length))
+        }
+
+        // With an odd seed, the first replica leads.
+        var schedule = RunSchedule(all, seed: (seed &+ FNV1a.hash(name) % 1_000) &* 2 &- 1)
+        schedule.changes = try changes?(plan)
+        return schedule
     }
 
     package static let all = ofRequests + ofAgents + ofData + ofInstances
@@ -52,15 +78,22 @@ package struct TestCase: Sendable {
     }
 
     private static let ofRequests: [Self] = [
-        Self(
-            noFaultsName,
-            "There are no faults. Each key is changed, emptied, deleted and created again.",
-            needs: .allReplicas
-        ) { _ in [] },
+        Self(noFaultsName, "There are no faults. Each key and service changes.", needs: .allReplicas) { _ in
+            []
+        } changes: {
+            $0.followedChanges.map { $0.scheduled() }
+        },
+        Self("key-lifecycle", "Each key is emptied, deleted and created again.") { _ in
+            []
+        } changes: { plan in
+            let unusual = plan.unusualChanges.prefix(plan.usage.isVirtual ? 24 : 4)
+            try plan.require(!unusual.isEmpty && plan.usage.lifetime == nil, "watches and polls no keys")
+            return (unusual + plan.followedChanges.filter { !$0.source.isService }).map { $0.scheduled() }
+        },
         Self("no-leader", "Consul has no leader, and requests fail immediately.") {
             [ScheduledFault(try $0.noLeader(), for: $0.outage(atLeast: 330))]
         },
-        Self("rpc-limit", "Consul rate-limits the program with 429.") {
+        Self("rpc-limit", "Consul rate-limits the program with 429.", needs: .standby) {
             try $0.outage($0.wire(.rateLimit(perSecond: 0, .rpc)))
         },
         Self("one-rejection", "A single request is rejected with 429.") {
@@ -85,9 +118,13 @@ package struct TestCase: Sendable {
             )
             try $0.requireInstances()
             // With a count, the rule is no outage that would excuse the program.
-            let service = $0.usage.services[0]
-            let error = try $0.lookupFailure(of: service, at: ["health", "catalog"], count: 1_000_000)
+            let error = try $0.lookupFailure(of: $0.failingService, count: 1_000_000)
             return [ScheduledFault(error, for: $0.reactionTime + $0.usage.round)]
+        } changes: { plan in
+            let others = plan.followedChanges.filter { $0.source.isService && $0.source != plan.failingService.source }
+            let failing = plan.followedChanges.filter { $0.source == plan.failingService.source }
+            return others.prefix(2).map { $0.scheduled(at: Planner.faultOnset) }
+                + failing.prefix(1).map { $0.scheduled() }
         },
         Self("start-with-errors", "The program starts while Consul responds with 500.") {
             try $0.start(during: $0.noLeader())
@@ -103,10 +140,14 @@ package struct TestCase: Sendable {
             try $0.require($0.usage.serverCount > 1, "runs in a cluster with only one server")
             return $0.outage(.crash(.followers))
         },
-        Self("connection-refused", "The agent crashes, and refuses connections until it restarts.") {
+        Self("connection-refused", "The agent crashes, and refuses connections until it restarts.", needs: .standby) {
             $0.outage(.crash($0.agent))
         },
-        Self("long-outage", "The agent is down for ten minutes, or for an hour if the program sends few requests.") {
+        Self(
+            "long-outage",
+            "The agent is down for ten minutes, or for an hour if the program sends few requests.",
+            needs: .standby
+        ) {
             try $0.require($0.usage.isVirtual, "runs in real time")
             return [ScheduledFault(.crash($0.agent), for: $0.outage(atLeast: $0.usage.rate < 0.15 ? 3_600 : 600))]
         },
@@ -114,17 +155,20 @@ package struct TestCase: Sendable {
             [ScheduledFault(.restart($0.agent, graceful: true, down: $0.usage.round))]
         },
         Self("frozen", "The agent accepts connections, but does not respond.", needs: .freshStart) {
-            [ScheduledFault(.pause($0.agent), for: $0.usage.round + $0.usage.durations.freeze)]
+            let time = $0.usage.round + $0.usage.durations.freeze
+            // flask-consulate lacks a timeout, but needs Consul only to start.
+            guard !$0.usage.sendsOnlyAtStart else { return $0.start(during: .pause($0.agent), for: time) }
+            return [ScheduledFault(.pause($0.agent), for: time)]
         },
         Self("isolated-agent", "The network cuts the agent off from the cluster.") {
-            $0.outage(.partition([[$0.agent]]))
+            $0.outage(.partition([[$0.agent]], only: .consul))
         },
         Self("agent-replaced", "The first replica's agent comes back without its services and checks.") {
-            try $0.require($0.registers, "registers no services")
+            try $0.require($0.usage.registers, "registers no services")
             return [$0.replacement]
         },
         Self("late-agent", "The program starts while its agent is down.") {
-            $0.start(during: $0.registers ? .fail(.agentReplaced, agent: $0.usage.agent) : .crash($0.agent))
+            $0.start(during: $0.usage.registers ? .fail(.agentReplaced, agent: $0.agentName) : .crash($0.agent))
         },
     ]
 
@@ -138,24 +182,21 @@ package struct TestCase: Sendable {
             return try $0.lowerIndex(.startsEmpty)
         },
         Self("empty-list", "Consul returns empty lists of services and instances, although nothing has changed.") {
-            try $0.require($0.looksUpOverHTTP, "looks up no other services over HTTP")
+            try $0.require($0.looksUpOverHTTP && !$0.pathsOfLists.isEmpty, "looks up no other services over HTTP")
             let time = $0.usage.round + .seconds(30)
-            let lists = ScheduledFault(
-                try $0.wire(.emptyList, at: ["/v1/catalog/service*", "/v1/health/*"]),
-                for: time
-            )
+            let lists = ScheduledFault(try $0.wire(.emptyList, at: $0.pathsOfLists), for: time)
             return [lists, $0.endOfWaits(at: .seconds(1)), $0.endOfWaits(at: time + .seconds(1))]
         },
         Self("session-gone", "The program's session is invalidated, and a rival takes its lock for a while.") {
-            try $0.require($0.usage.has(\.isOnSessions), "uses no locks")
+            try $0.require($0.usage.usesLocks, "uses no locks")
             // A program may step down only in its first term.
-            let fault = Fault.fail(.sessionGone, agent: $0.usage.agent)
+            let fault = Fault.fail(.sessionGone, agent: $0.agentName)
             let starts = $0.usage.isVirtual ? [.zero, $0.usage.outage + .seconds(30)] : [Duration.zero]
             return starts.map { ScheduledFault(fault, at: $0, for: .seconds(30)) }
         },
         Self("handover", "A standby, and then the holder of a lock, gets SIGTERM and starts again.") {
             try $0.require($0.usage.lockCount > 0 && $0.usage.lifetime == nil, "holds no lock all the time")
-            let replicas = ($0.usage.replicaCount > 1 ? [.named("replica-2")] : []) + [$0.replica]
+            let replicas = ($0.usage.agents.count > 1 ? [.named("replica-2")] : []) + [$0.replica]
             return replicas.enumerated().map { turn, replica in
                 ScheduledFault(.restart(replica, graceful: true, down: .seconds(30)), at: .seconds(75 * turn))
             }
@@ -165,7 +206,7 @@ package struct TestCase: Sendable {
             "The agent loses the program's registration, as after a restart without its data.",
             needs: .allReplicas
         ) {
-            try $0.require($0.registers, "registers no services")
+            try $0.require($0.usage.registers, "registers no services")
             return [ScheduledFault(.fail(.unknownService), for: .seconds(15))]
         },
         Self("untidy-data", "The data is valid but untidy, with odd tags, keys for folders and large indexes.") {
@@ -190,7 +231,7 @@ package struct TestCase: Sendable {
         },
         Self("error-at-change", "An instance is removed, and the next lookup fails.") {
             try $0.requireInstances()
-            let error = try $0.lookupFailure(of: $0.service(), at: ["health"], count: 1)
+            let error = try $0.lookupFailure(of: $0.service(), count: 1)
             let time = $0.reactionTime + $0.usage.longestWait
             return [error, .leave(.named(try $0.service().instances[0]))].map { ScheduledFault($0, for: time) }
         },
@@ -199,6 +240,19 @@ package struct TestCase: Sendable {
             // A caller's retries would hide a single instance that it can't reach.
             let service = try $0.service()
             return try $0.onInstance { .untidy(.noAddress, of: service.isCalled ? service.selector : $0) }
+        },
+        Self("no-port", "An instance is registered without a port.") {
+            // Without an end, it lasts through the recovery, so a restart doesn't save a program that crashes at it.
+            [ScheduledFault(.untidy(.noPort, of: .named(try $0.service().instances[1])))]
+        },
+        Self("shared-id", "Two instances on different nodes have the same service ID.") {
+            try $0.require($0.looksUpOverHTTP && !$0.pathsOfLists.isEmpty, "looks up no other services over HTTP")
+            // The instances may all have the same agent, so one first moves to a node of its own.
+            let instance = AgentSelector.named(try $0.service().instances[1])
+            return [
+                ScheduledFault(.untidy(.sharedID, of: instance), at: .seconds(2), for: $0.reactionTime),
+                ScheduledFault(.untidy(.externalNode, of: instance), for: $0.reactionTime + .seconds(2)),
+            ]
         },
         Self("gone", "All instances of a service are removed.") {
             try $0.requireInstances()
@@ -212,8 +266,8 @@ package struct TestCase: Sendable {
             // Consul may detect the crash immediately, so make sure that some calls fail first.
             let crash = Fault.crash(.named(try $0.calledService().instances[0]))
             return [
-                ScheduledFault(try $0.refusal(), for: .seconds(5)),
                 ScheduledFault(crash, at: .seconds(5), for: .seconds(15)),
+                ScheduledFault(try $0.refusal(), for: .seconds(5)),
             ]
         },
         Self("silent-instance", "An instance accepts connections, but does not respond.") {
@@ -239,13 +293,29 @@ extension TestCase {
     struct Planner {
         let usage: ProgramUsage
         let model: StateModel
+        /// The index of the replica at whose agent the faults aim.
+        var target = 0
 
-        var agent: AgentSelector { .named(usage.agent) }
+        var agentName: String { usage.agents[target] }
+        var agent: AgentSelector { .named(agentName) }
         var replica: AgentSelector { .named("replica-1") }
-        var replacement: ScheduledFault { ScheduledFault(.fail(.agentReplaced, agent: usage.agent), for: .seconds(5)) }
-        var registers: Bool { usage.has { $0.registersWithAgent || $0.isHeartbeat } }
+        var replacement: ScheduledFault { ScheduledFault(.fail(.agentReplaced, agent: agentName), for: .seconds(5)) }
         var usesServers: Bool { usage.accesses.contains { $0.usesServers && !$0.operations.isEmpty } }
         var looksUpOverHTTP: Bool { !usage.services.isEmpty && usage.has { $0.service != nil || $0 == .readServices } }
+
+        /// Those of the program's lookups whose response is a list, unlike that of a prepared query.
+        var pathsOfLists: [String] {
+            let lists = usage.accesses.filter { access in
+                access.operations == [.readServices] || access.operations.first?.service != nil
+            }
+            return lists.map(\.generalPath).unique
+        }
+
+        /// A service whose failure leaves another one that the state follows.
+        var failingService: ProgramUsage.Service {
+            let shown = followedChanges.map(\.source).filter(\.isService)
+            return usage.services.first { service in shown.contains { $0 != service.source } } ?? usage.services[0]
+        }
 
         /// The length of a fault to which the state or the calls must react. Checks need some time to notice it.
         var reactionTime: Duration {
@@ -272,27 +342,29 @@ extension TestCase {
             max(usage.outage, min(.seconds(seconds), usage.durations.maxExtension))
         }
 
-        func start(during fault: Fault) -> [ScheduledFault] {
+        func start(during fault: Fault, for time: Duration? = nil) -> [ScheduledFault] {
             let restart = Fault.restart(replica, down: .seconds(2))
             return [
-                ScheduledFault(restart), ScheduledFault(fault, at: .seconds(1), for: usage.outage + usage.startupTime),
+                ScheduledFault(fault, at: .seconds(1), for: (time ?? usage.outage) + usage.startupTime),
+                ScheduledFault(restart),
             ]
         }
 
         func wire(_ action: WireAction, at paths: [String]? = nil, count: Int? = nil) throws -> Fault {
             try require(!usage.accesses.isEmpty, "sends no HTTP requests")
-            let match = RequestMatch(path: paths.map { .anyOf($0.map { PathPattern($0) }) }, agent: usage.agent)
+            let match = RequestMatch(path: paths.map { .anyOf($0.map { PathPattern($0) }) }, agent: agentName)
             return .wire(WireRule(match, action, count: count, includesInFlight: true))
         }
 
-        func lookupFailure(of service: ProgramUsage.Service, at endpoints: [String], count: Int) throws -> Fault {
-            let paths = endpoints.map { "/v1/\($0)/service/\(service.source.name)" }
+        func lookupFailure(of service: ProgramUsage.Service, count: Int) throws -> Fault {
+            let paths = service.lookupPaths
+            try require(!paths.isEmpty, "does not ask for \(service.source.name) by name over HTTP")
             return try wire(.respond(status: 500, body: "rpc error making call: EOF"), at: paths, count: count)
         }
 
         func noLeader() throws -> Fault {
             try require(usesServers, "sends no HTTP requests that need a server")
-            let paths = ["kv/", "catalog/", "health/", "session/", "txn", "query"].map { "/v1/\($0)*" }
+            let paths = usage.accesses.filter(\.usesServers).map(\.generalPath).unique
             return try wire(.respond(status: 500, body: "No cluster leader"), at: paths)
         }
 
@@ -310,7 +382,7 @@ extension TestCase {
         func lowerIndex(_ failure: FailureMode) throws -> [ScheduledFault] {
             // A poll can compare the indexes of its data, too.
             let mayCompare = failure == .startsEmpty && usesServers && !model.indicators.isEmpty
-            try require(usage.longestWait > .zero || mayCompare, "sends no blocking queries")
+            try require(usage.longestWait > .zero || mayCompare, "sends no blocking queries when it runs alone")
             let electionTime = Duration.seconds(45)
             guard usage.isVirtual || usage.leavesWaits || usage.longestWait < .seconds(65) else {
                 return [ScheduledFault(.fail(failure), for: electionTime), endOfWaits(at: electionTime)]
@@ -331,6 +403,7 @@ extension TestCase {
             try require(
                 service().isCalled,
                 "does not call the services that it looks up. For a proxy, pass -traffic URL"
+                    + (usage.usesDNS && !usage.isVirtual ? ". For a fixed port, pass -instances web=3:8080" : "")
             )
             return try service()
         }
@@ -347,5 +420,5 @@ extension TestCase {
 
 extension ProgramUsage.Service {
     /// Without the slash, the name could select a node of a copy.
-    fileprivate var selector: AgentSelector { .named(source.name + "/") }
+    var selector: AgentSelector { .named(source.name + "/") }
 }

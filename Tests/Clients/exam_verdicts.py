@@ -216,11 +216,12 @@ CASES = [
     # Keys
     Case(
         "follows-pointer",
-        "no-faults,no-leader",
+        "no-faults,no-leader,starts-empty",
         PASS,
         keys={"deploy/current": "v1", "deploy/releases/v1": "red", "deploy/releases/v2": "blue"},
         reported={"learned": "deploy/current"},
     ),
+    Case("reads-listed-keys", "no-faults,starts-empty", PASS, keys=SETTINGS),
     Case(
         "stops-after-five-retries",
         "long-outage",
@@ -239,7 +240,7 @@ CASES = [
     ),
     Case(
         "stops-at-empty-value",
-        "no-faults",
+        "key-lifecycle",
         FAIL,
         {"recovers slowly"},
         keys=GREETING,
@@ -339,6 +340,12 @@ CASES = [
         PASS,
         flags="-also leader.json -also power.json",
     ),
+    Case("reads-listed-services", "starts-empty,gone,no-port,shared-id", PASS),
+    Case("requires-port", "no-port", FAIL, {"exits"}),
+    Case("skips-missing-port", "no-port,shared-id", PASS),
+    Case("keeps-last-of-an-id", "shared-id", FAIL, {"misses updates"}),
+    Case("keeps-first-of-an-id", "shared-id", FAIL, {"misses updates"}),
+    Case("removes-by-id", "shared-id", FAIL, {"misses updates"}),
     # Exams that can't finish
     Case(
         "interrupted",

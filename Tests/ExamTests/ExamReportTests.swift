@@ -108,26 +108,22 @@ struct ExamReportTests {
 
     @Test func interruptedExam_keepsTheFindingsThatItHasAnnounced() throws {
         let lines = Locked<[String]>([])
-        let running = Locked<ExamSearch?>(nil)
-        defer { running { $0 = nil } }
         var script = poller(hasTimeout: false, in: ["no-faults", "frozen", "late-agent"])
-        script.output.announce = { line in
+        script.output.announce = { [isInterrupted = script.isInterrupted] line in
             lines { $0.append(line) }
-            running { $0?.isInterrupted = true }
+            isInterrupted { $0 = true }
         }
 
-        let search = try script.makeSearch()
-        running { $0 = search }
-        let report = try search.run()
+        let report = try script.run()
         expectEqual(lines { $0.map { $0.hasPrefix("FAIL: no timeout (frozen)") } }, [true])
         expectEqual(report.testCases.map { $0.verdict?.name }, ["passed", "failed", "inconclusive"])
         expectOutcome(report, "no timeout", saying: "the exam was interrupted")
     }
 
     @Test func exam_isInconclusive_whenItsCalibrationIsInterrupted() throws {
-        let search = try poller().makeSearch()
-        search.isInterrupted = true
-        try expectOutcome(search.run(), "inconclusive", saying: "the exam was interrupted")
+        let script = poller()
+        script.isInterrupted { $0 = true }
+        try expectOutcome(script.run(), "inconclusive", saying: "the exam was interrupted")
     }
 
     @Test func findingThatNoLongerNeedsAFault_isARegression() throws {

@@ -38,7 +38,7 @@ struct ExamTests {
     @Test func addedInstance_reachesTheCatalogAtOnce() throws {
         let testbed = try EmbeddedTestbed(simulation: ["servers": .number(3)], configuration: "", seed: 1)
         testbed.advance(by: .seconds(20))
-        _ = testbed.addInstance(of: "web", in: "dc1")
+        try testbed.perform(.edit(.newInstance(service: "web", datacenter: "dc1")))
         testbed.advance(by: .seconds(1))
         expectEqual(testbed.state.passingCount("web", in: "dc1"), 1)
     }
@@ -117,6 +117,17 @@ struct ExamTests {
             }
         }
         expectOutcome(report, "passed", saying: "exits with status 1 (no color), and works")
+    }
+
+    @Test func exitOfAProgramThatOnlyRegisters_getsAWarning() throws {
+        let report = try examine("one-rejection") { program in
+            program.poll("PUT /v1/agent/service/register", #"{"Name": "own"}"#) { response in
+                if response.status != 200 {
+                    program.exit(1)
+                }
+            }
+        }
+        expectOutcome(report, "passed, warning: exits")
     }
 
     @Test func jobThatFinishes_passes() throws {

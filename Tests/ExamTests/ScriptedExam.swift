@@ -24,6 +24,7 @@ struct ScriptedExam: @unchecked Sendable {
     var remarks: () -> RunRemarks = { RunRemarks() }
     /// Must be true if `remarks` has gaps.
     var hasGaps = false
+    let isInterrupted = Locked(false)
     let main: (ScriptedProgram) -> Void
 
     init(_ testCases: [String], showsState: Bool = false, _ main: @escaping (ScriptedProgram) -> Void) {
@@ -38,25 +39,29 @@ struct ScriptedExam: @unchecked Sendable {
         try makeSearch().run()
     }
 
-    /// Runs the default search, and interrupts it at its first finding.
-    func searchForAFinding() throws -> ExamReport {
-        let running = Locked<ExamSearch?>(nil)
-        defer { running { $0 = nil } }
-
+    /// Runs the schedule in a finding's command.
+    func reproduce(_ finding: ExamReport.Finding) throws -> ExamReport {
+        let text = try require(finding.cause).command.split(separator: "'")[1]
         var script = self
-        script.exam.searchSeeds = 1...Exam.defaultRuns
-        script.output.announce = { _ in running { $0?.isInterrupted = true } }
-        let search = try script.makeSearch()
-        running { $0 = search }
-        return try search.run()
+        script.exam.testCases = []
+        script.exam.schedules = [("schedule", try RunSchedule(parsing: String(text), at: ""))]
+        return try script.run()
     }
 
-    func makeSearch() throws -> ExamSearch {
+    /// Runs the default search, and interrupts it at its first finding.
+    func searchForAFinding() throws -> ExamReport {
+        var script = self
+        script.exam.searchSeeds = 1...Exam.defaultRuns
+        script.output.announce = { _ in isInterrupted { $0 = true } }
+        return try script.run()
+    }
+
+    private func makeSearch() throws -> ExamSearch {
         let shape = datacenters ?? "dc1=1+\(exam.replicas)"
         var settings = try EmbeddedTestbed.configuration(configuration, simulation: ["datacenters": .string(shape)])
         settings.vacateLocalhost()
 
-        return ExamSearch(exam, output: output) { [settings] _, seed, begin in
+        return ExamSearch(exam, output: output, isInterrupted: { isInterrupted { $0 } }) { [settings] _, seed, begin in
             // Unlike a real program, no script reads the agents' logs and metrics.
             let testbed = EmbeddedTestbed(settings, seed: seed, isObserved: false)
             defer { testbed.cancelTimers() }

@@ -117,10 +117,15 @@ final class ScriptedProgram: ProgramHandle {
         return routed
     }
 
-    func poll(_ line: String, every seconds: Double = 5, then: @escaping (ConsulResponse) -> Void = { _ in }) {
-        send(line) { [self] response in
+    func poll(
+        _ line: String,
+        _ body: String = "",
+        every seconds: Double = 5,
+        then: @escaping (ConsulResponse) -> Void = { _ in }
+    ) {
+        send(line, body) { [self] response in
             then(response)
-            after(seconds) { [self] in poll(line, every: seconds, then: then) }
+            after(seconds) { [self] in poll(line, body, every: seconds, then: then) }
         }
     }
 

@@ -20,6 +20,7 @@ package indirect enum ControlOperation: Sendable {
     case exitApplication(String, status: Int, reason: String)
     /// Creates an ACL token for these rules, unless it can share an existing one.
     case addToken(rules: String, isShared: Bool = true)
+    case edit(DataEdit)
     case clearJournal
     /// Declares that a simulation test uses the world, so that no client has a real socket.
     case beginRun
@@ -35,6 +36,8 @@ package struct ControlResult {
     var deletedEntries = 0
     /// The secret of the token that was added.
     var token = ""
+    /// The name of the instance that an edit has added.
+    package var instance: String?
 }
 
 extension World {
@@ -118,6 +121,8 @@ extension World {
             try cluster.exitApplication(name, status: status, reason: reason)
         case .addToken(let rules, let isShared):
             result.token = try addToken(for: rules, isShared: isShared)
+        case .edit(let edit):
+            result.instance = try apply(edit)
         case .beginRun:
             cluster.faults.isPartOfRun = true
         case .clearJournal:
@@ -322,7 +327,7 @@ extension ControlOperation: BinaryCodable {
         case .elect(let selector): _ = try AgentSelector(selector.description)
         case .addApplication(_, _, let restart): try restart.validate()
         case .addToken(let rules, _): try Self.validate(tokenRules: rules, field: "rules")
-        case .undo, .heal, .addInstances, .exitApplication, .clearJournal, .beginRun: break
+        case .undo, .heal, .addInstances, .exitApplication, .edit, .clearJournal, .beginRun: break
         }
     }
 
@@ -351,6 +356,7 @@ extension ControlOperation: BinaryCodable {
         case .exitApplication(let name, let status, let reason): writer.enumCase(9, name, status, reason)
         case .beginRun: writer.enumCase(11)
         case .addToken(let rules, let isShared): writer.enumCase(isShared ? 12 : 13, rules)
+        case .edit(let edit): writer.enumCase(14, edit)
         }
     }
 
@@ -405,6 +411,8 @@ extension ControlOperation: BinaryCodable {
             self = .addToken(rules: try reader.value())
         case 13:
             self = .addToken(rules: try reader.value(), isShared: false)
+        case 14:
+            self = .edit(try reader.value())
         case let kind:
             throw reader.decodingError("unknown operation \(kind)")
         }

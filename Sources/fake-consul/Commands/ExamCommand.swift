@@ -240,8 +240,13 @@ private enum ExamRunner {
                 reporter.record(completed: completed)
                 reporter.describe(detail)
             }
-            let search = ExamSearch(exam, output: output, driver: driver)
-            let report = try runtime.handlingSignals(search.run) { search.isInterrupted = true }
+            let search = ExamSearch(
+                exam,
+                output: output,
+                isInterrupted: { runtime.interruption != nil },
+                driver: driver
+            )
+            let report = try runtime.handlingSignals(search.run)
             return (report, runtime.interruption)
         }
     }

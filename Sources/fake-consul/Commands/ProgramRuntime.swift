@@ -67,13 +67,9 @@ final class ProgramRuntime: Sendable {
     }
 
     /// Does work on another thread while this one handles signals. Otherwise Ctrl-C would orphan the programs.
-    func handlingSignals<Value: Sendable>(
-        _ work: @escaping @Sendable () throws -> Value,
-        onInterrupt: @escaping () -> Void = {}
-    ) throws -> Value {
+    func handlingSignals<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) throws -> Value {
         let loop = try EventLoop()
         let signals = SignalSource(ProgramLauncher.interrupts, on: loop) { [self] number in
-            onInterrupt()
             signal { $0 = $0 ?? number }
         }
 

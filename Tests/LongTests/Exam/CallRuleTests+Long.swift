@@ -90,4 +90,29 @@ extension CallRuleTests {
     @Test func write_isNoProbe() throws {
         try expectOutcome(exam(["drained-instance"], .writesToDead).run(), "calls dead instances")
     }
+
+    /// Prometheus scrapes each instance at its own time within a minute.
+    @Test(arguments: [5.0, 25, 55])
+    func scraperThatShowsTheHealth_getsAWarning_whateverItsPhase(phase: Double) throws {
+        let report = try examine("dead-node", showsState: true) { program in
+            var entries: [JSONValue] = []
+            program.watch("/v1/health/service/web?stale") { response in
+                entries = response.json.elements
+                let lines = entries.map { entry in
+                    let isUp = entry.list("Checks").allSatisfy { $0.text("Status") == "passing" }
+                    return "id=\(entry["Service"]?.text("ID") ?? "") up=\(isUp)"
+                }
+                program.show(lines.joined(separator: "\n"))
+            }
+            for index in 0..<3 {
+                program.after(index == 0 ? phase : 20 * Double(index)) {
+                    program.every(60) {
+                        let service = entries.dropFirst(index).first?["Service"]
+                        _ = service.map { program.send("GET /metrics", to: $0.text("Address") + ":" + $0.text("Port")) }
+                    }
+                }
+            }
+        }
+        expectOutcome(report, "passed, warning: calls dead instances")
+    }
 }

@@ -13,6 +13,7 @@ extension ExamEvidenceTests {
     func everyTestCase_reachesACorrectProgram(isVirtual: Bool) throws {
         // `CallRuleTests` and `ExamLockTests` have these.
         var skipped = ["returned-instance", "silent-instance", "refusing-instance", "session-gone", "handover"]
+        skipped.append("key-lifecycle")
         skipped += isVirtual ? [] : ["long-outage", "no-address"]
 
         var script = ScriptedExam(TestCase.all.map(\.name), showsState: true) { program in
@@ -32,7 +33,7 @@ extension ExamEvidenceTests {
 
     @Test func idleProgram_passesNoOutage() throws {
         let outages = TestCase.all.map(\.name).filter {
-            !["no-faults", "late-agent", "start-with-errors"].contains($0)
+            !["no-faults", "frozen", "late-agent", "start-with-errors"].contains($0)
         }
         let report = try ScriptedExam(outages) { program in
             program.send("GET /v1/health/service/web?passing")
@@ -50,5 +51,26 @@ extension ExamEvidenceTests {
 
         script.exam.testCases.append("rpc-limit")
         try expectOutcome(script.run(), "passed", saying: "2 passed, 1 skipped")
+    }
+
+    @Test(arguments: [true, false])
+    func freeze_reachesAProgramThatSendsOnlyAtItsStart(hasTimeout: Bool) throws {
+        let report = try examine("frozen") { program in
+            program.timeout = hasTimeout ? .seconds(10) : nil
+            program.send("GET /v1/kv/color")
+        }
+        expectOutcome(report, hasTimeout ? "passed" : "no timeout")
+    }
+
+    @Test func knownDeadlock_leavesTheSearchConclusive() throws {
+        var script = ScriptedExam(["rpc-limit"], showsState: true) { program in
+            var isBlocked = false
+            program.watch("/v1/kv/color?raw") { response in
+                isBlocked = isBlocked || response.status != 200
+                program.state = { isBlocked ? nil : "color=" + response.text }
+            }
+        }
+        script.exam.searchSeeds = 1...3
+        try expectEqual(script.run().testCases.map { $0.verdict?.name }, ["failed", "passed"])
     }
 }

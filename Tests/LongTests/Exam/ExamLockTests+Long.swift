@@ -35,7 +35,7 @@ extension ExamLockTests {
         let report = try examine("one-rejection", "rpc-limit", showsState: true) {
             $0.work(ttl: "70s", lockDelay: 30, bug: .leaksSession)
         }
-        expectOutcome(report, "passed")
+        expectOutcome(report, "passed, warning: fails with Consul")
     }
 
     @Test(arguments: [(0, 14, false), (15, 30, false), (5, 4, true), (60, 30, true)])
@@ -156,7 +156,7 @@ extension ExamLockTests {
 
     @Test func lockWithAnotherNameAtEachStart_doesNotMakeAStandby() throws {
         var starts = 0
-        let report = try examine("no-faults", showsState: true) { program in
+        let report = try examine("key-lifecycle", showsState: true) { program in
             starts += 1
             program.work(key: "members/\(starts)")
             program.lockBriefly(every: 50)
@@ -209,6 +209,41 @@ extension ExamLockTests {
         }
         script.exam.replicas = 2
         script.exam.disabledRules = [.doesNotReacquireItsLock, .recoversSlowly]
+        try expectOutcome(script.run(), outcome)
+    }
+
+    @Test func standby_getsTheFaultToo() throws {
+        var script = ScriptedExam(["rpc-limit"]) { program in
+            program.work()
+            let isStandby = program.launch["EXAM_REPLICA"] == "2"
+            func read() {
+                program.send("GET /v1/kv/color") { program.after($0.status != 200 && isStandby ? 0.01 : 5, read) }
+            }
+            read()
+        }
+        script.exam.replicas = 2
+        try expectOutcome(script.run(), "no back-off", saying: "replica-2")
+    }
+
+    @Test(arguments: [true, false])
+    func standbyThatShowsData_shouldFollowIt(follows: Bool) throws {
+        var script = ScriptedExam(["no-faults"], showsState: true) { program in
+            var (color, leads) = ("", false)
+            program.work { isLeader, _ in
+                leads = isLeader
+                return "leader=\(isLeader) color=\(color)"
+            }
+            program.poll("GET /v1/kv/color?raw") { color = follows || leads || color.isEmpty ? $0.text : color }
+        }
+        script.exam.replicas = 2
+        try expectOutcome(script.run(), follows ? "passed" : "passed, warning: misses updates")
+    }
+
+    @Test(arguments: [(4, "passed, warning: fails with Consul"), (14, "passed")])
+    func leader_shouldOutlastOneFailedRequest(lease: Int, outcome: String) throws {
+        var script = ScriptedExam([], showsState: true) { $0.work(lease: lease) }
+        let rule = WireRule(RequestMatch(path: PathPattern("/v1/kv/lock")), .reset(), count: 1)
+        script.exam.schedules = [("reset", RunSchedule([ScheduledFault(.wire(rule), for: .seconds(10))], seed: 1))]
         try expectOutcome(script.run(), outcome)
     }
 }

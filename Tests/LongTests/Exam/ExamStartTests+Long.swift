@@ -9,16 +9,6 @@ import Testing
 @testable import Scenarios
 
 extension ExamStartTests {
-    /// Runs the schedule in a finding's command.
-    private func reproduce(_ finding: ExamReport.Finding, with script: ScriptedExam) throws -> ExamReport {
-        let text = try require(finding.cause).command.split(separator: "'")[1]
-        var script = script
-        script.exam.testCases = []
-        script.exam.schedules = [("schedule", try RunSchedule(parsing: String(text), at: ""))]
-        script.exam.shrinkBudget = 0
-        return try script.run()
-    }
-
     @Test func variations_needNoFurtherStart() throws {
         var starts = 0
         let report = try examine("untidy-data", "no-address", "gone", showsState: true) { program in
@@ -52,8 +42,8 @@ extension ExamStartTests {
             }
         }
         let report = try script.run()
-        expectOutcome(report, "misses updates", saying: "earlier changes of the data")
-        try expectOutcome(reproduce(require(report.findings.first), with: script), "misses updates")
+        expectOutcome(report, "misses updates", saying: "Changes of the data")
+        try expectOutcome(script.reproduce(require(report.findings.first)), "misses updates")
     }
 
     @Test func changesBetweenFaults_causeNoFalseAlarm() throws {
@@ -62,7 +52,11 @@ extension ExamStartTests {
         }
         let faults: [Fault] = [.crash("c1"), .leave("web-1"), .pause("s1"), .untidy(.failedNode, of: "web-1")]
         let schedule = faults.enumerated().map { ScheduledFault($1, at: .seconds(30 + 90 * $0), for: .seconds(45)) }
-        script.exam.schedules = [("schedule", RunSchedule(schedule, seed: 1))]
+        var sequence = RunSchedule(schedule, seed: 1)
+        sequence.changes = (0..<12).map {
+            ScheduledChange(.deregistration, of: "web-2", in: "dc1", at: .seconds(29 * $0))
+        }
+        script.exam.schedules = [("schedule", sequence)]
         try expectOutcome(script.run(), "passed")
     }
 
@@ -78,7 +72,7 @@ extension ExamStartTests {
         }
         script.exam.shrinkBudget = 30
         let finding = try require(script.run().findings.first)
-        try expectEqual(reproduce(finding, with: script).findings.first?.message, finding.message)
+        try expectEqual(script.reproduce(finding).findings.first?.message, finding.message)
     }
 
     @Test(arguments: [[], ["no-faults"]])
@@ -120,5 +114,12 @@ extension ExamStartTests {
             return try require(script.run().notes.first?.cut(at: " single faults")?.0)
         }
         expectEqual(coverages[0], coverages[1])
+    }
+
+    @Test func defaultSearch_isShort_afterAFailure() throws {
+        var script = ScriptedExam(["one-reset"]) { poll($0, untilFailure: 1) }
+        script.exam.searchSeeds = 1...100
+        script.exam.timeBudget = .seconds(86_400)
+        try expectOutcome(script.run(), "recovers slowly", saying: "left out 80 of the search's 100 runs")
     }
 }

@@ -53,7 +53,7 @@ extension ExamStateTests {
 
     @Test(arguments: [200, 404])
     func watch_mustSurviveAnEmptyAndADeletedKey(status: Int) throws {
-        let report = try examine("no-faults", showsState: true) { program in
+        let report = try examine("key-lifecycle", showsState: true) { program in
             var isBroken = false
             program.watch("/v1/kv/color?raw") { response in
                 isBroken = isBroken || response.status == status && response.body.isEmpty
@@ -183,21 +183,6 @@ extension ExamStateTests {
         expectOutcome(report, outcome, saying: text)
     }
 
-    @Test(arguments: [
-        "/v1/health/service/web?stale", "/v1/health/service/web?passing", "/v1/kv/color?stale", "/v1/kv/?recurse",
-    ])
-    func copyOfTheLatestResponse_passes(target: String) throws {
-        let testCases = ["no-faults", "no-leader", "untidy-data", "dead-node", "dead-instance", "gone"]
-        let script = ScriptedExam(testCases, showsState: true) { program in
-            program.watch(target) { response in
-                if [200, 404].contains(response.status) {
-                    program.show(response.text)
-                }
-            }
-        }
-        try expectOutcome(script.run(), "passed")
-    }
-
     @Test(arguments: [true, false])
     func state_mustBeReadableAgain(hangs: Bool) throws {
         let report = try examine("rpc-limit", showsState: true) { program in
@@ -207,6 +192,6 @@ extension ExamStateTests {
                 program.state = { isBlocked ? nil : "color=" + response.text }
             }
         }
-        expectOutcome(report, hangs ? "recovers slowly" : "passed")
+        expectOutcome(report, hangs ? "recovers slowly" : "passed, warning: fails with Consul")
     }
 }

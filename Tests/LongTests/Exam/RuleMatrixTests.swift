@@ -201,7 +201,10 @@ struct RuleMatrixTests {
         let all = combinations(of: ReferenceClient.Role.allCases[number], nil, sample: number, hasFormats: true)
         for (position, switches) in all.enumerated() {
             let report = try exam(of: switches, in: testCases(sample: number + position)).run()
-            expectEqual(report.outcome, "passed", "\(switches)\n\(report)")
+            // To exit at every error is a decision, about which the exam warns.
+            let expected: [ClientRule] = switches.style == .exitsAtErrors ? [.exits, .failsWithConsul] : []
+            expectEqual(report.verdict.name, "passed", "\(switches)\n\(report)")
+            expectEqual(report.findings.map(\.rule).filter { !expected.contains($0) }, [], "\(switches)\n\(report)")
         }
     }
 
@@ -230,7 +233,10 @@ struct RuleMatrixTests {
             script.exam.replicas = 2
             script.exam.searchSeeds = 1...UInt64(Self.isExhaustive ? 10 : 3)
             let report = try script.run()
-            expectEqual(report.outcome, "passed", "\(switches)\n\(report)")
+            // To exit at every error is a decision, about which the exam warns.
+            let expected: [ClientRule] = switches.style == .exitsAtErrors ? [.exits, .failsWithConsul] : []
+            expectEqual(report.verdict.name, "passed", "\(switches)\n\(report)")
+            expectEqual(report.findings.map(\.rule).filter { !expected.contains($0) }, [], "\(switches)\n\(report)")
         }
     }
 

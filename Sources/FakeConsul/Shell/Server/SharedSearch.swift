@@ -83,7 +83,7 @@ package final class SharedSearch: Sendable {
         if let deadline, .now >= deadline {
             search.stop()
         }
-        if includingReruns, !search.hasNamedRunsLeft, let rerun = search.nextRerun() {
+        if includingReruns, let rerun = search.nextRerun() {
             return rerun
         }
         return search.nextRun()

@@ -209,6 +209,11 @@ package final class RuleChecker {
         history.stopped(client)
     }
 
+    /// Records the start or the end of a reading of a process's state. The process doesn't owe what that causes.
+    package func setProbing(_ isProbing: Bool, process name: String) {
+        client(ofProcess: name).probedUntil = isProbing ? .latest : now
+    }
+
     /// Records a finding, unless its rule already has one of that severity.
     package func report(_ finding: RuleFinding) {
         for observer in reportObservers {
@@ -217,6 +222,11 @@ package final class RuleChecker {
         if !reported.contains(where: { $0.rule == finding.rule && $0.severity == finding.severity }) {
             reported.append(finding)
         }
+    }
+
+    /// Returns true if a violation has been reported at once. Unlike `findings`, this ignores the obligations.
+    package func hasReported(_ rule: ClientRule) -> Bool {
+        reported.contains { $0.rule == rule && $0.severity == .violation }
     }
 
     // MARK: The state of the run
@@ -271,9 +281,6 @@ package final class RuleChecker {
     package func isWaiting(process name: String) -> Bool {
         client(ofProcess: name).timeouts.waitedUntil == now
     }
-
-    /// The time at which the faults of the current outage end; nil if that is unknown.
-    package var outageEnd: Instant? { cluster.faults.active.filter(isOutage).compactMap(\.until).max() }
 
     /// The time since which Consul has been healthy. During an outage, that is now.
     package var healthySince: Instant { isInOutage ? now : lastOutage }
@@ -437,6 +444,10 @@ package final class RuleChecker {
         }
 
         var finding = RuleFinding(obligation.rule, severity, obligation.problem)
+        // Which of several queries a fault hits is a matter of chance.
+        if let activity = obligation.activity, [.service, .health, .lock].contains(activity.kind) {
+            finding = finding.about(activity.subject)
+        }
         if obligation.proof == .silence {
             assert(obligation.activity != nil, "only the run without faults can make silence a violation")
             finding.activity = obligation.activity

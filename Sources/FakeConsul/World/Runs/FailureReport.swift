@@ -11,6 +11,7 @@ struct FailureReport {
     var faultCount: Int?
     var details: TimelineRecorder.Details?
     var isShrinkingIncomplete = false
+    var changes: [RunFaults.Change] = []
     var remarks: [String] = []
 
     private static let maxHTMLRows = 1_000
@@ -36,6 +37,10 @@ struct FailureReport {
             lines.append("It fails without random faults.")
         }
         lines += run.faults.map { "  \(RunTimeline.format($0.time))  \($0.summary)" }
+        if !changes.isEmpty {
+            lines.append("Changes of the data, each undone afterwards:")
+            lines += changes.map { "  \(RunTimeline.format($0.time))  \($0.summary)" }
+        }
         lines +=
             isShrinkingIncomplete ? ["Shrinking has used up its runs, so fewer or shorter faults may suffice."] : []
         lines += details?.timeline.lines ?? []

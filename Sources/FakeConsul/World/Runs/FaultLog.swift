@@ -14,12 +14,25 @@ package struct RunFaults: Sendable {
         /// The same fault, with the target or the request that it has picked.
         let fixed: Source
         let report: SimulationReport.InjectedFault
+        var id: FaultID?
+    }
+
+    /// A change of the data that has been made.
+    struct Change: Sendable {
+        let source: ScheduledChange
+        /// The time since the start of the run.
+        let time: Duration
+        let timeInPeriod: Duration
+        let summary: String
     }
 
     /// The schedule that repeats the run. It lists the faults, even if they were drawn.
     package internal(set) var schedule: RunSchedule
     var periods: [FaultPeriod] = []
     var injected: [Injected] = []
+    var changes: [Change] = [] {
+        didSet { schedule.changes = changes.map(\.source) }
+    }
     var stepCount = 0
     var profile: ProgramProfile?
     /// The time that earlier schedules have taken on the same start of a program.
@@ -34,9 +47,15 @@ package struct RunFaults: Sendable {
         }
     }
 
-    /// The faults as a part of one schedule with those earlier ones.
-    package var inSequence: [ScheduledFault] {
-        (schedule.faults ?? []).map { fault in
+    /// Adds the faults and the changes to those of the earlier schedules, at the times that they had.
+    package func append(to sequence: inout RunSchedule) {
+        let timed = changes.map { made in
+            var change = made.source
+            change.at = made.timeInPeriod + delay
+            return change
+        }
+        sequence.changes = (sequence.changes ?? []) + timed
+        sequence.faults? += (schedule.faults ?? []).map { fault in
             var fault = fault
             if fault.injection.fault.takesLifetime {
                 fault.injection.lifetime = fault.injection.lifetime ?? periods[fault.period].duration - fault.at
@@ -53,6 +72,7 @@ package struct RunFaults: Sendable {
         return RunSchedule(
             seed: schedule.seed,
             faults: periods.isEmpty ? nil : faults,
+            changes: schedule.changes,
             omittedSteps: omitted,
             maxRetries: schedule.maxRetries,
             activity: schedule.activity
@@ -87,6 +107,7 @@ package final class FaultLog {
             ? ProfileRecorder() : nil
         faults = RunFaults(schedule: settings.schedule)
         faults.schedule.faults = nil
+        faults.schedule.changes?.removeAll()
         observeWorld()
     }
 
@@ -180,6 +201,14 @@ package final class FaultLog {
         record(.step(number), state, prefix: prefix)
     }
 
+    /// Records that a change of the data has been made.
+    package func record(_ change: ScheduledChange, summary: String) {
+        let timeInPeriod = cluster.now - (faults.periods.first?.start ?? start)
+        faults.changes.append(
+            .init(source: change, time: cluster.now - start, timeInPeriod: timeInPeriod, summary: summary)
+        )
+    }
+
     /// Records a gap if a supplied fault names an unknown target. Call it at the time of the fault.
     package func checkTarget(of fault: ScheduledFault) {
         guard settings.isSupplied else { return }
@@ -245,7 +274,22 @@ package final class FaultLog {
         let profile = settings.recordsTimeline ? profiler?.profile : nil
         let description = FaultDescription(fault, state, in: cluster, profile: profile)
         let report = SimulationReport.InjectedFault(time: cluster.now - start) { prefix + description.text }
-        faults.injected.append(.init(source: source, fixed: fixed, report: report))
+        faults.injected.append(.init(source: source, fixed: fixed, report: report, id: state.id))
+    }
+
+    /// The faults of all periods so far, including those that were impossible.
+    package var scheduled: [ScheduledFault] { faults.schedule.faults ?? [] }
+
+    /// The time at which the latest fault has taken effect.
+    package var latestStart: Instant? { faults.injected.last.map { start + $0.report.time } }
+
+    /// Returns nil unless the fault has taken effect. Only a fault that acts on single requests counts them.
+    package func effect(of fault: ScheduledFault) -> (start: Instant, summary: String, affectedRequests: Int?)? {
+        guard let injected = faults.injected.first(where: { $0.source == .schedule(fault) }) else { return nil }
+
+        let state = injected.id.flatMap(driver.world.faultState)
+        let isCounted = state?.applied != nil && state?.hidesRefusals == false
+        return (start + injected.report.time, injected.report.summary, isCounted ? state?.affected : nil)
     }
 
     /// The longest time that Consul needs to hand over a client's locks or to remove its services, if the run records

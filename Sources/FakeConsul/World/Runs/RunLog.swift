@@ -110,6 +110,7 @@ package final class RunLog {
         outcome.evidence = evidence
         outcome.summary.exposure = exposure
         outcome.isInRealTime = isInRealTime
+        outcome.isOfExam = true
         return outcome.focused(on: outcome.violations.first.map { .rule($0.rule) })
     }
 

@@ -5,6 +5,8 @@ package struct RunSchedule: Hashable, Sendable {
     package var seed: UInt64
     /// The faults that take the place of the test's random ones; nil to draw them from the seed.
     package var faults: [ScheduledFault]?
+    /// The exam's changes of the data, in order; nil for the usual ones.
+    package var changes: [ScheduledChange]?
     /// The numbers of the faults to leave out of a scenario inside `simulate`, in order.
     var omittedSteps: [Int] = []
     /// The number of failures in a row that count as a retry storm; nil for the default.
@@ -13,12 +15,16 @@ package struct RunSchedule: Hashable, Sendable {
     var activity: ClientActivity?
 
     private static let maxFaults = 100_000
+    private static let maxChanges = 1_000
 
     /// The JSON form: `{"seed":7,"faults":[{"at":"9s","kind":"crash","selector":"c1","for":"45s"}]}`.
     var text: String {
         var members: [(name: String, value: JSONValue)] = [("seed", .number(String(seed)))]
         if let faults {
             members.append(("faults", .array(faults.map(\.document))))
+        }
+        if let changes {
+            members.append(("changes", .array(changes.map(\.document))))
         }
         if !omittedSteps.isEmpty {
             members.append(("without_steps", omittedSteps.document))
@@ -36,7 +42,7 @@ package struct RunSchedule: Hashable, Sendable {
     }
 
     /// True if the seed alone reproduces the run.
-    package var isOnlySeed: Bool { faults == nil && omittedSteps.isEmpty && maxRetries == nil && activity == nil }
+    package var isOnlySeed: Bool { self == Self(seed: seed) }
 
     /// The variable to put in front of a test's command.
     package var assignment: String { isOnlySeed ? "FAKE_CONSUL_SEED=\(seed)" : "FAKE_CONSUL_SCHEDULE='\(text)'" }
@@ -62,6 +68,9 @@ extension RunSchedule {
         self.seed = seed
         faults = try fields.list("faults", upTo: Self.maxFaults)?.map { (path, value) throws(FakeConsulError) in
             try ScheduledFault(value, at: path)
+        }
+        changes = try fields.list("changes", upTo: Self.maxChanges)?.map { (path, value) throws(FakeConsulError) in
+            try ScheduledChange(value, at: path)
         }
         for (path, value) in try fields.list("without_steps", upTo: Self.maxFaults) ?? [] {
             guard let number = Int(value.text), number > 0 else {

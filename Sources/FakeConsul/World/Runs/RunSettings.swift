@@ -16,6 +16,8 @@ package struct RunSettings: Sendable {
     package var knownRules: Set<ClientRule> = []
     /// True for a rerun after a failure.
     package var isRerun = false
+    /// The rule whose violation a rerun is about. The run may end there.
+    package var diagnosedRule: ClientRule?
     /// True for a run that the report describes if it fails.
     package var recordsTimeline = false
 

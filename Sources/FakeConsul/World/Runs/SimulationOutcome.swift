@@ -27,8 +27,10 @@ package struct SimulationOutcome: Sendable {
     var limitations: [String] = []
     /// True for a run of a command, which is slow and has no trace that could repeat.
     var isInRealTime = false
-    /// The rules that another run with these faults has violated too.
-    package var confirmedRules: Set<ClientRule> = []
+    /// True for a run of the exam. Each rerun is expensive, and has a timeline.
+    var isOfExam = false
+    /// All schedules since the start of the program as a single one; nil if this one was the first.
+    package var sequence: RunSchedule?
     /// Nil if the run has passed or is inconclusive.
     var failure: SimulationFailure? {
         didSet {
@@ -82,9 +84,19 @@ extension SimulationOutcome {
 
     /// Returns the faults and the timeline of a violation, and the schedule that reproduces it.
     package func cause(of rule: ClientRule) -> (lines: [String], schedule: RunSchedule) {
-        let run = focused(on: .rule(rule))
-        let report = FailureReport(name: "", run: run.report, time: run.failureTime, details: run.details)
+        let run = focused(on: .rule(rule)).withoutLaterChanges
+        var report = FailureReport(name: "", run: run.report, time: run.failureTime, details: run.details)
+        report.changes = run.faults.changes
         return (report.cause, run.faults.schedule)
+    }
+
+    /// The outcome without the changes of the data that came too late to cause its failure.
+    var withoutLaterChanges: Self {
+        guard !faults.changes.isEmpty else { return self }
+
+        var outcome = self
+        outcome.faults.changes.removeAll { $0.time > failureTime }
+        return outcome
     }
 
     /// True if the run has failed for another reason than a rule.

@@ -37,7 +37,10 @@ struct Diagnosis {
     private var phase = Phase.confirming
 
     /// The number of reruns that show how reliably a failure repeats.
-    private var sampleSize: Int { first.isInRealTime ? 2 : 10 }
+    private var sampleSize: Int {
+        guard !first.isInRealTime else { return 2 }
+        return first.isOfExam ? 4 : 10
+    }
     private static let attemptsPerCandidate = 3
     /// Shrinking this many faults costs so little that it isn't worth a run to confirm the failure first.
     private static let maxUnconfirmedFaults = 2
@@ -53,9 +56,9 @@ struct Diagnosis {
 
         if first.failure?.kind == .escape || first.isInRealTime && (budget == 0 || faultCount == 0) {
             return
-        } else if budget == 0 {
+        } else if budget == 0, first.sequence == nil {
             skipShrinking()
-        } else if faultCount > Self.maxUnconfirmedFaults {
+        } else if faultCount > Self.maxUnconfirmedFaults || first.isOfExam {
             begin(.confirming, with: schedule)
         } else {
             shrink()
@@ -101,6 +104,7 @@ struct Diagnosis {
         let shown = described ?? first
         var report = FailureReport(name: name, run: shown.report, time: shown.failureTime, details: described?.details)
         report.faultCount = described == nil || schedule.isOnlySeed && faultCount == 0 ? nil : faultCount
+        report.changes = shown.faults.changes
         report.isShrinkingIncomplete = isShrinkingIncomplete
         report.remarks = remarks + shown.remarks(omitting: otherFailures.compactMap(\.failure?.rule))
         return report
@@ -108,7 +112,7 @@ struct Diagnosis {
 
     mutating func record(_ outcome: SimulationOutcome) {
         assert(nextRun != nil)
-        let outcome = outcome.focused(on: first.failure?.kind)
+        let outcome = outcome.focused(on: first.failure?.kind).withoutLaterChanges
         let hasFailed = outcome.failure?.kind == first.failure?.kind
         reruns.total += 1
         reruns.failed += hasFailed ? 1 : 0
@@ -118,16 +122,13 @@ struct Diagnosis {
 
         switch phase {
         case .confirming:
-            if hasFailed {
-                shrink()
-            } else if reruns.total == sampleSize {
-                nextRun = nil
-            }
+            hasFailed ? confirm(by: outcome) : retryConfirmation()
         case .shrinking:
             shrinkRunsLeft -= 1
             if hasFailed {
                 shrinker.accept(outcome)
                 shortest = shrinker.best
+                described = outcome.isOfExam ? outcome : nil
             }
             if hasFailed || isDeterministic || reruns.total == Self.attemptsPerCandidate {
                 shrink()
@@ -143,12 +144,33 @@ struct Diagnosis {
         }
     }
 
+    private mutating func confirm(by outcome: SimulationOutcome) {
+        if outcome.isOfExam {
+            // Unlike the first run, this one has had a fresh start.
+            shrinker.restart(from: outcome)
+            shortest = outcome
+            described = outcome
+            faultCount = outcome.report.faults.count
+            isDeterministic = isDeterministic || nextRun?.schedule == first.sequence
+        }
+        shrink()
+    }
+
+    /// The failure may need the schedules that the program has gone through before.
+    private mutating func retryConfirmation() {
+        let next = (reruns.total == 1 ? first.sequence : nil) ?? schedule
+        nextRun?.schedule = next
+        if reruns.total == sampleSize {
+            nextRun = nil
+        }
+    }
+
     private mutating func begin(_ phase: Phase, with schedule: RunSchedule) {
         self.phase = phase
         reruns = (0, 0)
         nextRun = RunSettings(schedule)
         nextRun?.isRerun = true
-        nextRun?.recordsTimeline = phase == .describing
+        nextRun?.recordsTimeline = phase == .describing || first.isOfExam
     }
 
     private mutating func shrink() {
@@ -157,8 +179,10 @@ struct Diagnosis {
             return begin(.shrinking, with: candidate)
         }
 
-        // This is the run that the command reproduces. It also leaves its cluster and its recording behind.
         isShrinkingIncomplete = candidate != nil
+        guard described == nil else { return finish() }
+
+        // This is the run that the command reproduces. It also leaves its cluster and its recording behind.
         begin(.describing, with: schedule)
     }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Simplifies the schedule of a failed run: fewer faults, fixed targets, and shorter faults.
+/// Simplifies the schedule of a failed run: fewer faults and changes, fixed targets, and shorter faults.
 ///
 /// The caller runs each candidate, and calls `accept` if it fails in the same way.
 struct ScheduleShrinker {
@@ -9,6 +9,7 @@ struct ScheduleShrinker {
     private enum Pass {
         /// Removes faults. The shrinker's parts are indexes of these sources.
         case removing(Shrinker, [Source])
+        case removingChanges(Shrinker, [ScheduledChange], candidate: [Int])
         case fixingTargets
         /// Tries other seeds, to remove faults that only shift the timing.
         case changingSeeds(tried: Int, confirmed: Int)
@@ -18,6 +19,8 @@ struct ScheduleShrinker {
 
     /// The simplest run that has failed.
     private(set) var best: SimulationOutcome
+    /// False to only remove entries, because the others must stay as a test case describes them.
+    var altersFaults = true
     private var pass: Pass
     private var tried: Set<RunSchedule>
     private let otherSeeds: [UInt64]
@@ -37,6 +40,13 @@ struct ScheduleShrinker {
         pass = .removing(Shrinker(Array(failed.faults.injected.indices)), failed.faults.injected.map(\.source))
     }
 
+    /// Starts again with another run that has failed in the same way.
+    mutating func restart(from failed: SimulationOutcome) {
+        var new = Self(failed, passed: tried, otherSeeds: otherSeeds)
+        new.altersFaults = altersFaults
+        self = new
+    }
+
     /// Returns nil if nothing is left to try.
     mutating func nextCandidate() -> RunSchedule? {
         repeat {
@@ -53,6 +63,9 @@ struct ScheduleShrinker {
         case .removing(var shrinker, let all):
             shrinker.accept(outcome.faults.injected.compactMap { all.firstIndex(of: $0.source) }.sorted())
             pass = .removing(shrinker, all)
+        case .removingChanges(var shrinker, let all, let candidate):
+            shrinker.accept(candidate)
+            pass = .removingChanges(shrinker, all, candidate: candidate)
         case .changingSeeds(let tried, let confirmed) where outcome.faults.injected.count >= sources.count:
             pass = .changingSeeds(tried: tried, confirmed: confirmed + 1)
             return
@@ -74,6 +87,16 @@ struct ScheduleShrinker {
             defer { pass = .removing(shrinker, all) }
             while let kept = shrinker.nextCandidate() {
                 let candidate = best.faults.schedule(with: kept.map { all[$0] })
+                if !tried.contains(candidate) {
+                    return candidate
+                }
+            }
+            return nil
+        case .removingChanges(var shrinker, let all, _):
+            var candidate = best.faults.schedule
+            while let kept = shrinker.nextCandidate() {
+                pass = .removingChanges(shrinker, all, candidate: kept)
+                candidate.changes = kept.map { all[$0] }
                 if !tried.contains(candidate) {
                     return candidate
                 }
@@ -103,7 +126,11 @@ struct ScheduleShrinker {
     private mutating func advance() -> Bool {
         switch pass {
         case .removing:
+            let changes = best.faults.changes.map(\.source)
+            pass = .removingChanges(Shrinker(Array(changes.indices)), changes, candidate: [])
+        case .removingChanges:
             pass = .fixingTargets
+            return altersFaults
         case .fixingTargets where needsOtherSeeds:
             pass = .changingSeeds(tried: 1, confirmed: 0)
         case .changingSeeds(let tried, let confirmed)

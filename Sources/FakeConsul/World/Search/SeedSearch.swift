@@ -31,6 +31,8 @@ package struct SeedSearch {
         package var skipsSimilarReads = false
         /// The real time after which no further seed starts. `FAKE_CONSUL_TIME` replaces it.
         package var timeBudget: Duration?
+        /// The number of seeds after which the search ends if it has a confirmed failure; nil to use all.
+        package var seedsAfterFailure: Int?
         /// The part of a larger search that this one is. The seeds must already be its own.
         package var shard = Shard(index: 0, count: 1)
         /// The number of runs for shrinking.
@@ -81,7 +83,7 @@ package struct SeedSearch {
         package fileprivate(set) var settings: RunSettings
     }
 
-    /// A violation that has been diagnosed.
+    /// A violation that has been confirmed, or has failed to repeat. Its schedule may still shrink.
     package struct Finding: Sendable {
         package let violation: RuleFinding
         /// False if no rerun has failed in the same way.
@@ -170,8 +172,8 @@ package struct SeedSearch {
     }
     private var isSearching: Bool { endReason == nil && failures.activeIndex == nil }
 
-    /// They come before any shrinking, because each may show another bug.
-    var hasNamedRunsLeft: Bool { endReason == nil && startedCount < min(limit, options.named.count) }
+    /// They need not wait for a diagnosis, because they are planned already.
+    private var hasNamedRunsLeft: Bool { endReason == nil && startedCount < min(limit, options.named.count) }
 
     // MARK: Starting runs
 
@@ -230,6 +232,7 @@ package struct SeedSearch {
         isRerunning = true
         settings.activities = entry.run.settings.activities
         settings.knownRules = entry.run.settings.knownRules.union(ClientRule.floods).filter { $0 != entry.rule }
+        settings.diagnosedRule = entry.rule
         var rerun = entry.run
         rerun.settings = settings
         return rerun
@@ -300,6 +303,10 @@ package struct SeedSearch {
             }
         }
 
+        if let count = options.seedsAfterFailure, !options.isOpenEnded, findings.contains(where: \.isRepeatable) {
+            limit = min(limit, max(startedCount, examples.count + count))
+        }
+
         assert(countedCount <= startedCount && startedCount <= limit)
         if endReason == nil, countedCount == limit {
             end(because: .noRunLeft)
@@ -350,13 +357,9 @@ package struct SeedSearch {
 
     private mutating func diagnose(at index: Int) {
         let run = failures.entries[index].run
-        var outcome = failures.entries[index].outcome
-        // A named schedule with a single fault explains itself.
-        let isExplained =
-            run.kind == .named && outcome.report.faults.count <= 1
-            && outcome.failure?.rule.map(outcome.confirmedRules.contains) == true
+        var outcome = failures.entries[index].outcome.withoutLaterChanges
         // The run that the report describes must be the last, because it leaves its output and its cluster behind.
-        if run.id + 1 < startedCount, !isExplained {
+        if run.id + 1 < startedCount, !outcome.isOfExam {
             outcome.details = nil
         }
 
@@ -372,11 +375,10 @@ package struct SeedSearch {
             passed = [outcome.faults.schedule(with: [])]
         }
 
-        var diagnosis = Diagnosis(
-            of: ScheduleShrinker(outcome, passed: passed, otherSeeds: otherSeeds),
-            named: run.name,
-            budget: run.settings.isSupplied || isExplained ? 0 : options.shrinkBudget
-        )
+        var shrinker = ScheduleShrinker(outcome, passed: passed, otherSeeds: otherSeeds)
+        shrinker.altersFaults = run.kind != .named
+        let budget = run.settings.isSupplied ? 0 : options.shrinkBudget
+        var diagnosis = Diagnosis(of: shrinker, named: run.name, budget: budget)
         if run.kind == .remembered, let remembered = options.remembered {
             diagnosis.compare(with: remembered)
         }
@@ -412,7 +414,8 @@ package struct SeedSearch {
 
     package var findings: [Finding] {
         failures.entries.compactMap { entry in
-            guard let diagnosis = entry.diagnosis, diagnosis.nextRun == nil, let violation = diagnosis.violation
+            guard let diagnosis = entry.diagnosis, diagnosis.isRepeatable || diagnosis.nextRun == nil,
+                let violation = diagnosis.violation
             else { return nil }
             return Finding(
                 violation: violation,

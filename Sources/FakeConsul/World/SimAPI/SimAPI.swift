@@ -84,7 +84,7 @@ enum SimAPI {
             switch operation {
             case .undo(let id) where result.faults.isEmpty: throw SimFaultEndpoint.unknown(id.description)
             case .inject, .undo: .json(result.faults[0])
-            case .heal, .beginRun, .injectSchedule, .addInstances, .addApplication, .exitApplication:
+            case .heal, .beginRun, .injectSchedule, .addInstances, .addApplication, .exitApplication, .edit:
                 .json(result.faults)
             case .addToken: .json(["token": result.token] as JSONMembers)
             case .elect: .json(["agents": result.candidates] as JSONMembers)

@@ -187,67 +187,12 @@ extension Testbed {
     }
 }
 
-/// Changes of Consul's data that are no faults. Like `write`, they are not recorded.
+/// The preparations for an exam's next schedule. Like `write`, they are not recorded.
 extension Testbed {
-    /// Registers or deregisters a simulated instance, which keeps running. Faults skip it while it is deregistered.
-    package func setRegistered(_ isRegistered: Bool, instance name: String) {
-        guard let instance = cluster.instances.named(name), instance.isRegistered != isRegistered else { return }
-
-        instance.exists = isRegistered
-        if isRegistered {
-            // Its machine may have restarted without it.
-            if cluster.links[instance.machine] == .dead, instance.start == nil, !instance.faults.isDown {
-                cluster.setPower(true, of: [instance.number])
-                cluster.markReady(instance)
-            }
-            cluster.register(instance, status: "passing")
-        } else {
-            cluster.deregister(instance)
-        }
-        driver.perform()
-    }
-
-    package func setMaintenance(_ isOn: Bool, instance name: String) {
-        guard let instance = cluster.instances.named(name) else { return }
-
-        let id = PercentEncoding.encodePath(instance.serviceID)
-        write("PUT", "/v1/agent/service/maintenance/\(id)?enable=\(isOn)", at: instance.agent)
-    }
-
-    /// Registers a simulated instance with another port. Only clients in virtual time can reach that.
-    package func setPort(_ port: Int, instance name: String) {
-        guard let instance = cluster.instances.named(name) else { return }
-
-        let former = instance.location
-        cluster.instances.addAlias(instance.address.description(port: port), of: instance)
-        instance.port = port
-        cluster.instances.addAlias(former, of: instance)
-        cluster.register(instance, status: "passing")
-        driver.perform()
-    }
-
     /// Ends all faults, and reverts the variations that would last for the rest of the run.
     package func healAndRevertVariations() {
         driver.world.variations.endAll()
         _ = try? perform(.heal)
-    }
-
-    /// Starts an instance like the service's first one. Returns its name, or nil if there is no capacity or leader.
-    package func addInstance(of service: String, in datacenter: String) -> String? {
-        let model = cluster.members(of: Instances.Group(service: service, datacenter: datacenter)).first
-        let settings = model?.settings ?? InstanceSettings(service)
-        guard cluster.instances.shortage(adding: 1, like: settings) == nil,
-            let agent = model?.agent ?? state.leader(of: datacenter)
-        else { return nil }
-
-        let instance = cluster.addInstance(of: settings, at: agent, like: model, isRunning: true)
-        // An agent takes an equal second registration for synced, so the first would wait for a full sync.
-        if instance.tags != model?.tags {
-            instance.tags = model?.tags
-            cluster.register(instance, status: "passing")
-        }
-        driver.perform()
-        return instance.name
     }
 
     /// Makes the log of each datacenter continue after an index, as in a cluster that has run for some time.

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+extension ExamReport {
+    /// The worst result of one rule.
+    struct Finding: Sendable {
+        let rule: ClientRule
+        let severity: RuleFinding.Severity
+        let message: String
+        let testCases: [String]
+        let cause: Cause?
+        /// The other violated rules that the same bug explains.
+        var symptoms: [ClientRule] = []
+
+        private static let ofOutdatedData: [ClientRule] = [
+            .missesUpdates, .trustsDeadInstances, .ignoresHealthChecks, .stopsAtOneFailure, .failsInDeployments,
+            .callsDeadInstances, .forgetsReturnedInstances, .stopsCalling,
+        ]
+
+        /// The rules that a bug can violate besides its own. Causes come before their symptoms.
+        private static let knownSymptoms: KeyValuePairs<ClientRule, [ClientRule]> = [
+            .twoLeaders: [.keepsLostLock],
+            .sendsTooManyRequests: [.noBackOff],
+            .recoversSlowly: ofOutdatedData + [.registersOnce],
+            .ignoresAnIndexThatGoesBack: ofOutdatedData,
+            .forgetsState: [.stopsCalling],
+            .trustsDeadInstances: ofOutdatedData,
+            .missesUpdates: ofOutdatedData,
+            .ignoresHealthChecks: [.callsDeadInstances],
+            .failsInDeployments: [.callsDeadInstances, .stopsCalling],
+        ]
+
+        /// Lower is worse. Broken locks and lost data come first, and then the bugs that need no fault.
+        var rank: Int {
+            switch rule {
+            case .twoLeaders, .keepsLostLock, .breaksALock, .losesUpdates: 0
+            case _ where needsNoFault: 1
+            case .noTimeout, .noBackOff: 3
+            default: 2
+            }
+        }
+
+        private var needsNoFault: Bool { testCases == [TestCase.noFaultsName] }
+
+        /// Returns the findings with one violation for each bug.
+        static func mergingSymptoms(in findings: [Self]) -> [Self] {
+            var merged = findings
+            for (rule, candidates) in knownSymptoms {
+                guard let index = merged.firstIndex(where: { $0.rule == rule && $0.severity == .violation }) else {
+                    continue
+                }
+
+                let found = merged.filter { candidates.contains($0.rule) && merged[index].explains($0) }
+                merged[index].symptoms += found.flatMap { [$0.rule] + $0.symptoms }
+                merged.removeAll { found.map(\.rule).contains($0.rule) }
+            }
+            return merged
+        }
+
+        /// Most bugs explain a symptom only in their own test cases. But tooz keeps its lock after any fault, and nginx
+        /// its addresses.
+        private func explains(_ symptom: Self) -> Bool {
+            guard symptom.rule != rule, symptom.severity == .violation else { return false }
+
+            let isPermanent = needsNoFault || rule == .twoLeaders || rule == .failsInDeployments
+            return isPermanent || symptom.testCases.allSatisfy(testCases.contains)
+        }
+    }
+}
