@@ -118,7 +118,7 @@ final class StateObserver {
                 isConcealed
                 ? .unknown(because: "the program has got a false, empty list") : new.expectation(of: item.indicator)
 
-            if haveMoved || (old.isOn, old.maxCount) != (item.expectation.isOn, item.expectation.maxCount) {
+            if haveMoved || item.expectation != old {
                 item.changedAt = now
                 item.agrees = false
                 run.replicas.recordEvent()
@@ -394,7 +394,7 @@ final class StateObserver {
         // A standby of consul-config serves outdated data. Another may rightly refresh it only when it takes over.
         guard run.usage.hasAllLocks(replica) else {
             followsAsStandby = false
-            return run.report(.missesUpdates, .warning, "on the standby \(replica.name), " + message, about: source)
+            return run.report(.missesUpdates, .warning, "on the standby \(replica.name), " + message)
         }
 
         item.isReported = true

@@ -61,4 +61,18 @@ struct ExamCopyTests {
             return "[\(lines.joined(separator: ", "))]"
         }
     }
+
+    @Test func instanceThatIsCriticalWhileItStarts_leavesNothingUnchecked() throws {
+        let report = try examine("error-at-change", "late-service", showsState: true) { program in
+            program.wait = .seconds(300)
+            program.timeout = .seconds(330)
+            program.watch("/v1/health/service/web?stale") { response in
+                if response.status == 200 {
+                    program.show(response.text)
+                }
+            }
+        }
+        expectOutcome(report, "passed")
+        expectEqual(report.notChecked.map(\.message), [])
+    }
 }
