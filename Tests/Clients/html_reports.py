@@ -97,7 +97,7 @@ def check_exams(browser, folder):
     # Only the diagram of a failed test case is open.
     for test_case, status, start, labels in (
         ("no-faults", 0, "PASS: 1 test case", []),
-        ("frozen", 2, "FAIL: 1 test case", ["pause", "replica-1", "slowest: ", "s3"]),
+        ("frozen", 2, "FAIL: 1 bug; 1 test case", ["pause", "replica-1", "slowest: ", "s3"]),
         ("session-gone", 3, "INCONCLUSIVE: no test case applies", []),
     ):
         _, texts = open_report(browser, folder, test_case, status, exam, program)

@@ -109,10 +109,11 @@ struct GossipNetworkTests {
         var pool = GossipHarness(5)
         pool.startLog()
         pool.impair(0) { $0.cut($1, only: blocked) }
-        expectEqual(pool.pool.nextDeadline != nil, blocked == .gossip)
+        let cutsGossip = [.gossip, .consul].contains(blocked)
+        expectEqual(pool.pool.nextDeadline != nil, cutsGossip)
 
         pool.run(.seconds(45))
-        expectEqual(pool.status(0, by: 1), blocked == .gossip ? .failed : .alive)
+        expectEqual(pool.status(0, by: 1), cutsGossip ? .failed : .alive)
         expectEqual(pool.count(.reachedOnlyOverTCP, by: 0), blocked == .udp ? 45 : 0)
     }
 
