@@ -15,7 +15,7 @@ package struct TestCase: Sendable {
         case freshStart
         /// A further replica matters even if it shares no data: it must start, and it keeps its service listed.
         case allReplicas
-        /// A standby gets the same fault beforehand. Only Patroni's standby lacks a back-off.
+        /// A standby gets the same fault beforehand. Patroni lacks a back-off only as a standby.
         case standby
     }
 
@@ -311,7 +311,7 @@ extension TestCase {
             return lists.map(\.generalPath).unique
         }
 
-        /// A service whose failure leaves another one that the state follows.
+        /// The service to fail in `one-service`. If possible, the state shows a different one.
         var failingService: ProgramUsage.Service {
             let shown = followedChanges.map(\.source).filter(\.isService)
             return usage.services.first { service in shown.contains { $0 != service.source } } ?? usage.services[0]

@@ -2,7 +2,7 @@
 
 /// The data because of which a client may send a query, such as a list with its service, or a key that names its key.
 ///
-/// That is whatever an earlier query has returned each time that the client has sent this one.
+/// The cause consists of the items that were in an earlier query's result every time the client sent this query.
 struct QueryCause {
     /// The earlier query.
     let source: ObservedQuery
