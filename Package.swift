@@ -106,7 +106,7 @@ if Context.environment["FAKE_CONSUL_LONG_TESTS"] == "1" {
 
 extension Target {
     static func tests(_ name: String, using others: [Dependency]) -> Target {
-        .testTarget(name: name, dependencies: ["FakeConsul", "FakeConsulTestSupport"] + others, swiftSettings: .tests)
+        .testTarget(name: name, dependencies: ["FakeConsul", "FakeConsulTestSupport"] + others, swiftSettings: .lean)
     }
 }
 
@@ -118,7 +118,9 @@ extension [SwiftSetting] {
     /// Tests use debug builds, so these must be fast too. See "Debug builds" in ARCHITECTURE.md.
     static var lean: Self {
         flags("-enforce-exclusivity=unchecked")
-            + flags("-Xfrontend", "-gline-tables-only", "-Xfrontend", "-disable-debugger-shadow-copies")
+            // Backtraces still have their function names, and failed tests their lines.
+            + flags("-Xfrontend", "-gnone", "-Xfrontend", "-disable-debugger-shadow-copies")
+            + flags("-Xfrontend", "-disable-llvm-verify", "-Xfrontend", "-sil-verify-none")
             // Every batch parses the whole module again, but much larger ones take longer for each file.
             + flags("-driver-batch-size-limit", "150")
     }
@@ -128,12 +130,6 @@ extension [SwiftSetting] {
     /// Lets other targets specialize Raft. `-cross-module-optimization` would ignore `package` symbols. Only one target
     /// can have this flag, because two would define the same specializations.
     static var inlinable: Self { flags("-enable-cmo-everything", in: .release) }
-
-    /// Each `@Test` expands to three async functions, whose debug information is slow to generate and to verify.
-    /// Failures still have their lines, and backtraces their function names.
-    static var tests: Self {
-        lean + flags("-Xfrontend", "-gnone", "-Xfrontend", "-disable-llvm-verify", "-Xfrontend", "-sil-verify-none")
-    }
 
     private static func flags(_ flags: String..., in configuration: BuildConfiguration = .debug) -> Self {
         allowsUnsafeFlags ? [.unsafeFlags(flags, .when(configuration: configuration))] : []
