@@ -95,8 +95,15 @@ struct PlainTestTests {
         try await consul.revoke(old)
         let new = try await consul.createToken(rules: rules)
 
-        for (token, status) in [(old, 403), (other, 404), (new, 404)] {
-            try await expectEqual(consul.withToken(token).send("GET", "/v1/kv/k").status, status)
+        for _ in 0..<2 {
+            let start = await consul.now
+            for (token, status) in [(old, 403), (other, 404), (new, 404)] {
+                try await expectEqual(consul.withToken(token).send("GET", "/v1/kv/k").status, status)
+            }
+            await expectLessThan(start.duration(to: consul.now), .seconds(1))
+
+            try await consul.inject(.restart(.servers, wipingData: true))
+            try await consul.advance(by: .seconds(120))
         }
     }
 

@@ -232,6 +232,18 @@ struct CheckpointTests {
         }
     }
 
+    @Test func providedTokens_areKept_withTheirDeletions() throws {
+        try start(#""acl":{"enabled":true,"default_policy":"deny","tokens":{"initial_management":"\#(Self.root)"}}"#)
+        let secrets = (0..<2).map { _ in world.cluster.provideToken(for: "", isShared: false) }
+        world.advance(by: .seconds(1))
+        let accessor = try require(world.cluster.providedTokens[secrets[0]]?.token).accessorID
+        expectEqual(request("DELETE", "/v1/acl/token/\(accessor)?token=\(Self.root)"), "true")
+
+        try world.world.resume(from: Checkpoint(binaryEncoding: checkpoint().binaryEncoding))
+        let tokens = secrets.compactMap { world.cluster.providedTokens[$0] }
+        expectEqual(tokens.map { $0.token?.secretID }, [nil, secrets[1]])
+    }
+
     @Test func damagedCheckpoint_isRejected() throws {
         try start()
         var saved = try checkpoint()

@@ -28,6 +28,7 @@ package struct Checkpoint: BinaryRecord {
     var lastProbe: UInt64 = 0
     var lastFault = 0
     var scheduleCount = 0
+    var providedTokens: [ProvidedToken] = []
 
     mutating func fields(_ io: inout some BinaryFields) {
         io(&seed, &time, &readyAt)
@@ -35,7 +36,7 @@ package struct Checkpoint: BinaryRecord {
         io(&processes, &membership.federations, &membership.eventClocks)
         io(&membership.lan, &membership.wan, &queries)
         io(&lastProbe, &launchTimes)
-        io(&lastFault, &scheduleCount)
+        io(&lastFault, &scheduleCount, &providedTokens)
     }
 }
 

@@ -42,7 +42,8 @@ extension World {
             membership: membership,
             lastProbe: cluster.probes.lastNumber,
             lastFault: cluster.faults.lastNumber,
-            scheduleCount: cluster.faults.scheduleCount
+            scheduleCount: cluster.faults.scheduleCount,
+            providedTokens: cluster.providedTokens.pairs.map(\.value)
         )
 
         for (id, event) in cluster.parked.clientDeadlines where !id.isFrom(.watch) {
@@ -250,6 +251,10 @@ extension Cluster {
         probes.resume(after: saved.lastProbe)
         faults.lastNumber = saved.lastFault
         faults.scheduleCount = saved.scheduleCount
+        for token in saved.providedTokens {
+            providedTokens[token.secret] = token
+        }
+
         try membership.restore(saved.membership) { () throws(FormatError) in try startAgents(from: saved.agents) }
 
         let running = zip(agents, saved.agents).filter { $1.startedAt != nil }

@@ -3,7 +3,7 @@
 /// The recorded inputs of a world.
 package struct Recording {
     /// The first bytes of every recording, with the version of the format.
-    static let magic = Array("\(formatName) 13\n".utf8)
+    static let magic = Array("\(formatName) 14\n".utf8)
     private static let formatName = "fake-consul recording"
 
     var origin: WorldOrigin

@@ -222,6 +222,9 @@ extension Cluster {
         if case .session(.delete(let id)) = command {
             heartbeats.ended(id)
         }
+        if !providedTokens.isEmpty, case .acl(let change) = command, case .done = result {
+            updateProvidedTokens(after: change, on: agent, server)
+        }
 
         server.leadership?.forEachRoutine { $0.applied(command, result) }
         // The leader watches the mesh gateways with consistent reads; any change of a service wakes it.

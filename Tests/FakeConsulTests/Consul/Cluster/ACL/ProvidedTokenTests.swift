@@ -21,15 +21,43 @@ struct ProvidedTokenTests {
         expectEqual(world.send("PUT", "/v1/session/create", at: agent, as: token).status, 403)
     }
 
-    @Test(arguments: [(false, 403), (true, 200)])
-    func deletedToken_comesBack_onlyAfterALossOfData(wipesData: Bool, status: Int) throws {
+    /// Each change is a list of requests. `TOKEN` and `POLICY` stand for their paths.
+    @Test(
+        arguments: [
+            ([], 200),
+            (["DELETE TOKEN"], 403),
+            (["DELETE POLICY"], 403),
+            (["DELETE TOKEN", "DELETE POLICY"], 403),
+            (["DELETE POLICY", "DELETE TOKEN"], 403),
+            (["PUT TOKEN {}"], 403),
+            ([#"PUT POLICY {"Name":"emptied"}"#], 403),
+            ([#"PUT TOKEN {"Policies":[{"Name":"global-management"}]}"#, "DELETE POLICY"], 200),
+        ] as [([String], Int)]
+    )
+    func changedToken_staysSo_afterARestartOrALossOfData(requests: [String], status: Int) throws {
         let world = try TestWorld.withACLs("dc1=1+1")
         let token = try token(in: world)
-        let accessor = try world.json("GET", "/v1/acl/token/self?token=" + token, at: "s1").text("AccessorID")
-        world.send("DELETE", "/v1/acl/token/" + accessor, at: "s1", as: ACLToken.simulationSecret)
-        try world.inject(.restart("s1", wipingData: wipesData))
-        world.advance(by: .seconds(30))
-        expectEqual(world.send("PUT", "/v1/kv/a", at: "s1", as: token).status, status)
+        let stored = try world.json("GET", "/v1/acl/token/self?token=" + token, at: "s1")
+        let paths = [
+            "TOKEN": "/v1/acl/token/" + stored.text("AccessorID"),
+            "POLICY": try "/v1/acl/policy/" + require(stored["Policies"]?.elements.first).text("ID"),
+        ]
+
+        for request in requests {
+            let words = request.split(separator: " ").map(String.init) + [""]
+            let path = try require(paths[words[1]])
+            expectEqual(world.send(words[0], path, words[2], at: "s1", as: ACLToken.simulationSecret).status, 200)
+        }
+
+        for wipesData in [false, true, true] {
+            try world.inject(.restart("s1", wipingData: wipesData))
+            world.advance(by: .seconds(30))
+            expectEqual(world.send("PUT", "/v1/kv/a", at: "s1", as: token).status, status)
+
+            // Asking for the same rules again must not restore the token either.
+            let isDeleted = requests.contains("DELETE TOKEN")
+            try expectEqual(self.token(in: world) != token, isDeleted)
+        }
     }
 
     @Test(arguments: [
