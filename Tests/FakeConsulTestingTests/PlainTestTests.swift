@@ -189,6 +189,18 @@ struct PlainTestTests {
         expect(text, contains: "GET /v1/status/leader waits for the manual clock")
     }
 
+    @Test(.fakeConsul(servers: 3, clients: 1, seed: 1, clock: .manual))
+    func journal_doesNotCallARegistrationABlockingQuery() async throws {
+        let consul = try FakeConsul.current
+        for _ in 0..<2 {
+            try await consul.asClient.register(.init("web"))
+        }
+
+        let text = await consul.journal.entries().map(\.description).joined(separator: "\n")
+        expect(text, contains: "PUT /v1/agent/service/register")
+        expect(!text.contains("blocked"), text)
+    }
+
     @Test(.fakeConsul(servers: 3, seed: 1, clock: .manual))
     func requestInAnElection_completes_afterTheWaitForTheLeader() async throws {
         let consul = try FakeConsul.current

@@ -2,7 +2,7 @@
 
 /// The event that ended the wait of a blocking query.
 package enum JournalWakeReason: String, Hashable, Sendable, CaseIterable {
-    /// The request did not wait.
+    /// The request did not wait for a change of the data.
     case none
     /// The index in the request was already outdated.
     case index
@@ -131,6 +131,8 @@ extension JournalRecord {
         }
         if parkedAt != nil, let end = wakeReason.explanation {
             reasons.append("blocked for \(GoDuration.format(blockedFor.rounded)) until \(end)")
+        } else if blockedFor >= .seconds(1) {
+            reasons.append("waited \(GoDuration.format(blockedFor.rounded)) for the agent's sync with the catalog")
         }
         if isOutdated {
             reasons.append("the data was \(GoDuration.format(outdatedFor.rounded)) old")
@@ -156,7 +158,7 @@ extension QueryParameters {
 }
 
 extension JournalWakeReason {
-    /// A phrase that completes "blocked until ..."; nil if the request is still waiting.
+    /// A phrase that completes "blocked until ..."; nil unless a blocking query has ended.
     fileprivate var explanation: String? {
         switch self {
         case .none: nil

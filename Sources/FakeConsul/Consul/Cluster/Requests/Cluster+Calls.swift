@@ -360,7 +360,7 @@ extension Cluster {
         journal.recordParked(caller.id, now: caller.startedAt)
         let resume: LocalWaits.Work = { cluster in
             cluster.requests.endLocalWait(of: caller)
-            cluster.journal.recordWake(caller.id, .key, now: cluster.now)
+            cluster.journal.recordWake(caller.id, .none, now: cluster.now)
             work(cluster)
         }
         caller.agent.localWaits.add(resume, for: condition)
