@@ -61,4 +61,13 @@ struct PublicNamesTests {
         let modules = Set(types.map { String(reflecting: $0).prefix { $0 != "." } })
         expectEqual(modules, ["FakeConsul", "FakeConsulPrimitives", "FakeConsulTesting", "Scenarios"])
     }
+
+    /// Swift Testing prints the arguments of a parameterized test.
+    @Test func testArguments_haveShortDescriptions() {
+        let rule = WireRule(.get("/v1/kv/*"), .respond(status: 500))
+        expectEqual("\(FailureMode.noLeader)", "no-leader")
+        for value in [rule, Fault.wire(rule), Fault.fail(.noLeader), RequestMatch.get("/v1/kv/*")] as [Any] {
+            expectLessThan("\(value)".count, 80, "\(value)")
+        }
+    }
 }

@@ -218,6 +218,11 @@ public struct FailureMode: Hashable, Sendable {
     }
 }
 
+extension FailureMode: CustomStringConvertible {
+    /// The failure's name.
+    public var description: String { name }
+}
+
 enum FailureStep: Sendable {
     /// Adds a wire rule. As the value of `dc`, `{remote}` matches any datacenter but the agents' own.
     case rule(WireRule)

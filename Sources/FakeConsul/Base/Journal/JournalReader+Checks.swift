@@ -266,7 +266,10 @@ extension JournalReader {
     }
 }
 
-extension RequestMatch {
+extension RequestMatch: CustomStringConvertible {
+    /// The filter without its token, such as `GET /v1/kv/* with stale at c1`.
+    public var description: String { summary }
+
     /// The filter in a message, without its token: `GET /v1/kv/* with stale at c1`.
     var summary: String {
         let conditions = query.map { condition in

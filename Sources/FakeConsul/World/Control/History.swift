@@ -375,6 +375,11 @@ extension WireRule {
     }
 }
 
+extension WireRule: CustomStringConvertible {
+    /// The rule's actions and its requests, without its token: `delay 2s, path /v1/kv/*`.
+    public var description: String { detail }
+}
+
 extension JSONValue {
     /// Returns a short, human-readable rendering of the value.
     fileprivate func summary(without names: Set<String> = [], separator: String = ", ") -> String {
