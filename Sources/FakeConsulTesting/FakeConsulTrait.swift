@@ -8,7 +8,9 @@ extension Trait where Self == FakeConsulTrait {
     /// Starts a simulated Consul for each test, as `FakeConsul.current`, and stops it when the test ends.
     ///
     /// ```swift
-    /// @Test(.fakeConsul(.init(servers: 3, acl: .denyByDefault)))
+    /// let production = FakeConsul.Options(servers: 3, acl: .denyByDefault)
+    ///
+    /// @Test(.fakeConsul(production))
     /// func clientSurvivesLeaderLoss() async throws {
     ///     let consul = try FakeConsul.current
     ///     ...
@@ -40,18 +42,31 @@ extension Trait where Self == FakeConsulTrait {
         FakeConsulTrait(options: options, seeds: seeds, regressions: regressions, isParallel: parallel)
     }
 
-    /// Starts a cluster with these `FakeConsul.Options` for each test. The default is a single agent.
+    /// Starts a simulated Consul for each test. The default is a single agent.
+    ///
+    /// ```swift
+    /// @Test(.fakeConsul(servers: 3, clients: 1, clock: .manual))
+    /// ```
+    ///
+    /// The parameters are those of `FakeConsul.Options`, followed by those of
+    /// ``fakeConsul(_:seeds:regressions:parallel:)``, which describes the trait.
     public static func fakeConsul(
         servers: Int? = nil,
         clients: Int? = nil,
         datacenters: KeyValuePairs<String, FakeConsul.Datacenter> = [:],
+        copyOf: String? = nil,
         instances: KeyValuePairs<String, Int> = [:],
         acl: FakeConsul.ACLMode = .disabled,
         configuration: String = "",
         seedData: String? = nil,
+        port: Int = 0,
         seed: UInt64? = nil,
         consulVersion: ConsulRelease? = nil,
+        startsCold: Bool = false,
         clock: FakeConsul.ClockMode = .running(),
+        recordingFile: String? = nil,
+        recordingDirectory: String? = nil,
+        simulatesTelemetry: Bool = false,
         seeds: ClosedRange<Int>? = nil,
         regressions: [String] = [],
         parallel: Bool = true
@@ -60,13 +75,19 @@ extension Trait where Self == FakeConsulTrait {
             servers: servers,
             clients: clients,
             datacenters: datacenters,
+            copyOf: copyOf,
             instances: instances,
             acl: acl,
             configuration: configuration,
             seedData: seedData,
+            port: port,
             seed: seed,
             consulVersion: consulVersion,
-            clock: clock
+            startsCold: startsCold,
+            clock: clock,
+            recordingFile: recordingFile,
+            recordingDirectory: recordingDirectory,
+            simulatesTelemetry: simulatesTelemetry
         )
         return fakeConsul(options, seeds: seeds, regressions: regressions, parallel: parallel)
     }

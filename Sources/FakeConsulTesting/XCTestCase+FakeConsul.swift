@@ -25,41 +25,12 @@ extension XCTestCase {
     ///   - isolation: the caller's actor.
     /// - Throws: `FakeConsulError` if the simulation cannot start.
     public func startFakeConsul(
-        _ options: FakeConsul.Options,
+        _ options: FakeConsul.Options = FakeConsul.Options(),
         isolation: isolated (any Actor)? = #isolation
     ) async throws -> FakeConsul {
         try FakeConsul.checkIsNotEnclosed()
         let observer = await MainActor.run { FailureObserver.shared }
         return adopt(try await FakeConsul.start(options, for: testName), observer)
-    }
-
-    /// Starts a cluster with these `FakeConsul.Options` for the current test. The default is a single agent.
-    public func startFakeConsul(
-        servers: Int? = nil,
-        clients: Int? = nil,
-        datacenters: KeyValuePairs<String, FakeConsul.Datacenter> = [:],
-        instances: KeyValuePairs<String, Int> = [:],
-        acl: FakeConsul.ACLMode = .disabled,
-        configuration: String = "",
-        seedData: String? = nil,
-        seed: UInt64? = nil,
-        consulVersion: ConsulRelease? = nil,
-        clock: FakeConsul.ClockMode = .running(),
-        isolation: isolated (any Actor)? = #isolation
-    ) async throws -> FakeConsul {
-        let options = FakeConsul.Options(
-            servers: servers,
-            clients: clients,
-            datacenters: datacenters,
-            instances: instances,
-            acl: acl,
-            configuration: configuration,
-            seedData: seedData,
-            seed: seed,
-            consulVersion: consulVersion,
-            clock: clock
-        )
-        return try await startFakeConsul(options)
     }
 
     /// Starts a simulated Consul for the current synchronous test, and stops it at teardown.

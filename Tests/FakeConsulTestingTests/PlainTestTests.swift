@@ -14,7 +14,7 @@ struct PlainTestTests {
 
     @Test(arguments: [FakeConsul.ClockMode.manual, .running()], 1...3 as ClosedRange<UInt64>)
     func write_isVisibleToStaleReads(clock: FakeConsul.ClockMode, seed: UInt64) async throws {
-        try await withFakeConsul(servers: 3, clients: 1, seed: seed, clock: clock) { consul in
+        try await withFakeConsul(.init(servers: 3, clients: 1, seed: seed, clock: clock)) { consul in
             for agent in consul.agents {
                 try await consul.kv.put("k", agent.name)
                 try await expectEqual(agent.send("GET", "/v1/kv/k?stale&raw").text, agent.name)
@@ -223,7 +223,7 @@ struct PlainTestTests {
                 expect { that = "instances of web = \(isMet ? 1 : 2)" }
                 """
         )
-        try await withFakeConsul(servers: 3, clients: 1, seed: 1, clock: .manual) { consul in
+        try await withFakeConsul(.init(servers: 3, clients: 1, seed: 1, clock: .manual)) { consul in
             try await consul.asClient.register(.init("web"))
             let start = await consul.now
             do {

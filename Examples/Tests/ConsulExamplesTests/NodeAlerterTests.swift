@@ -35,7 +35,7 @@ func checkAlerter(gracePeriod: Duration, on consul: FakeConsul) async throws {
 ])
 func noisyOrSilentAlerterFails(gracePeriod: Duration, reason: String) async throws {
     let error = try await #require(throws: FakeConsulError.self) {
-        try await withFakeConsul(servers: 3, clients: 2, seed: 1) {
+        try await withFakeConsul(.init(servers: 3, clients: 2, seed: 1)) {
             try await checkAlerter(gracePeriod: gracePeriod, on: $0)
         }
     }

@@ -124,7 +124,7 @@ extension FakeConsul {
     /// - Throws: ``FakeConsulError`` if the cluster cannot start or the run fails, or `CancellationError`.
     @discardableResult
     public static func simulate(
-        _ options: Options,
+        _ options: Options = Options(),
         timeLimit: Duration = .seconds(3600),
         allowsInconclusive: Bool = false,
         disabledRules: Set<ClientRule> = [],

@@ -18,7 +18,7 @@
 /// - Throws: ``FakeConsulError`` if the simulation cannot start, or with the code `inconclusive` if a fault that acts
 ///   on requests has affected none; or any error that `body` throws.
 public func withFakeConsul<Result>(
-    _ options: FakeConsul.Options,
+    _ options: FakeConsul.Options = FakeConsul.Options(),
     function: String = #function,
     isolation: isolated (any Actor)? = #isolation,
     _ body: (FakeConsul) async throws -> Result
@@ -33,37 +33,6 @@ public func withFakeConsul<Result>(
             throw error
         }
     }
-}
-
-/// Runs `body` with a cluster that has these ``FakeConsul/FakeConsul/Options``. The default is a single agent.
-public func withFakeConsul<Result>(
-    servers: Int? = nil,
-    clients: Int? = nil,
-    datacenters: KeyValuePairs<String, FakeConsul.Datacenter> = [:],
-    instances: KeyValuePairs<String, Int> = [:],
-    acl: FakeConsul.ACLMode = .disabled,
-    configuration: String = "",
-    seedData: String? = nil,
-    seed: UInt64? = nil,
-    consulVersion: ConsulRelease? = nil,
-    clock: FakeConsul.ClockMode = .running(),
-    function: String = #function,
-    isolation: isolated (any Actor)? = #isolation,
-    _ body: (FakeConsul) async throws -> Result
-) async throws -> Result {
-    let options = FakeConsul.Options(
-        servers: servers,
-        clients: clients,
-        datacenters: datacenters,
-        instances: instances,
-        acl: acl,
-        configuration: configuration,
-        seedData: seedData,
-        seed: seed,
-        consulVersion: consulVersion,
-        clock: clock
-    )
-    return try await withFakeConsul(options, function: function, body)
 }
 
 /// Runs a test, checks that its faults have had an effect, and stops the simulation in any case.

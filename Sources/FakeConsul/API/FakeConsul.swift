@@ -221,15 +221,6 @@ public actor FakeConsul {
         return plan
     }
 
-    /// Starts a cluster with this many servers and client agents, and otherwise default ``Options``.
-    public static func start(
-        servers: Int,
-        clients: Int? = nil,
-        seed: UInt64? = nil
-    ) async throws(FakeConsulError) -> FakeConsul {
-        try await start(Options(servers: servers, clients: clients, seed: seed))
-    }
-
     package static func checkMemory(for configuration: AgentConfiguration) throws(FakeConsulError) {
         if let shortage = Memory.shortage(of: Memory.minimumBytes(for: configuration.simulation)) {
             throw FakeConsulError(.startFailed, shortage)

@@ -114,7 +114,7 @@ struct FakeConsulAgentsTests {
 
     @Test func severalServers_haveALeader_andShareTheirState() async throws {
         for seed in UInt64(1)...5 {
-            let consul = try await FakeConsul.start(servers: 3, clients: 2, seed: seed)
+            let consul = try await FakeConsul.start(.init(servers: 3, clients: 2, seed: seed))
             let leader = try require(await consul.leader)
             expect(consul.agents.contains { $0.name == leader && $0.isServer })
             try await consul.agent("c1").kv.put("k", "v")

@@ -12,7 +12,7 @@ struct FakeConsulErrorTests {
     private static let manual = FakeConsul.Options(seed: 1, clock: .manual)
 
     @Test func unknownAgent_isAnError_thatListsTheAgents() async throws {
-        try await withFakeConsul(servers: 1, clients: 1) { consul in
+        try await withFakeConsul(.init(servers: 1, clients: 1)) { consul in
             let error = await expectError(.invalidArgument) { try consul.agent("typo") }
             expectEqual(error?.description, #"unknown agent "typo"; the agents are s1, c1"#)
             await expectError(.invalidArgument) { try await consul.listen(at: "typo") }

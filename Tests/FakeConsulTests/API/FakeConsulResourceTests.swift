@@ -125,7 +125,7 @@ private func startWithEverMoreDescriptors() async throws {
     var taken = takeAllDescriptors()
     for free in 0..<taken.count {
         do throws(FakeConsulError) {
-            let consul = try await FakeConsul.start(servers: 3)
+            let consul = try await FakeConsul.start(.init(servers: 3))
             guard free > 3 else { throw FakeConsulError("started with \(free) descriptors") }
             return await consul.stop()
         } catch {

@@ -17,7 +17,7 @@ struct FakeConsulScopeTests {
     }
 
     @Test func scope_returnsWhatTheBodyReturns_andStopsTheSimulation() async throws {
-        let (consul, value) = try await withFakeConsul(servers: 3, seed: 7) { consul in
+        let (consul, value) = try await withFakeConsul(.init(servers: 3, seed: 7)) { consul in
             try await consul.kv.put("k", "v")
             return (consul, try await consul.kv.get("k")?.text)
         }
@@ -38,7 +38,7 @@ struct FakeConsulScopeTests {
         await expectError(.stopped) { try await consul?.send("GET", "/v1/kv/k") }
 
         await #expect(throws: FakeConsulError.self) {
-            try await withFakeConsul(servers: 0) { _ in
+            try await withFakeConsul(.init(servers: 0)) { _ in
                 Issue.record("the body ran without a simulation")
             }
         }

@@ -145,7 +145,7 @@ struct FakeConsulTimeoutTests {
 
     /// Returns the statuses that a poller and a watch have got within a minute, which passes in equal steps.
     private func history(over route: Route, with fault: Fault, seed: UInt64, steps: Int) async throws -> [[Int?]] {
-        try await withFakeConsul(servers: 3, seed: seed, clock: .manual) { consul in
+        try await withFakeConsul(.init(servers: 3, seed: seed, clock: .manual)) { consul in
             try await consul.inject(fault, for: .seconds(35))
             let (poller, watch) = (Client(consul: consul, route: route), Client(consul: consul, route: route))
             let loops = [(poller, "/v1/kv/a", 3), (watch, "/v1/kv/b?index=999&wait=8s&stale", 0)]
@@ -188,7 +188,7 @@ struct FakeConsulTimeoutTests {
     }
 
     @Test func advance_saysThatItHasLeftALoopBehind() async throws {
-        try await withFakeConsul(seed: 1, clock: .manual) { consul in
+        try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
             let task = Client(consul: consul, route: .transport).start {
                 try await consul.clock.sleep(for: .seconds(1))
                 try await consul.clock.sleep(for: .seconds(1))

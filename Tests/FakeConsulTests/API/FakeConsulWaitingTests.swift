@@ -58,7 +58,7 @@ struct FakeConsulWaitingTests {
     }
 
     @Test func leader_isWaitedForWhileTheClockRuns() async throws {
-        try await withFakeConsul(servers: 3, seed: 7) { consul in
+        try await withFakeConsul(.init(servers: 3, seed: 7)) { consul in
             try await consul.setClock(.running(rate: 20))
             try await consul.inject(.crash(.leader))
             try await consul.wait(for: .leader, within: .unlimited)

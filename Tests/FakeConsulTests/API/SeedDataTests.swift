@@ -23,7 +23,8 @@ struct SeedDataTests {
 
     @Test(arguments: [0, 1], [FakeConsul.ACLMode.disabled, .denyByDefault])
     func cluster_startsWithTheData_andReturnsToIt(clients: Int, acl: FakeConsul.ACLMode) async throws {
-        try await withFakeConsul(clients: clients, acl: acl, seedData: folder.path, seed: 1, clock: .manual) { consul in
+        try await withFakeConsul(.init(clients: clients, acl: acl, seedData: folder.path, seed: 1, clock: .manual)) {
+            consul in
             for _ in 0..<2 {
                 try await expectEqual(consul.catalog.datacenters(), ["lab"])
                 try await expectEqual(consul.kv.list().map { "\($0.key) \($0.text) \($0.flags)" }, ["color blue 7"])
@@ -42,7 +43,7 @@ struct SeedDataTests {
     }
 
     @Test func wipedServers_doNotGetTheKeysBack() async throws {
-        try await withFakeConsul(seedData: folder.path, seed: 1, clock: .manual) { consul in
+        try await withFakeConsul(.init(seedData: folder.path, seed: 1, clock: .manual)) { consul in
             try await consul.inject(.restart(.servers, wipingData: true))
             try await consul.advance(by: .seconds(30))
             try await expectNil(consul.kv.get("color"))
@@ -50,7 +51,8 @@ struct SeedDataTests {
     }
 
     @Test func example_hasHealthyServices() async throws {
-        try await withFakeConsul(seedData: SourceFile.root + "/Examples/seed-data", seed: 1, clock: .manual) { consul in
+        try await withFakeConsul(.init(seedData: SourceFile.root + "/Examples/seed-data", seed: 1, clock: .manual)) {
+            consul in
             try await expectEqual(consul.health.instances(of: "ai-provider", passingOnly: true).count, 2)
         }
     }

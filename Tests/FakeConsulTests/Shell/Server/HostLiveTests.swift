@@ -10,7 +10,7 @@ import Testing
 @Suite(.live)
 struct HostLiveTests {
     private func withSimulation(_ body: (FakeConsul, UInt16) async throws -> Void) async throws {
-        let consul = try await FakeConsul.start(servers: 3)
+        let consul = try await FakeConsul.start(.init(servers: 3))
         let port = try TestClient.port(of: consul.simAddress)
         try await body(consul, port)
         await consul.stop()
