@@ -72,7 +72,7 @@ const failureModes = readFileSync(
 for (const name of failures) {
   const [, member] = failureModes.match(`let (\\w+) = known\\("${name}"\\)`);
   const { Swift } = snippetsForFault({ kind: "fail", name });
-  if (Swift !== `consul.inject(.${member})`) {
+  if (Swift !== `consul.inject(.fail(.${member}))`) {
     fail(`Swift is\n  ${Swift}\nbut the failure mode is .${member}`);
   }
 }

@@ -63,7 +63,9 @@ struct PlainTestTests {
     @Test(.fakeConsul(clock: .manual))
     func wireRulesAndTheJournal_ignoreHelpers() async throws {
         let consul = try FakeConsul.current
-        try await consul.withFault(.connectionRefused, allowsInconclusive: true) { try await consul.kv.put("k", "v") }
+        try await consul.withFault(.fail(.connectionRefused), allowsInconclusive: true) {
+            try await consul.kv.put("k", "v")
+        }
         try await consul.inject(WireRule(.all, .respond(status: 500), probability: 1.0, count: 2))
         try await consul.register(.init("web"))
         try await consul.call("PUT", "/v1/kv/k", json: ["a": 1])
@@ -204,7 +206,7 @@ struct PlainTestTests {
     @Test(.fakeConsul(servers: 3, seed: 1, clock: .manual))
     func requestInAnElection_completes_afterTheWaitForTheLeader() async throws {
         let consul = try FakeConsul.current
-        try await consul.inject(.noLeader, for: .seconds(1))
+        try await consul.inject(.fail(.noLeader), for: .seconds(1))
         let write = Task { try await consul.send("PUT", "/v1/kv/k") }
         defer { write.cancel() }
         while await consul.journal.entries().isEmpty {

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MIT
 
-/// Failure modes and wire rules are kinds of `Fault`. Their overloads only save writing `.fail` and `.wire`.
 extension FakeConsul {
-    /// Injects a fault, such as a crash or a network partition.
+    /// Injects a fault, such as a crash, a network partition or a known ``FailureMode``.
     ///
     /// ```swift
     /// let crash = try await consul.inject(.crash(.leader), for: .seconds(30))
     /// await crash.undo()                                    // ends it earlier
+    /// try await consul.inject(.fail(.indexGoesBack))
     /// ```
     ///
     /// - Parameters:
@@ -35,25 +35,6 @@ extension FakeConsul {
             world.requiredFaults.insert(state.id)
         }
         return FaultHandle(id: state.id, agents: state.agents, consul: self, resetCount: host.resetCount)
-    }
-
-    /// Injects one of Consul's known failure modes, such as an index that goes back.
-    ///
-    /// Undoing it doesn't revert the changes that it made to Consul's data.
-    ///
-    /// - Parameters:
-    ///   - failure: the failure mode.
-    ///   - lifetime: the virtual time after which it ends. If nil, it lasts until you undo it.
-    ///   - allowsInconclusive: true to let the test pass even if the fault touches nothing.
-    /// - Throws: ``FakeConsulError`` if the failure mode does not apply to this cluster, or the lifetime is not
-    ///   positive.
-    @discardableResult
-    public func inject(
-        _ failure: FailureMode,
-        for lifetime: Duration? = nil,
-        allowsInconclusive: Bool = false
-    ) throws(FakeConsulError) -> FaultHandle {
-        try inject(.fail(failure), for: lifetime, allowsInconclusive: allowsInconclusive)
     }
 
     /// Adds a wire rule, which delays, modifies or breaks client requests. It is tried after the existing rules.
@@ -106,19 +87,6 @@ extension FakeConsul {
     private func injectForScope(_ fault: Fault, allowsInconclusive: Bool) throws -> (FaultHandle, needsEvidence: Bool) {
         let handle = try inject(fault, allowsInconclusive: allowsInconclusive)
         return (handle, loop.simulation == nil && world.requiredFaults.remove(handle.id) != nil)
-    }
-
-    /// Injects a failure mode while `body` runs, and undoes it afterwards, even if `body` throws.
-    ///
-    /// - Throws: ``FakeConsulError`` with the code `inconclusive` if the fault is known to have touched nothing,
-    ///   unless `allowsInconclusive` is true. Inside `simulate`, the run becomes inconclusive instead.
-    public func withFault<Result>(
-        _ failure: FailureMode,
-        allowsInconclusive: Bool = false,
-        isolation: isolated (any Actor)? = #isolation,
-        _ body: () async throws -> Result
-    ) async throws -> Result {
-        try await withFault(Fault.fail(failure), allowsInconclusive: allowsInconclusive, isolation: isolation, body)
     }
 
     /// Adds a wire rule while `body` runs, and removes it afterwards, even if `body` throws.

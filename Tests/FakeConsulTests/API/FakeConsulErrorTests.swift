@@ -37,7 +37,7 @@ struct FakeConsulErrorTests {
         await expectError(.stopped) { try await consul.setClock(.running()) }
         await expectError(.stopped) { try await consul.wait(for: .healthy("web")) }
         await expectError(.stopped) { try await consul.inject(.crash(.leader)) }
-        await expectError(.stopped) { try await consul.inject(.aclNotFound) }
+        await expectError(.stopped) { try await consul.inject(.fail(.aclNotFound)) }
         await expectError(.stopped) { try await consul.inject(WireRule(.all, .hang)) }
         await expectError(.stopped) { try await consul.healAll() }
         await expectError(.stopped) { try await consul.forceElection() }
@@ -62,15 +62,15 @@ struct FakeConsulErrorTests {
 
     @Test func failureMode_ends_afterItsLifetime() async throws {
         try await withFakeConsul(Self.manual) { consul in
-            try await consul.inject(.aclNotFound, for: .seconds(10))
+            try await consul.inject(.fail(.aclNotFound), for: .seconds(10))
             try await consul.advance(by: .seconds(9))
             try await expectEqual(consul.send("GET", "/v1/kv/a").status, 403)
             try await consul.advance(by: .seconds(1))
             try await expectEqual(consul.send("GET", "/v1/kv/a").status, 404)
 
             // The lifetime of an earlier injection does not apply to a later one.
-            try await consul.inject(.aclNotFound, for: .seconds(10), allowsInconclusive: true).undo()
-            try await consul.inject(.aclNotFound)
+            try await consul.inject(.fail(.aclNotFound), for: .seconds(10), allowsInconclusive: true).undo()
+            try await consul.inject(.fail(.aclNotFound))
             try await consul.advance(by: .seconds(20))
             try await expectEqual(consul.send("GET", "/v1/kv/a").status, 403)
         }
@@ -78,7 +78,7 @@ struct FakeConsulErrorTests {
 
     @Test func failureMode_endsOnTime_whileAHelperWaits() async throws {
         try await withFakeConsul(.init(servers: 3, seed: 1, clock: .manual)) { consul in
-            try await consul.inject(.noLeader, for: .seconds(1), allowsInconclusive: true)
+            try await consul.inject(.fail(.noLeader), for: .seconds(1), allowsInconclusive: true)
             _ = try? await consul.asClient.kv.put("a", "b")
 
             let start = try require(await consul.journal.entries().last?.at)
@@ -94,11 +94,11 @@ struct FakeConsulErrorTests {
         try await withFakeConsul(Self.manual) { consul in
             let rule = WireRule(name: "same", .all, .respond(status: 503))
             let handles = [
-                try await consul.inject(.aclNotFound, for: .seconds(1)),
+                try await consul.inject(.fail(.aclNotFound), for: .seconds(1)),
                 try await consul.inject(rule, for: .seconds(1)),
             ]
             try await consul.advance(by: .seconds(2))
-            try await consul.inject(.aclNotFound)
+            try await consul.inject(.fail(.aclNotFound))
             try await consul.inject(rule)
 
             let count = await consul.faults.count
@@ -118,7 +118,7 @@ struct FakeConsulErrorTests {
 
     @Test func lifetimeOfAFailureMode_isNoSleepingClient() async throws {
         try await withFakeConsul(Self.manual) { consul in
-            try await consul.inject(.aclNotFound, for: .seconds(10), allowsInconclusive: true)
+            try await consul.inject(.fail(.aclNotFound), for: .seconds(10), allowsInconclusive: true)
             await expectError(.timedOut) { try await consul.wait(for: .sleepers(1), within: .zero) }
         }
     }
@@ -175,7 +175,7 @@ struct FakeConsulErrorTests {
         try await withFakeConsul(.init(servers: 3, seed: 1, clock: .manual)) { consul in
             let forever = Duration.seconds(Int64.max)
             await expectError(.invalidArgument) { try await consul.setClock(.running(rate: .nan)) }
-            await expectError(.invalidArgument) { try await consul.inject(.aclNotFound, for: .zero) }
+            await expectError(.invalidArgument) { try await consul.inject(.fail(.aclNotFound), for: .zero) }
             await expectError(.invalidArgument) { try await consul.inject(.crash(.leader), for: .zero - forever) }
             await expectError(.invalidArgument) { try await consul.inject(.slow(.followers, latency: forever)) }
             await expectError(.invalidArgument) { try await consul.inject(.lose(.followers, Ratio(1, in: 0))) }
@@ -203,7 +203,7 @@ struct FakeConsulErrorTests {
         try await withFakeConsul(.init(seed: 1, clock: .running(rate: 0.001))) { consul in
             let forever = Duration.seconds(Int64.max)
             try await consul.inject(.fillDisk(.leader), for: forever)
-            try await consul.inject(.aclNotFound, for: forever)
+            try await consul.inject(.fail(.aclNotFound), for: forever)
             let sleeper = Task { try await consul.clock.sleep(for: forever) }
             try await consul.wait(for: .sleepers(1), within: forever)
             try await consul.clock.sleep(for: .zero - forever)

@@ -30,7 +30,7 @@ struct FakeConsulRecordingTests {
         try await consul.inject(WireRule(name: "cut", keys, .reset(), probability: Ratio(1, in: 2)))
         await gone.undo()
 
-        try await consul.inject(.indexZero)
+        try await consul.inject(.fail(.indexZero))
         try await consul.journal.clear()
         try await consul.setClock(.running(rate: 50))
 

@@ -30,7 +30,7 @@ struct FakeConsulResourceTests {
         switch use {
         case .requests:
             try await consul.kv.put("a", "1")
-            try await consul.inject(.aclNotFound, for: .seconds(3_600))
+            try await consul.inject(.fail(.aclNotFound), for: .seconds(3_600))
             try await consul.inject(.crash(.leader), for: .seconds(3_600))
             try await consul.wait(for: .leader)
         case .interruptedAdvance:

@@ -91,7 +91,7 @@ struct SimulationEvidenceTests {
             try await sim.randomFaults(for: .seconds(10))
         }
         try await expectInconclusive("was never applied") { sim in
-            try await sim.consul.inject(.txnConflict)
+            try await sim.consul.inject(.fail(.txnConflict))
             try await sim.send("PUT", "/v1/kv/a")
         }
     }
@@ -133,11 +133,11 @@ struct SimulationEvidenceTests {
 
     @Test func faultWithoutVisibleEffect_isOnlyAWarning() async throws {
         try await withFakeConsul(.init(servers: 3, clock: .manual)) { consul in
-            let outage = try await consul.inject(.noLeader)
+            let outage = try await consul.inject(.fail(.noLeader))
             try await consul.send("GET", "/v1/kv/a?stale")
             try await expect(require(outage.state?.warning), contains: "no request failed")
 
-            let refusal = try await consul.inject(.connectionRefused)
+            let refusal = try await consul.inject(.fail(.connectionRefused))
             try await expect(require(refusal.state?.warning), contains: "not visible")
         }
     }
@@ -186,7 +186,7 @@ struct SimulationEvidenceTests {
     func unscopedFault_isCheckedAtTheEndOfTheTest(sendsRequest: Bool, isAllowed: Bool) async {
         let code = await errorCode {
             try await withFakeConsul { consul in
-                try await consul.inject(.indexZero, allowsInconclusive: isAllowed)
+                try await consul.inject(.fail(.indexZero), allowsInconclusive: isAllowed)
                 if sendsRequest {
                     try await consul.send("GET", "/v1/kv/a")
                 }
@@ -197,15 +197,17 @@ struct SimulationEvidenceTests {
 
     @Test func scopedFault_needsMoreThanATestHelper() async throws {
         try await withFakeConsul { consul in
-            let code = await errorCode { try await consul.withFault(.indexZero) { try await consul.kv.get("a") } }
+            let code = await errorCode {
+                try await consul.withFault(.fail(.indexZero)) { try await consul.kv.get("a") }
+            }
             expectEqual(code, .inconclusive)
-            _ = try await consul.withFault(.indexZero) { try await consul.send("GET", "/v1/kv/a") }
+            _ = try await consul.withFault(.fail(.indexZero)) { try await consul.send("GET", "/v1/kv/a") }
         }
     }
 
     @Test func failureMode_keepsTheSumOfItsRules_afterItsEnd() async throws {
         try await withFakeConsul(.init(clock: .manual)) { consul in
-            let failure = try await consul.inject(.agentAndCatalogDiffer, for: .seconds(1))
+            let failure = try await consul.inject(.fail(.agentAndCatalogDiffer), for: .seconds(1))
             try await consul.send("GET", "/v1/catalog/service/web")
             try await consul.send("GET", "/v1/health/service/web")
             try await consul.advance(by: .seconds(2))

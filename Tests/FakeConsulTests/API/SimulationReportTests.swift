@@ -276,7 +276,7 @@ struct SimulationReportTests {
             try await sim.eventually(within: .seconds(60)) { sim.committed.sessions.isEmpty }
 
             _ = try await sim.sessions.create(ttl: .seconds(11))
-            try await sim.consul.inject(.sessionGone)
+            try await sim.consul.inject(.fail(.sessionGone))
             try await sim.clock.sleep(for: .seconds(1))
         }
 

@@ -3,7 +3,7 @@
 /// A known failure of Consul, which one call can reproduce:
 ///
 /// ```swift
-/// let failure = try await consul.inject(.indexGoesBack)
+/// let failure = try await consul.inject(.fail(.indexGoesBack))
 /// ...
 /// await failure.undo()
 /// ```

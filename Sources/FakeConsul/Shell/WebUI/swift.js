@@ -231,7 +231,7 @@ export function swift(fault) {
   const { kind, selector: names, groups, from, to, ...fields } = fault;
   if (kind === "fail") {
     const mode = failureMode(fault.name);
-    return fault.agent ? `.fail(${mode}, agent: ${stringLiteral(fault.agent)})` : mode;
+    return fault.agent ? `.fail(${mode}, agent: ${stringLiteral(fault.agent)})` : `.fail(${mode})`;
   }
 
   const options = { only: fault.only && `.${fault.only}`, reject: fault.reject };

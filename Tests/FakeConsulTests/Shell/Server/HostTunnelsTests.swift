@@ -68,7 +68,7 @@ struct HostTunnelsTests {
         expectEqual(program.read(until: "request"), "request")
 
         // The first connection and the first request of a failure mode have the same serial.
-        try await consul.inject(FailureMode.maintenance)
+        try await consul.inject(.fail(.maintenance))
         try await consul.wait(until: "the node is in maintenance mode", within: .unlimited) {
             try await consul.send("GET", "/v1/health/state/critical").text.contains("_node_maintenance")
         }
