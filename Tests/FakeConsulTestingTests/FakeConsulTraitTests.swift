@@ -181,17 +181,6 @@ struct FakeConsulTraitFailureTests {
         expectEqual(result.failures.map(\.sourceLocation?.line), [line])
     }
 
-    @Test func failedJournalVerdict_isPrintedWithoutItsRequests() async throws {
-        let result = try await run(seeds: 1...1) { consul in
-            try await consul.send("GET", "/v1/kv/planted")
-            let check = await consul.journal.verify(.all, .atMost(0))
-            #expect(check.violations.isEmpty)
-            #expect(check.isPass)
-        }
-
-        expectEqual(result.failures.map { "\($0)".contains("/v1/kv/planted") }, [true, false])
-    }
-
     @Test func expectationInSimulate_showsOnlyTheValuesOfTheLastRun() async throws {
         let runs = Locked(0)
         let result = try await run(seeds: 1...1) { consul in

@@ -162,6 +162,22 @@ struct PlainTestTests {
     }
 
     @Test(.fakeConsul(clock: .manual))
+    func verify_takesARange() async throws {
+        let consul = try FakeConsul.current
+        for count in 1...4 {
+            try await consul.send("GET", "/v1/kv/k")
+            do {
+                try await consul.verify(.get("/v1/kv/k"), .between(2...3))
+                expect(count, isIn: 2...3)
+            } catch {
+                expect(count == 1 || count == 4)
+                expectEqual(error.code, .verificationFailed)
+                expect(error.reason, contains: "expected 2 to 3")
+            }
+        }
+    }
+
+    @Test(.fakeConsul(clock: .manual))
     func journal_dropsTheOldestBodies() async throws {
         let consul = try FakeConsul.current
         let body = [UInt8](repeating: 1, count: 20 << 20)

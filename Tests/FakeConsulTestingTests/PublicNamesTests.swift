@@ -34,7 +34,6 @@ struct PublicNamesTests {
             InstanceState.self,
             JournalEntry.self,
             JournalExpectation.self,
-            JournalVerdict.self,
             Load.self,
             PathPattern.self,
             QueryCondition.self,

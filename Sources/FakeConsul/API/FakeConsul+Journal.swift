@@ -8,11 +8,15 @@ extension FakeConsul {
     ///
     /// ```swift
     /// try await consul.verify(.get("/v1/health/service/web"), .exactly(1))
+    /// try await consul.verify(.put("/v1/session/renew/*"), .between(5...7))
     /// try await consul.verify(.all, .atMost(3), statuses: 500...599)
     /// ```
     ///
-    /// - Throws: ``FakeConsulError`` with the code `verificationFailed`, or `inconclusive` as described at
-    ///   ``RequestJournal/verify(_:_:statuses:since:until:)``.
+    /// Requests of the typed helpers, such as `kv.put`, don't count. To pass an expectation of 0, a client must have
+    /// sent some other request, possibly before the journal was cleared.
+    ///
+    /// - Throws: ``FakeConsulError`` with the code `verificationFailed`, or `inconclusive` if no request matches or the
+    ///   journal has dropped requests.
     public func verify(
         _ match: RequestMatch,
         _ expectation: JournalExpectation,
@@ -35,7 +39,7 @@ extension FakeConsul {
         throw FakeConsulError(code, reason).located(at: .init(fileID: fileID, filePath: filePath, line: line))
     }
 
-    private func check(_ match: JournalMatch, _ expectation: JournalExpectation) -> JournalVerdict {
+    func check(_ match: JournalMatch, _ expectation: JournalExpectation) -> JournalVerdict {
         if host.clock.virtual.isPaused, !world.cluster.faults.isPartOfRun {
             world.cluster.journal.recordPausedClock()
         }
@@ -97,21 +101,6 @@ extension FakeConsul {
             await consul.run { $0.world.journalReader.summary(match) }
         }
 
-        /// Checks whether the matching requests meet an expectation.
-        ///
-        /// Requests of the typed helpers, such as `kv.put`, don't count. The verdict is inconclusive if no request
-        /// matches, or if the journal has dropped requests. To pass an expectation of 0, a client must have sent some
-        /// other request, possibly before the journal was cleared.
-        public func verify(
-            _ match: RequestMatch,
-            _ expectation: JournalExpectation,
-            statuses: ClosedRange<Int>? = nil,
-            since: VirtualInstant? = nil,
-            until: VirtualInstant? = nil
-        ) async -> JournalVerdict {
-            await consul.check(JournalMatch(match, statuses: statuses, since: since, until: until), expectation)
-        }
-
         /// The number of entries that have been dropped from the journal.
         public var dropped: UInt64 {
             get async {
@@ -135,7 +124,7 @@ extension JournalExpectation {
     /// True if it passes more easily with fewer requests.
     fileprivate var isUpperLimit: Bool {
         switch self {
-        case .atMost, .atMostPerSecond, .exactly(0), .noIndexOlderThan: true
+        case .atMost, .between, .atMostPerSecond, .exactly(0), .noIndexOlderThan: true
         case .atLeast, .exactly: false
         }
     }

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MIT
 
-import FakeConsul
 import FakeConsulTestSupport
 import Testing
+
+@testable import FakeConsul
 
 /// Runs of `simulate` and scoped faults pass only with evidence.
 struct SimulationEvidenceTests {
@@ -147,10 +148,10 @@ struct SimulationEvidenceTests {
             for _ in 1...3 {
                 try await consul.send("GET", "/v1/kv/a")
             }
-            await expect(consul.journal.verify(.all, .atMostPerSecond(2)).description, contains: "the clock was paused")
+            await expect(consul.check(.all, .atMostPerSecond(2)).description, contains: "the clock was paused")
 
             try await consul.journal.clear()
-            let verdict = await consul.journal.verify(RequestMatch(path: "/v1/kv/*"), .exactly(0))
+            let verdict = await consul.check(JournalMatch(RequestMatch(path: "/v1/kv/*")), .exactly(0))
             expectEqual(verdict.description, "PASS: 3 earlier requests, 0 matching")
         }
     }

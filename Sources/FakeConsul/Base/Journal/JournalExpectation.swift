@@ -8,6 +8,8 @@ public enum JournalExpectation: Hashable, Sendable {
     case atMost(Int)
     /// There are exactly this many requests.
     case exactly(Int)
+    /// The number of requests is in this range.
+    case between(ClosedRange<Int>)
     /// No period of one second in virtual time has more requests than this.
     case atMostPerSecond(Int)
     /// No blocking query was sent with an index that had been outdated for longer than this.
@@ -15,20 +17,20 @@ public enum JournalExpectation: Hashable, Sendable {
 }
 
 /// The result of a check of the journal.
-public struct JournalVerdict: Sendable, Hashable, CustomStringConvertible, JSONWritable {
+package struct JournalVerdict: Sendable, Hashable, CustomStringConvertible, JSONWritable {
     /// The result with its evidence or its reason, such as `3 requests, expected at most 1`.
     package let verdict: Verdict
     /// True if the requests meet the expectation, and there is evidence for that.
-    public var isPass: Bool { verdict.isPass }
+    package var isPass: Bool { verdict.isPass }
     /// The number of matching requests, without those of test helpers and of the simulation itself.
-    public let count: Int
+    package let count: Int
     /// The first 100 requests that violate the expectation. If there are too few requests, all of them are listed.
-    public let violations: [JournalEntry]
+    package let violations: [JournalEntry]
     /// A warning if requests may be missing, as at a closed port. The verdict's reason includes it.
-    public internal(set) var warning: String?
+    package internal(set) var warning: String?
 
     /// The verdict with its reason, without the requests.
-    public var description: String { verdict.description }
+    package var description: String { verdict.description }
 
     static let maxViolations = 100
 }
@@ -36,9 +38,15 @@ public struct JournalVerdict: Sendable, Hashable, CustomStringConvertible, JSONW
 extension JournalExpectation {
     init(taking object: inout StrictObject) throws(FakeConsulError) {
         let range = 0...1_000_000_000
+        let least = try object.integer("at_least", in: range)
+        let most = try object.integer("at_most", in: (least ?? 0)...range.upperBound)
+        var limits = least.map(Self.atLeast) ?? most.map(Self.atMost)
+        if let least, let most {
+            limits = .between(least...most)
+        }
+
         let matching: [JournalExpectation] = [
-            try object.integer("at_least", in: range).map(Self.atLeast),
-            try object.integer("at_most", in: range).map(Self.atMost),
+            limits,
             try object.integer("exactly", in: range).map(Self.exactly),
             try object.integer("at_most_per_second", in: range).map(Self.atMostPerSecond),
             try object.duration("no_index_older_than").map(Self.noIndexOlderThan),
@@ -50,7 +58,7 @@ extension JournalExpectation {
             }
 
             throw FakeConsulError(
-                "pass exactly one of at_least, at_most, exactly, at_most_per_second and no_index_older_than",
+                "pass at_least, at_most or both, or one of exactly, at_most_per_second and no_index_older_than",
                 field: object.path
             )
         }
@@ -63,6 +71,9 @@ extension JournalExpectation {
         case .atLeast(let number): json.member("at_least", number)
         case .atMost(let number): json.member("at_most", number)
         case .exactly(let number): json.member("exactly", number)
+        case .between(let range):
+            json.member("at_least", range.lowerBound)
+            json.member("at_most", range.upperBound)
         case .atMostPerSecond(let number): json.member("at_most_per_second", number)
         case .noIndexOlderThan(let duration): json.member("no_index_older_than", duration)
         }

@@ -22,7 +22,7 @@ extension JournalReader {
         case .atLeast:
             // Missing requests can only add to the count.
             gaps = isTooFew ? gaps : []
-        case .atMost, .exactly, .atMostPerSecond, .noIndexOlderThan:
+        case .atMost, .exactly, .between, .atMostPerSecond, .noIndexOlderThan:
             let (used, unused) = closedPorts(in: check.match)
             if !used.isEmpty {
                 let text =
@@ -72,6 +72,9 @@ extension JournalReader {
             return ("\(count), expected at most \(most)", Array(matching.dropFirst(most)))
         case .exactly(let number):
             return ("\(count), expected exactly \(number)", Array(matching.dropFirst(number)))
+        case .between(let range):
+            let message = "\(count), expected \(range.lowerBound) to \(range.upperBound)"
+            return (message, Array(matching.dropFirst(range.upperBound)))
         case .atMostPerSecond(let most):
             let (worst, over) = Self.busiestSecond(matching, limit: most)
             var message = "\(counted(worst, "request")) in the busiest second, expected at most \(most)"
@@ -114,7 +117,7 @@ extension JournalReader {
                 Verdict.Evidence(count, "blocking query", plural: "blocking queries", detail: measured + notes),
                 "no blocking query matches: check the filter, and that the client sends ?index="
             )
-        case .atMost(0), .exactly(0), .atMostPerSecond(0):
+        case _ where check.expectation.isAbsence:
             if let agent = unusedAgent(in: match.request) {
                 return (nil, "no client has used \(agent): name the client's agent, or filter by nothing but the agent")
             }
@@ -135,7 +138,7 @@ extension JournalReader {
             }
         case .atMostPerSecond:
             detail = measured
-        case .atLeast, .atMost, .exactly:
+        case .atLeast, .atMost, .exactly, .between:
             break
         }
 
@@ -221,11 +224,12 @@ extension JournalReader {
 }
 
 extension JournalExpectation {
-    fileprivate var isAbsence: Bool { [.atMost(0), .exactly(0), .atMostPerSecond(0)].contains(self) }
+    fileprivate var isAbsence: Bool { [.atMost(0), .exactly(0), .between(0...0), .atMostPerSecond(0)].contains(self) }
 
     fileprivate var minimum: Int {
         switch self {
         case .atLeast(let number), .exactly(let number): number
+        case .between(let range): range.lowerBound
         case .atMost, .atMostPerSecond, .noIndexOlderThan: 0
         }
     }
@@ -236,6 +240,8 @@ extension JournalExpectation {
             guard number > 0 else { throw FakeConsulError("at least \(number) can never fail: expect at least 1") }
         case .atMost(let number), .exactly(let number), .atMostPerSecond(let number):
             guard number >= 0 else { throw FakeConsulError("the expected number must not be negative") }
+        case .between(let range):
+            try Self.exactly(range.lowerBound).checkIsMeaningful()
         case .noIndexOlderThan:
             break
         }

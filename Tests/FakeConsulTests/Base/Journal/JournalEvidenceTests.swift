@@ -132,8 +132,8 @@ struct JournalEvidenceTests {
             }
 
             let reads = RequestMatch(path: "/v1/kv/*")
-            await expect(sim.consul.journal.verify(reads, .atMostPerSecond(5)).description, hasPrefix: "FAIL: 20 ")
-            await expect(sim.consul.journal.verify(reads, .atMostPerSecond(20)).isPass)
+            await expect(sim.consul.check(JournalMatch(reads), .atMostPerSecond(5)).description, hasPrefix: "FAIL: 20 ")
+            await expect(sim.consul.check(JournalMatch(reads), .atMostPerSecond(20)).isPass)
         }
         expect(report.verdict.isPass)
     }
@@ -142,12 +142,12 @@ struct JournalEvidenceTests {
         try await withFakeConsul { consul in
             let deletes = RequestMatch(method: "DELETE")
             try await consul.kv.put("a", "b")
-            await expectEqual(consul.journal.verify(deletes, .exactly(0)).verdict.name, "inconclusive")
-            await expectEqual(consul.journal.verify(.all, .atLeast(1)).verdict.name, "failed")
+            await expectEqual(consul.check(JournalMatch(deletes), .exactly(0)).verdict.name, "inconclusive")
+            await expectEqual(consul.check(.all, .atLeast(1)).verdict.name, "failed")
 
             try await consul.send("GET", "/v1/kv/a")
-            await expectEqual(consul.journal.verify(deletes, .exactly(0)).verdict.name, "passed")
-            await expectEqual(consul.journal.verify(.all, .atMost(-1)).verdict.name, "inconclusive")
+            await expectEqual(consul.check(JournalMatch(deletes), .exactly(0)).verdict.name, "passed")
+            await expectEqual(consul.check(.all, .atMost(-1)).verdict.name, "inconclusive")
         }
     }
 }

@@ -332,6 +332,7 @@ struct JournalTests {
         #"{"match":{"method":"GET","path":"/v1/kv/*","status":"5xx","rule":"r"},"at_least":2}"#,
         #"{"match":{"status":404,"since":"2025-11-24T16:00:00Z"},"at_most_per_second":5}"#,
         #"{"match":{"method":"DNS","path":"*.consul","status":"NXDOMAIN"},"exactly":0}"#,
+        #"{"match":{"method":"GET"},"at_least":2,"at_most":4}"#,
         #"{"match":{"query":{"index":true}},"no_index_older_than":"10s"}"#,
     ])
     func check_roundTrips(_ text: String) throws {
@@ -343,7 +344,7 @@ struct JournalTests {
     @Test(arguments: [
         (
             #"{"match":{}}"#,
-            "pass exactly one of at_least, at_most, exactly, at_most_per_second and no_index_older_than"
+            "pass at_least, at_most or both, or one of exactly, at_most_per_second and no_index_older_than"
         ),
         (
             #"{"match":{"status":"6xx"},"exactly":1}"#,
