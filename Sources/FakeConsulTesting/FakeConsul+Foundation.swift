@@ -72,7 +72,7 @@ extension ConsulAPI {
     public func send(
         _ method: String,
         _ target: String,
-        headers: [(name: String, value: String)] = [],
+        headers: [String: String] = [:],
         body: Data,
         fileID: StaticString = #fileID,
         line: UInt = #line
@@ -88,7 +88,7 @@ extension ConsulAPI {
     public func send(
         _ method: String,
         _ url: URL,
-        headers: [(name: String, value: String)] = [],
+        headers: [String: String] = [:],
         body: Data = Data(),
         fileID: StaticString = #fileID,
         line: UInt = #line

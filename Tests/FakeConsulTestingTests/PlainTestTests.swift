@@ -146,7 +146,7 @@ struct PlainTestTests {
         try await consul.withToken("secret-1").send(
             "PUT",
             "/v1/agent/service/register?replace-existing-checks=true&token=secret-2",
-            headers: [("Content-Type", "application/json"), ("Authorization", "Basic secret-3")],
+            headers: ["Content-Type": "application/json", "Authorization": "Basic secret-3"],
             body: JSONEncoder().encode(Registration(name: "web", token: "secret-4"))
         )
         try await consul.send("POST", "/v1/acl/login", body: Data(#"{"BearerToken": "secret-5"}"#.utf8))

@@ -65,7 +65,7 @@ extension FakeConsul {
         func perform(
             _ method: String,
             _ target: String,
-            headers: [(name: String, value: String)] = [],
+            headers: [String: String] = [:],
             body: [UInt8] = [],
             isOptional: Bool = false
         ) async throws -> ConsulResponse {
@@ -163,8 +163,7 @@ extension ConsulAPI {
         json: String = "",
         headers: [String: String] = [:]
     ) async throws -> ConsulResponse {
-        let fields = headers.sorted { $0.key < $1.key }.map { (name: $0.key, value: $0.value) }
-        return try await transport.perform(method, target, headers: fields, body: Array(json.utf8))
+        try await transport.perform(method, target, headers: headers, body: Array(json.utf8))
     }
 
     /// Sends a request as the code under test, and waits for as long as the response takes. To give up earlier, cancel
@@ -175,7 +174,7 @@ extension ConsulAPI {
     ///   - target: the percent-encoded path and query, such as `/v1/kv/color?raw`. To call a service instance, pass
     ///     a URL with the address and port that Consul lists for it, such as `http://127.64.0.1:7380/orders`.
     ///     `http://localhost:8500` and `http://127.0.0.1:8500` stand for the transport's agent.
-    ///   - headers: the request's headers.
+    ///   - headers: the request's headers. Join the values of a repeated header with commas.
     ///   - body: the request's body.
     ///   - fileID: the caller's file, for error messages.
     ///   - line: the caller's line, for error messages.
@@ -186,7 +185,7 @@ extension ConsulAPI {
     public func send(
         _ method: String,
         _ target: String,
-        headers: [(name: String, value: String)] = [],
+        headers: [String: String] = [:],
         body: [UInt8] = [],
         fileID: StaticString = #fileID,
         line: UInt = #line

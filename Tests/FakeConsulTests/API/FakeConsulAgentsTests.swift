@@ -81,7 +81,7 @@ struct FakeConsulAgentsTests {
         try await bearer.kv.put("k", "v")
         try await expectEqual(bearer.kv.get("k")?.text, "v")
         try await expectEqual(
-            bearer.send("GET", "/v1/kv/k", headers: [("X-Consul-Token", "none")]).text,
+            bearer.send("GET", "/v1/kv/k", headers: ["X-Consul-Token": "none"]).text,
             "ACL not found"
         )
 

@@ -18,10 +18,10 @@ struct ClientRequest: Sendable {
     var isOwn = false
     var sender: Request.Sender?
 
-    init(_ method: String, _ target: String, headers: [(name: String, value: String)], body: [UInt8]) {
+    init(_ method: String, _ target: String, headers: [String: String], body: [UInt8]) {
         self.method = method
         self.target = target
-        self.headers = headers
+        self.headers = headers.sorted { $0.key < $1.key }.map { (name: $0.key, value: $0.value) }
         self.body = body
     }
 }
