@@ -113,40 +113,27 @@ extension FakeConsul.KV.Pair {
 
 extension FakeConsul {
     /// The URL for your client, `http://127.0.0.1:PORT`: that of the first client agent, or else the first server.
-    public nonisolated var url: URL {
-        // Only the cluster of `simulate` has no address, and reading it there has just failed the run.
-        (try? httpURL(of: address)) ?? URL(filePath: "/")
-    }
+    ///
+    /// The cluster of `simulate` has no ports, so reading this inside it fails the run.
+    public nonisolated var url: URL { makeURL(of: address) }
 }
 
 extension FakeConsul.Agent {
     /// The URL of the agent's HTTP API, `http://127.0.0.1:PORT`.
     ///
-    /// - Throws: `FakeConsulError` if the agent has no port, as inside `simulate`.
-    public var url: URL {
-        get throws(FakeConsulError) {
-            guard !address.isEmpty else {
-                throw FakeConsulError(
-                    "\(name) has no port: use its transport, or outside simulate, call listen(at: \"\(name)\")"
-                )
-            }
-            return try httpURL(of: address)
-        }
-    }
+    /// An agent has no port inside `simulate`, or in a large cluster before `listen(at:)`. Reading this then fails the
+    /// test.
+    public var url: URL { makeURL(of: address) }
 }
 
 extension InstanceState {
     /// The URL of the instance, such as `http://127.64.0.2:7380`.
-    ///
-    /// - Throws: `FakeConsulError` if `address` is not a valid host and port.
-    public var url: URL {
-        get throws(FakeConsulError) { try httpURL(of: address) }
-    }
+    public var url: URL { makeURL(of: address) }
 }
 
-private func httpURL(of address: String) throws(FakeConsulError) -> URL {
-    guard let url = URL(string: "http://" + address) else { throw FakeConsulError("invalid address \(address)") }
-    return url
+/// Without an address, the test has already failed. Its client gets a port that refuses connections.
+private func makeURL(of address: String) -> URL {
+    URL(string: "http://" + (address.isEmpty ? "127.0.0.1:0" : address)) ?? URL(filePath: "/")
 }
 
 extension JournalEntry {

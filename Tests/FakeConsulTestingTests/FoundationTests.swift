@@ -53,12 +53,15 @@ struct FoundationTests {
         await expectEqual(consul.instances[0].process, .running)
     }
 
-    @Test func url_throws_whenTheAgentHasNoPort() async throws {
-        try await withFakeConsul { consul in
-            _ = try await consul.simulate(allowsInconclusive: true) { sim in
-                let error = #expect(throws: FakeConsulError.self) { try sim.servers[0].url }
-                expect(error?.reason ?? "", contains: "has no port: use its transport")
-            }
+    @Test func url_failsTheTest_whenTheAgentHasNoPort() async throws {
+        let inside = await #expect(throws: FakeConsulError.self) {
+            try await FakeConsul.simulate { _ = $0.servers[0].url }
         }
+        expect(inside?.reason ?? "", contains: "has no ports")
+
+        let outside = await #expect(throws: FakeConsulError.self) {
+            try await withFakeConsul(.init(clients: 60)) { _ = $0.clients[50].url }
+        }
+        expect(outside?.reason ?? "", contains: #"call listen(at: "c51")"#)
     }
 }

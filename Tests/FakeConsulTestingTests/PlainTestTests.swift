@@ -42,7 +42,7 @@ struct PlainTestTests {
         try await consul.inject(.crash(consul.servers[0]))
         try await consul.advance(by: .seconds(60))
 
-        try expectEqual(consul.url, consul.clients[0].url)
+        expectEqual(consul.url, consul.clients[0].url)
         try await expectEqual(consul.health.instances(of: "web", passingOnly: true).count, 1)
         try await expectEqual(consul.sessions.info(session)?.node, "c1")
     }

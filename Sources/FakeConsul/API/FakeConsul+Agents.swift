@@ -30,12 +30,14 @@ extension FakeConsul {
     /// ```swift
     /// let s2 = try consul.agent("s2")
     /// try await s2.kv.put("config/color", "blue")
-    /// let client = try MyConsulClient(s2.url)
+    /// let client = MyConsulClient(s2.url)
     /// ```
     public struct Agent: ConsulAPI {
-        let info: AgentInfo
+        let number: Int
         /// A connection to this agent that needs no socket.
         public let transport: Transport
+        /// It is read each time, because the agent can start listening later.
+        var info: AgentInfo { transport.consul.agentInfos[number] }
 
         /// The agent's unique name in the simulation, such as `s1` or `c2`, or `s1.dc2` outside the first datacenter. A
         /// single agent uses its node name.
@@ -46,9 +48,12 @@ extension FakeConsul {
         public var datacenter: String { info.datacenter }
         /// True for a server, false for a client agent.
         public var isServer: Bool { info.isServer }
-        /// The address of the agent's HTTP API, as `host:port`. It is empty if the agent has no port: inside
-        /// `simulate`, or in a large cluster before ``FakeConsul/listen(at:)``. `FakeConsulTesting` adds `url`.
+        /// The address of the agent's HTTP API, as `host:port`. `FakeConsulTesting` adds `url`.
+        ///
+        /// An agent has no port inside `simulate`, or in a large cluster before ``FakeConsul/listen(at:)``. The address
+        /// is then empty, and reading it fails the test.
         public var address: String {
+            transport.consul.requirePort(of: info)
             transport.consul.mayHaveClients { $0 = true }
             return info.address
         }
@@ -69,6 +74,18 @@ extension FakeConsul {
         agent(at: try number(ofAgent: name))
     }
 
+    /// Fails the run of `simulate` now, or else the test at its end, if the agent has no port.
+    nonisolated func requirePort(of agent: AgentInfo) {
+        if let run = loop.simulation {
+            let message = "the cluster of simulate has no ports, so use a transport instead of its URL or address"
+            loop.perform { run.fail(.check(message, at: "FakeConsul.url")) }
+        } else if agent.address.isEmpty, missingPort({ $0 == nil }) {
+            let message = "\(agent.name) has no port: use its transport, or call listen(at: \"\(agent.name)\")"
+            missingPort { $0 = message }
+            Self.warn(message)
+        }
+    }
+
     static func port(of address: String) -> Int {
         HostPort.splitAtLastColon(address).flatMap { Int($0.port) } ?? 0
     }
@@ -85,7 +102,7 @@ extension FakeConsul {
     }
 
     private nonisolated func agent(at number: Int) -> Agent {
-        Agent(info: agentInfos[number], transport: Transport(consul: self, agent: number))
+        Agent(number: number, transport: Transport(consul: self, agent: number))
     }
 
     nonisolated func number(ofAgent name: String) throws(FakeConsulError) -> Int {
@@ -123,13 +140,13 @@ extension FakeConsul {
         return agent(at: number)
     }
 
-    /// The name of the first datacenter's leader, or nil. If two servers claim leadership, as can happen during a
-    /// partition, this is the server with the higher term.
-    public var leader: String? { leader(of: agentInfos[0].datacenter) }
+    /// The first datacenter's leader, or nil. If two servers claim leadership, as can happen during a partition, this
+    /// is the server with the higher term.
+    public var leader: Agent? { leader(of: agentInfos[0].datacenter) }
 
-    /// Returns the name of a datacenter's leader, or nil.
-    public func leader(of datacenter: String) -> String? {
-        host.leader(of: datacenter).map { agentInfos[$0.number].name }
+    /// Returns a datacenter's leader, or nil.
+    public func leader(of datacenter: String) -> Agent? {
+        host.leader(of: datacenter).map { agent(at: $0.number) }
     }
 
     /// The simulated service instances, with their addresses, liveness, health in Consul and call counts.
@@ -143,4 +160,19 @@ extension FakeConsul {
     ///
     /// To see individual calls, filter `journal` by `agent: "web-2"`.
     public var instances: [InstanceState] { world.cluster.instanceStates }
+}
+
+extension FakeConsul.Agent: Hashable, CustomStringConvertible {
+    /// The agent's name.
+    public var description: String { name }
+
+    /// Returns true if both are the same agent of the same simulation.
+    public static func == (a: Self, b: Self) -> Bool {
+        a.number == b.number && a.transport.consul === b.transport.consul
+    }
+
+    /// Hashes the agent's position in its cluster.
+    public func hash(into hasher: inout Hasher) {
+        hasher.combine(number)
+    }
 }

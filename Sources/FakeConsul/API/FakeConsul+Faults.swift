@@ -118,12 +118,13 @@ extension FakeConsul {
 
     /// Makes a server start an election immediately. The default is a random follower.
     ///
-    /// - Returns: the names of the candidates.
+    /// - Returns: the candidates.
     /// - Throws: ``FakeConsulError`` if the selector names no running server.
     @discardableResult
-    public func forceElection(of candidate: AgentSelector = .follower) throws(FakeConsulError) -> [String] {
+    public func forceElection(of candidate: AgentSelector = .follower) throws(FakeConsulError) -> [Agent] {
         termBeforeFault = leaderTerm ?? termBeforeFault
-        return try runningHost().perform(.elect(candidate)).candidates
+        let names = try runningHost().perform(.elect(candidate)).candidates
+        return servers.filter { names.contains($0.name) }
     }
 }
 

@@ -76,8 +76,12 @@ extension FakeConsul {
         )
     }
 
-    /// Throws if a fault is known to have touched nothing, unless the test has failed anyway.
+    /// Throws if a fault is known to have touched nothing, or a client was given an agent without a port, unless the
+    /// test has failed anyway.
     package func checkFaultsHadEffect() throws(FakeConsulError) {
+        if let message = missingPort({ $0 }), !hasTestFailed {
+            throw FakeConsulError(message)
+        }
         guard let (gaps, warnings) = (try? runningHost())?.world.takeFaultEvidence(), !hasTestFailed else { return }
 
         warnings.forEach(Self.warn)

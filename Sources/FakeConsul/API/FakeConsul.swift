@@ -48,14 +48,13 @@ public actor FakeConsul {
     ///
     /// The cluster of `simulate` has no ports, so reading this inside it fails the run.
     public nonisolated var address: String {
-        if let run = loop.simulation {
-            let message = "the cluster of simulate has no ports, so use a transport instead of its URL or address"
-            loop.perform { run.fail(.check(message, at: "FakeConsul.url")) }
-        }
+        requirePort(of: defaultAgent)
         mayHaveClients { $0 = true }
-        return defaultAddress
+        return defaultAgent.address
     }
-    private nonisolated let defaultAddress: String
+    private nonisolated let defaultAgent: AgentInfo
+    /// The error for a test that has read the address of an agent without a port.
+    nonisolated let missingPort = Locked<String?>(nil)
     nonisolated var agentInfos: [AgentInfo] { knownAgents { $0 } }
     /// Updated when an agent starts listening.
     let knownAgents: Locked<[AgentInfo]>
@@ -126,7 +125,7 @@ public actor FakeConsul {
         self.options = options
         self.test = test
         knownAgents = Locked(agents)
-        defaultAddress = agents[plan.defaultAgent].address
+        defaultAgent = agents[plan.defaultAgent]
         self.configuration = configuration
         schedule = Locked(RunSchedule(seed: plan.seed))
         simAddress = controlAddress

@@ -19,12 +19,12 @@ struct FakeConsulAgentsTests {
         try expectEqual(consul.agent("s1").port, consul.port)
         expectEqual(agent.address, consul.address)
         expectEqual(agent.clusterAddress, "127.0.0.1")
-        await expectEqual(consul.leader, "node1")
+        await expectEqual(consul.leader?.name, "node1")
         expectEqual(consul.servers[0].name, "node1")
         try expectEqual(consul.agent("node1").address, consul.address)
 
         await consul.stop()
-        await expectEqual(consul.leader, "node1")
+        await expectEqual(consul.leader?.name, "node1")
     }
 
     @Test func everyAgent_hasANameAndAnAddress() async throws {
@@ -41,8 +41,8 @@ struct FakeConsulAgentsTests {
         expectEqual(Set(consul.agents.map(\.address)).count, 4)
         try expectEqual(consul.agent("c1").address, consul.agents[1].address)
         expectNil(try? consul.agent("s9"))
-        await expectEqual(consul.leader, "s1")
-        await expectEqual(consul.leader(of: "east"), "s1.east")
+        await expectEqual(consul.leader?.name, "s1")
+        await expectEqual(consul.leader(of: "east")?.name, "s1.east")
         await expectNil(consul.leader(of: "north"))
 
         await consul.stop()
@@ -51,11 +51,12 @@ struct FakeConsulAgentsTests {
     @Test func agentWithoutAPort_respondsInSwift_andGetsOneWhenAsked() async throws {
         let consul = try await FakeConsul.start(.init(clients: 60))
         try expectNotEqual(consul.agent("c50").address, "")
-        try expect(consul.agent("c51").address.isEmpty)
+        let early = try consul.agent("c51")
+        expectNil(early.dnsAddress)
         try await consul.agent("c51").kv.put("k", "v")
 
         let agent = try await consul.listen(at: "c51")
-        try expectEqual(consul.agent("c51").address, agent.address)
+        expectEqual(early.address, agent.address)
         expect(agent.dnsAddress != nil)
         try await expectEqual(consul.listen(at: "c51").address, agent.address)
 
@@ -116,7 +117,7 @@ struct FakeConsulAgentsTests {
         for seed in UInt64(1)...5 {
             let consul = try await FakeConsul.start(.init(servers: 3, clients: 2, seed: seed))
             let leader = try require(await consul.leader)
-            expect(consul.agents.contains { $0.name == leader && $0.isServer })
+            expect(consul.servers.contains(leader))
             try await consul.agent("c1").kv.put("k", "v")
 
             try await consul.advance(by: .seconds(1))
@@ -186,7 +187,7 @@ struct FakeConsulAgentsTests {
         await expectEqual(consul.now, before)
 
         try await consul.advance(by: .seconds(30))
-        await expectEqual(consul.leader, "s1")
+        await expectEqual(consul.leader?.name, "s1")
 
         await consul.stop()
     }

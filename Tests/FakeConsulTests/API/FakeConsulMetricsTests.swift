@@ -9,7 +9,7 @@ struct FakeConsulMetricsTests {
 
     @Test func metric_isReadByNameAndLabels() async throws {
         try await simulate(options) { sim in
-            let leader = try await sim.consul.agent(require(sim.consul.leader))
+            let leader = try await require(sim.consul.leader)
             expectEqual(try await leader.metric("consul_kvs_apply_count"), 0)
             expectEqual(try await leader.metric("consul_serf_member_failed"), 0)
 

@@ -52,9 +52,9 @@ struct FakeConsulScopeTests {
         let notes = Records()
         try await withFakeConsul { consul in
             MainActor.assertIsolated()
-            notes.texts.append(await consul.leader ?? "")
+            notes.texts.append(await consul.leader?.name ?? "")
             try await consul.withFault(.crash(.leader)) {
-                notes.texts.append(await consul.leader ?? "none")
+                notes.texts.append(await consul.leader?.name ?? "none")
             }
         }
         expectEqual(notes.texts, ["node1", "none"])
@@ -78,7 +78,7 @@ struct FakeConsulScopeTests {
     }
 
     private func leader(of consul: FakeConsul) async throws -> String? {
-        await consul.leader
+        await consul.leader?.name
     }
 
     @Test func droppedSimulation_closesItsPorts_whileAClientIsBlocked() async throws {

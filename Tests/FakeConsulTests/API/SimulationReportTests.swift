@@ -65,7 +65,7 @@ struct SimulationReportTests {
 
     @Test func staleRead_isShown_amongManyOtherRequests() async throws {
         let report = try await report(servers: 3) { sim in
-            let leader = try await sim.consul.agent(require(sim.consul.leader))
+            let leader = try await require(sim.consul.leader)
             let follower = try require(sim.servers.first { $0.name != leader.name })
             try await leader.kv.put("a", "old")
             try await sim.clock.sleep(for: .seconds(1))
