@@ -116,6 +116,9 @@ extension FakeConsul {
     ///
     /// The cluster of `simulate` has no ports, so reading this inside it fails the run.
     public nonisolated var url: URL { makeURL(of: address) }
+
+    /// The same agent's URL for HTTPS, `https://127.0.0.1:PORT`; nil without the option `https` or `ports.https`.
+    public nonisolated var httpsURL: URL? { httpsAddress.flatMap { URL(string: "https://" + $0) } }
 }
 
 extension FakeConsul.Agent {
@@ -124,6 +127,9 @@ extension FakeConsul.Agent {
     /// An agent has no port inside `simulate`, or in a large cluster before `listen(at:)`. Reading this then fails the
     /// test.
     public var url: URL { makeURL(of: address) }
+
+    /// The URL of the agent's HTTPS API, `https://127.0.0.1:PORT`; nil without the option `https` or `ports.https`.
+    public var httpsURL: URL? { httpsAddress.flatMap { URL(string: "https://" + $0) } }
 }
 
 extension InstanceState {

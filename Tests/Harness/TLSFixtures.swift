@@ -49,11 +49,12 @@ final class TLSTestClient {
         port: UInt16,
         as name: String? = nil,
         to host: String = "localhost",
+        trusting caFile: String = TLSFixtures.path("ca.pem"),
         least: String = "TLSv1_2"
     ) throws {
         socket = try TestClient(port: port)
         var settings = AgentConfiguration.TLS.Listener()
-        settings.caFile = TLSFixtures.path("ca.pem")
+        settings.caFile = caFile
         settings.minVersion = least
 
         if let name {

@@ -59,8 +59,9 @@ extension FakeConsul {
         }
         /// The port of that address; 0 if there is none.
         public var port: Int { FakeConsul.port(of: address) }
-        /// The address of the agent's HTTPS API, as `host:port`; nil if the configuration has no `ports.https`.
-        public var httpsAddress: String? { info.httpsAddress }
+        /// The address of the agent's HTTPS API, as `host:port`; nil without ``FakeConsul/Options/https`` or
+        /// `ports.https`. `FakeConsulTesting` adds `httpsURL`.
+        public var httpsAddress: String? { address.isEmpty ? nil : info.httpsAddress }
         /// The agent's first simulated address, as in `/v1/agent/members`. Only a transport can connect to it.
         public var clusterAddress: String { info.clusterAddress }
         /// The address of the agent's DNS server over UDP and TCP, as `host:port`; nil if `ports.dns` is -1.

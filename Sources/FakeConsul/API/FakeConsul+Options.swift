@@ -28,6 +28,11 @@ extension FakeConsul {
         public var instances: KeyValuePairs<String, Int>
         /// The ACL mode: disabled, or enabled with a default policy.
         public var acl: ACLMode
+        /// True if every agent also serves HTTPS, on a free port, with a certificate for `localhost` and `127.0.0.1`.
+        /// Give your client ``FakeConsul/httpsAddress`` and ``FakeConsul/caCertificate``. This needs OpenSSL.
+        ///
+        /// To use your own certificate instead, set `ports.https` and `tls` in ``configuration``.
+        public var https: Bool
         /// Consul agent configuration in HCL or JSON, applied on top of the `-dev` defaults.
         ///
         /// Settings apply to every agent, but services and checks only to the first one. A cluster of several agents
@@ -67,6 +72,7 @@ extension FakeConsul {
             copyOf: String? = nil,
             instances: KeyValuePairs<String, Int> = [:],
             acl: ACLMode = .disabled,
+            https: Bool = false,
             configuration: String = "",
             seedData: String? = nil,
             port: Int = 0,
@@ -84,6 +90,7 @@ extension FakeConsul {
             self.copyOf = copyOf
             self.instances = instances
             self.acl = acl
+            self.https = https
             self.configuration = configuration
             self.seedData = seedData
             self.port = port
@@ -167,7 +174,7 @@ extension FakeConsul.Options {
         do throws(FormatError) {
             return try .development(
                 configuration,
-                defaults: [defaults],
+                defaults: [defaults, https ? "ports { https = 0 }" : ""],
                 simulation: simulation,
                 readDatacenter: DatacenterSource.readPrintingNotes,
                 readSeedData: ConfigurationLoader.seedData,
@@ -175,6 +182,19 @@ extension FakeConsul.Options {
             )
         } catch {
             throw FakeConsulError(error.message)
+        }
+    }
+
+    /// Returns new certificates if the options ask for HTTPS.
+    func makeCertificates(for plan: WorldPlan) throws(IOError) -> LoopbackCertificates? {
+        guard https else { return nil }
+
+        do throws(CryptoError) {
+            // Apple's platforms reject a certificate that is valid for more than 825 days.
+            let datacenters = plan.agents.map(\.identity.datacenter).unique
+            return try LoopbackCertificates(datacenters: datacenters, now: WallClock().now, days: 365)
+        } catch {
+            throw IOError(error.message)
         }
     }
 

@@ -52,6 +52,11 @@ public actor FakeConsul {
         mayHaveClients { $0 = true }
         return defaultAgent.address
     }
+    /// The address of the same agent's HTTPS API, as `host:port`; nil without ``Options/https`` or `ports.https`.
+    /// `FakeConsulTesting` adds `httpsURL`.
+    public nonisolated var httpsAddress: String? { address.isEmpty ? nil : defaultAgent.httpsAddress }
+    /// The certificate of the CA that a client must trust for HTTPS, in PEM; nil without ``Options/https``.
+    public nonisolated let caCertificate: String?
     private nonisolated let defaultAgent: AgentInfo
     /// The error for a test that has read the address of an agent without a port.
     nonisolated let missingPort = Locked<String?>(nil)
@@ -88,6 +93,7 @@ public actor FakeConsul {
         ListenAddress.raiseOpenFileLimit(to: 1 << 16)
 
         var plan = plan
+        let certificates = test.startsIsolated ? nil : try options.makeCertificates(for: plan)
         plan.recording = try RecordingFile.open(configuration.simulation)
         let loop = try EventLoop()
         let world = test.startsIsolated ? Self.isolatedWorld(plan, options) : nil
@@ -104,7 +110,7 @@ public actor FakeConsul {
             if host.isIsolated {
                 agents = plan.agents.indices.map { AgentInfo($0, of: host) }
             } else {
-                try host.openTLS(configuration)
+                try host.openTLS(configuration, certificates)
                 agents = try Self.listen(host, configuration.simulation, port: options.port)
                 host.startAudit(configuration)
                 if test.name != nil {
@@ -129,6 +135,7 @@ public actor FakeConsul {
         self.configuration = configuration
         schedule = Locked(RunSchedule(seed: plan.seed))
         simAddress = controlAddress
+        caCertificate = certificates?.authority
         recording = configuration.simulation.recording
     }
 
@@ -181,6 +188,13 @@ public actor FakeConsul {
         try options.clock.check()
 
         var configuration = try options.agentConfiguration(defaults: defaults)
+        guard !options.https || configuration.ports.https >= 0 && configuration.tls.https.certFile.isEmpty else {
+            throw FakeConsulError(
+                "conflicts with a configuration that has a certificate or disables the port",
+                field: "https"
+            )
+        }
+
         try checkMemory(for: configuration)
         configuration.tls.certificateExpiry = TLSMaterial.certificateExpiry(configuration.tls.internalRPC)
         return configuration

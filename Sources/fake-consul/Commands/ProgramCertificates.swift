@@ -18,30 +18,13 @@ struct ProgramCertificates {
     init(for cluster: ClusterOptions) throws {
         let datacenter = cluster.settings["datacenter"]?.text ?? "dc1"
         // They are valid in virtual and in real time.
-        let start = min(.simulationStart, WallClock().now) - .seconds(86_400)
-        let days = 36_500
-        let authority = try AgentCertificate.authority(
-            name: "",
-            days: days,
-            clusterID: "",
-            domain: "consul",
-            permittedDomains: [],
-            now: start
-        )
-        let names = ["client", "server"].map { "\($0).\(datacenter).consul" }
-        let agent = try authority.sign(
-            name: names[0],
-            days: days,
-            dnsNames: names + ["localhost", "consul.service.consul"],
-            ipAddresses: ["127.0.0.1", "::1"],
-            isForServers: true,
-            now: start
-        )
+        let now = min(.simulationStart, WallClock().now)
+        let agent = try LoopbackCertificates(datacenters: [datacenter], now: now, days: 36_500)
         material.chain = [PEMBlock.first(in: agent.certificate)?.bytes ?? []]
         material.key = PEMBlock.first(in: agent.key)?.bytes ?? []
 
         folder = try TemporaryFolder(modeForRoot: 0o755)
-        try Files.replace(files.authority, with: Array(authority.certificate.utf8), syncs: false, mode: 0o644)
+        try Files.replace(files.authority, with: Array(agent.authority.utf8), syncs: false, mode: 0o644)
         try Files.replace(files.certificate, with: Array(agent.certificate.utf8), syncs: false, mode: 0o644)
         try Files.replace(files.key, with: Array(agent.key.utf8), syncs: false, mode: 0o600)
     }

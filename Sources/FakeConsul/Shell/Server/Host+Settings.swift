@@ -5,14 +5,22 @@ import FakeConsulLibC
 /// Applies the settings that concern the shell: certificates and connection limits.
 extension Host {
     /// Loads the certificates for HTTPS, if the configuration has HTTPS listeners.
-    package func openTLS(_ configuration: AgentConfiguration) throws(IOError) {
+    ///
+    /// - Parameter certificates: those to present instead of a certificate from the Connect CA.
+    package func openTLS(
+        _ configuration: AgentConfiguration,
+        _ certificates: LoopbackCertificates? = nil
+    ) throws(IOError) {
         guard configuration.ports.https >= 0, !configuration.addresses.https.isEmpty else { return }
+
         // The agents of one process share their certificates.
-        let autoTLS = { [weak self] in self?.ownAgents.lazy.compactMap(\.autoTLSCertificate).first }
+        let fixed = certificates.map { AutoTLSCertificate(chain: $0.certificate, key: $0.key, roots: $0.authority) }
+        let isIssued = fixed != nil || configuration.usesAutoTLS || configuration.servesPeeringCertificate
+        let autoTLS = { [weak self] in fixed ?? self?.ownAgents.lazy.compactMap(\.autoTLSCertificate).first }
         listeners.tls = try TLSAcceptor(
             configuration.tls.https,
             timeout: configuration.limits.httpsHandshakeTimeout,
-            autoTLS: configuration.usesAutoTLS || configuration.servesPeeringCertificate ? autoTLS : nil
+            autoTLS: isIssued ? autoTLS : nil
         )
     }
 

@@ -32,6 +32,30 @@ struct FakeConsulHTTPSTests {
         await consul.stop()
     }
 
+    @Test(arguments: ["", #"server = true  bootstrap_expect = 3  data_dir = "/opt/consul"  ports { https = 8501 }"#])
+    func option_givesEveryAgentACertificateForLoopback(configuration: String) async throws {
+        let folder = TemporaryDirectory()
+        try await withFakeConsul(.init(clients: 1, https: true, configuration: configuration)) { consul in
+            let caFile = folder.path + "/ca.pem"
+            try Files.replace(caFile, with: Array(require(consul.caCertificate).utf8), syncs: false, mode: 0o644)
+            expectEqual(consul.httpsAddress, consul.clients[0].httpsAddress)
+
+            for (agent, host) in [(consul.servers[0], "localhost"), (consul.clients[0], "127.0.0.1")] {
+                let port = try TestClient.port(of: agent.httpsAddress)
+                let client = try TLSTestClient(port: port, to: host, trusting: caFile)
+                try client.send("GET /v1/status/leader HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")
+                expect(client.readToEnd(), hasPrefix: "HTTP/1.1 200")
+            }
+        }
+    }
+
+    @Test func option_isRejected_besideAConfiguredCertificate() async {
+        let error = await #expect(throws: FakeConsulError.self) {
+            try await FakeConsul.start(.init(https: true, configuration: TLSFixtures.configuration()))
+        }
+        expectEqual(error?.field, "https")
+    }
+
     @Test func deprecatedKeys_andVerification_areHonored() async throws {
         let configuration = """
             ports { https = 0 grpc = -1 }
