@@ -128,6 +128,40 @@ struct PlainTestTests {
         }
     }
 
+    @Test(.fakeConsul(acl: .denyByDefault, clock: .manual))
+    func transaction_changesAllKeysOrNone() async throws {
+        let consul = try FakeConsul.current
+        try await consul.kv.put("old/a", "1")
+        let pairs = try await consul.kv.transaction([
+            .put("a", "1", flags: .max), .deleteTree("old/"), .put("b", "", ifModifyIndex: 0), .get("a"),
+        ])
+        expectEqual(pairs.map(\.text), ["", "", "1"])
+        expectEqual(pairs[2].flags, .max)
+        expectEqual(Set(pairs.map(\.modifyIndex)).count, 1)
+
+        let failures: [(FakeConsul.KV, [FakeConsul.KV.Operation], status: Int)] = [
+            (consul.kv, [.delete("a"), .delete("b", ifModifyIndex: 1)], 409),
+            (consul.withToken("").kv, [.get("a")], 403),
+        ]
+        for (kv, operations, status) in failures {
+            let error = await #expect(throws: FakeConsulError.self) { try await kv.transaction(operations) }
+            expectEqual(error?.status, status)
+        }
+        try await expectEqual(consul.kv.keys(), ["a", "b"])
+
+        try await consul.kv.transaction([.delete("a")])
+        try await expectEqual(consul.kv.keys(), ["b"])
+    }
+
+    @Test(.fakeConsul(clock: .manual))
+    func service_keepsItsWeights() async throws {
+        let consul = try FakeConsul.current
+        let service = FakeConsul.Service("web", weights: .init(passing: 10, warning: 0))
+        try await consul.register(service)
+        try await consul.catalog.register(.init("far", address: "192.0.2.1"), service: service)
+        try await expectEqual(consul.health.instances(of: "web").map(\.service), [service, service])
+    }
+
     // MARK: The code under test
 
     private struct Registration: Codable {

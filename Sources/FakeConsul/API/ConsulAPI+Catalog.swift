@@ -81,6 +81,9 @@ extension FakeConsul {
                 port: fields.optional("Port")?.integer() ?? 0,
                 tags: fields.optional("Tags")?.strings() ?? [],
                 meta: fields.optional("Meta")?.dictionary { try $0.string() } ?? [:],
+                weights: fields.optional("Weights").map {
+                    try Service.Weights(passing: $0["Passing"].integer(), warning: $0["Warning"].integer())
+                } ?? Service.Weights(),
                 health: Self.worstStatus(of: checks.filter { $0.serviceID != nil })
             )
         }

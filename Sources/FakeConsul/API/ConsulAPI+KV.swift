@@ -32,7 +32,7 @@ extension FakeConsul {
             /// The value as a string. Invalid UTF-8 is replaced.
             public var text: String { String(decoding: value, as: UTF8.self) }
 
-            fileprivate init(_ json: ResponseValue) throws {
+            init(_ json: ResponseValue) throws {
                 key = try json["Key"].string()
                 value =
                     try json["Value"].isNull

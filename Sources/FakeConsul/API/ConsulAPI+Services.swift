@@ -25,6 +25,8 @@ extension FakeConsul {
         public var tags: [String]
         /// The service's metadata.
         public var meta: [String: String]
+        /// The instance's weights, which DNS returns in SRV records.
+        public var weights: Weights
         /// The status of the service's check, or the worst status if it has several; nil if it has none.
         public var health: CheckStatus?
 
@@ -36,6 +38,7 @@ extension FakeConsul {
             port: Int = 8080,
             tags: [String] = [],
             meta: [String: String] = [:],
+            weights: Weights = Weights(),
             health: CheckStatus? = .passing
         ) {
             self.name = name
@@ -44,11 +47,26 @@ extension FakeConsul {
             self.port = port
             self.tags = tags
             self.meta = meta
+            self.weights = weights
             self.health = health
         }
 
         /// The ID of the service's check, for `setCheck`.
         public var checkID: String { "service:" + id }
+
+        /// An instance's share of the traffic, relative to the other instances of its service.
+        public struct Weights: Hashable, Sendable {
+            /// The weight while all its checks pass, from 1 to 65,535.
+            public var passing: Int
+            /// The weight while a check has a warning, from 0 to 65,535.
+            public var warning: Int
+
+            /// Creates weights. The defaults are Consul's.
+            public init(passing: Int = 1, warning: Int = 1) {
+                self.passing = passing
+                self.warning = warning
+            }
+        }
     }
 }
 
@@ -159,5 +177,8 @@ extension FakeConsul.Transport {
 
 extension FakeConsul.Service {
     /// The fields that registrations with an agent and in the catalog have in common.
-    var members: JSONMembers { ["ID": id, "Address": address, "Port": port, "Tags": tags, "Meta": meta] }
+    var members: JSONMembers {
+        let weights: JSONMembers = ["Passing": weights.passing, "Warning": weights.warning]
+        return ["ID": id, "Address": address, "Port": port, "Tags": tags, "Meta": meta, "Weights": weights]
+    }
 }
