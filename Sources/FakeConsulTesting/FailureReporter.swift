@@ -122,7 +122,7 @@ struct FailureReporter: Sendable {
     }
 
     /// Returns false for warnings and known issues, as far as this version of Swift Testing shows them.
-    private static func isFailure(_ issue: Issue) -> Bool {
+    static func isFailure(_ issue: Issue) -> Bool {
         #if compiler(>=6.3)
         issue.isFailure
         #else

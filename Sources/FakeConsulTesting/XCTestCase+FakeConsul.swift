@@ -137,7 +137,7 @@ private struct SharedBody: @unchecked Sendable {
 }
 
 /// Passes the failures of tests to their simulations. XCTest calls it on the thread of the failed assertion.
-private final class FailureObserver: NSObject, XCTestObservation, @unchecked Sendable {
+final class FailureObserver: NSObject, XCTestObservation, @unchecked Sendable {
     /// XCTest accepts observers only on the main thread.
     @MainActor static let shared: FailureObserver = {
         let observer = FailureObserver()
@@ -146,7 +146,8 @@ private final class FailureObserver: NSObject, XCTestObservation, @unchecked Sen
     }()
 
     private struct Entry {
-        let test: ObjectIdentifier
+        /// Nil for whichever test is running.
+        let test: ObjectIdentifier?
         let consul: FakeConsul
         var hasShownSeed = false
     }
@@ -155,7 +156,7 @@ private final class FailureObserver: NSObject, XCTestObservation, @unchecked Sen
     /// The simulation of the seed that the current task belongs to.
     private let currentSeed = TaskLocal<FakeConsul?>(wrappedValue: nil)
 
-    func add(_ consul: FakeConsul, to test: ObjectIdentifier) {
+    func add(_ consul: FakeConsul, to test: ObjectIdentifier?) {
         entries { $0.append(Entry(test: test, consul: consul)) }
     }
 
@@ -181,8 +182,12 @@ private final class FailureObserver: NSObject, XCTestObservation, @unchecked Sen
 
     /// Stops observing a simulation, and removes its recording unless its test has failed.
     private func remove(_ consul: FakeConsul) {
-        entries { $0.removeAll { $0.consul === consul } }
+        stopObserving(consul)
         consul.removeRecordingIfPassed()
+    }
+
+    func stopObserving(_ consul: FakeConsul) {
+        entries { $0.removeAll { $0.consul === consul } }
     }
 
     #if canImport(ObjectiveC)
@@ -231,7 +236,7 @@ private final class FailureObserver: NSObject, XCTestObservation, @unchecked Sen
     }
 
     private func simulations(of test: XCTestCase) -> [FakeConsul] {
-        entries { $0 }.filter { $0.test == ObjectIdentifier(test) }.map(\.consul)
+        entries { $0 }.filter { $0.test == nil || $0.test == ObjectIdentifier(test) }.map(\.consul)
     }
 }
 #endif

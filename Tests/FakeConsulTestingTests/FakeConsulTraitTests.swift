@@ -69,6 +69,14 @@ func plantedExpectationInInvariant() async throws {
     }
 }
 
+/// `XCTestFailureTests` runs this in a process of its own, to read what it prints.
+@Test(.enabled(if: ProcessInfo.processInfo.environment["RUN_PLANTED_FAILURES"] != nil))
+func plantedExpectationInAScope() async throws {
+    try await withFakeConsul(.init(seed: 42)) { consul in
+        try await expectEqual(consul.send("GET", "/v1/kv/planted").status, 200)
+    }
+}
+
 #if compiler(>=6.3)
 struct FakeConsulTraitFailureTests {
     @Test func issue_showsTheSeed_andEndsTheSeeds() async throws {

@@ -118,6 +118,15 @@ final class XCTestFailureTests: XCTestCase {
         XCTAssertTrue(result.output.contains("Run 2 failed"), result.output)
     }
 
+    func testFailureInWithFakeConsul_showsTheSeedAndTheRequests() throws {
+        for name in ["testAssertsInAScope", "plantedExpectationInAScope"] {
+            let result = try runPlanted(name)
+            XCTAssertEqual(result.status, 1, name)
+            XCTAssertEqual(result.seeds, ["42"], name)
+            XCTAssertTrue(result.output.contains("GET /v1/kv/planted"), result.output)
+        }
+    }
+
     private func runPlanted(
         _ name: String,
         seed: String = ""
@@ -170,6 +179,13 @@ final class PlantedFailures: XCTestCase {
                 sim.sometimes("seed 2") { consul.seed == 2 }
                 try await sim.send("PUT", "/v1/kv/a")
             }
+        }
+    }
+
+    func testAssertsInAScope() async throws {
+        try await withFakeConsul(.init(seed: 42)) { consul in
+            let status = try await consul.send("GET", "/v1/kv/planted").status
+            XCTAssertEqual(status, 200)
         }
     }
 

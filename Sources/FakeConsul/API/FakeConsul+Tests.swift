@@ -9,6 +9,9 @@
 /// }
 /// ```
 ///
+/// If `body` throws, the seed and the last requests are printed. Import `FakeConsulTesting` to also get them after a
+/// failed `#expect` or `XCTAssert`.
+///
 /// - Parameters:
 ///   - options: the cluster's size and settings.
 ///   - function: the test's name, for reports and recordings. A helper should pass on its own caller's.
@@ -17,19 +20,30 @@
 /// - Returns: the result of `body`.
 /// - Throws: ``FakeConsulError`` if the simulation cannot start, or with the code `inconclusive` if a fault that acts
 ///   on requests has affected none; or any error that `body` throws.
+@_disfavoredOverload
 public func withFakeConsul<Result>(
     _ options: FakeConsul.Options = FakeConsul.Options(),
     function: String = #function,
     isolation: isolated (any Actor)? = #isolation,
     _ body: (FakeConsul) async throws -> Result
 ) async throws -> Result {
-    try await runTest(on: FakeConsul.start(options, for: TestName(caller: function))) { consul in
+    try await runTest(options, caller: function, body)
+}
+
+/// Implements `withFakeConsul`.
+package func runTest<Result>(
+    _ options: FakeConsul.Options,
+    caller: String,
+    isolation: isolated (any Actor)? = #isolation,
+    _ body: (FakeConsul) async throws -> Result
+) async throws -> Result {
+    try await runTest(on: FakeConsul.start(options, for: TestName(caller: caller))) { consul in
         // Capturing the isolation keeps this closure on the caller's actor.
         _ = isolation
         do {
             return try await body(consul)
         } catch {
-            consul.hasFailed { $0 = !(error is CancellationError) }
+            consul.hasFailed { $0 = $0 || !(error is CancellationError) }
             throw error
         }
     }
