@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
 /// How one member of a gossip pool sees another (serf's `MemberStatus`).
-package enum GossipStatus: Int, Sendable {
+enum GossipStatus: Int, Sendable {
     case none, alive, leaving, left, failed
 }

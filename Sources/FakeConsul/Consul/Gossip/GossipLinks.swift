@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// The network, as far as it matters to gossip.
-package struct GossipLinks: Equatable, Sendable {
+struct GossipLinks: Equatable, Sendable {
     /// One direction between two members.
     struct Path: Equatable, Sendable {
         var quality = LinkQuality.local
@@ -18,7 +18,7 @@ package struct GossipLinks: Equatable, Sendable {
     /// The paths, by the zones of their source and target. Empty in a healthy network.
     var paths: [[Path]] = []
 
-    package static let healthy = GossipLinks()
+    static let healthy = GossipLinks()
 
     /// Linux's `TCP_TIMEOUT_INIT`, after which it first repeats a SYN.
     private static let synTimeout = Duration.seconds(1)
@@ -92,7 +92,7 @@ package struct GossipLinks: Equatable, Sendable {
 
 extension GossipLinks {
     /// - Parameter machines: the machine of each member, by member number.
-    package init(_ links: Links, machines: [MachineID]) {
+    init(_ links: Links, machines: [MachineID]) {
         zones = links.zones(of: machines)
 
         // The first two machines of each zone represent the whole zone.
@@ -126,7 +126,7 @@ extension GossipLinks {
 
 extension Links {
     /// Returns true if two members can connect to each other, even if only after many attempts.
-    package func carriesGossip(between a: MachineID, and b: MachineID) -> Bool {
+    func carriesGossip(between a: MachineID, and b: MachineID) -> Bool {
         passesBothWays(.gossipTCP, between: a, and: b)
             && quality(from: a, to: b).latency + quality(from: b, to: a).latency < GossipTimings.lan.tcpTimeout
     }

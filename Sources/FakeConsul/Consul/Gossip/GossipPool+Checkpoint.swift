@@ -1,30 +1,30 @@
 // SPDX-License-Identifier: MIT
 
 /// A member of a gossip pool.
-package struct MemberCheckpoint: Sendable {
+struct MemberCheckpoint: Sendable {
     /// The member's view of a suspect, failed or departed peer.
-    package struct View: Sendable {
-        package var status = GossipStatus.alive
-        package var next = GossipStatus.failed
-        package var since = Instant(nanoseconds: 0), suspectedFrom = Instant(nanoseconds: 0)
+    struct View: Sendable {
+        var status = GossipStatus.alive
+        var next = GossipStatus.failed
+        var since = Instant(nanoseconds: 0), suspectedFrom = Instant(nanoseconds: 0)
         /// The time at which the suspicion expires and the status changes to `next`; nil if there is no suspicion.
-        package var due: Instant?
-        package var observers = 0
+        var due: Instant?
+        var observers = 0
 
-        package init() {}
+        init() {}
     }
 
-    package var component: Int?
-    package var hasLeft = false
-    package var views: [Int: View] = [:]
-    package var pruned: Set<Int> = []
+    var component: Int?
+    var hasLeft = false
+    var views: [Int: View] = [:]
+    var pruned: Set<Int> = []
 
-    package init() {}
+    init() {}
 }
 
 extension GossipPool {
     /// The state of the members, indexed by number. Nil while any change other than a suspicion is in progress.
-    package var checkpoint: [MemberCheckpoint]? {
+    var checkpoint: [MemberCheckpoint]? {
         guard !falseSuspicions.values.contains(where: \.hasVerdict) else { return nil }
 
         var members: [MemberCheckpoint] = []
@@ -61,7 +61,7 @@ extension GossipPool {
     }
 
     /// Restores the views of members that have just started, without emitting membership events.
-    package mutating func resume(_ members: [MemberCheckpoint], at now: Instant) {
+    mutating func resume(_ members: [MemberCheckpoint], at now: Instant) {
         groups = [:]
         for member in participants.indices where isKnown(member) {
             let saved = members.dropFirst(member).first ?? MemberCheckpoint()

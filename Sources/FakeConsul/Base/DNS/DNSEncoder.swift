@@ -2,7 +2,7 @@
 
 /// Encodes messages. A repeated name becomes a compression pointer where RFC 1035 allows that. The target of an SRV
 /// record is always written in full, but other names can point to it (github.com/miekg/dns `msg.go`).
-package struct DNSEncoder {
+struct DNSEncoder {
     private var bytes: [UInt8] = []
     /// False if a name is invalid, or if a TXT string or a record is too long.
     private var isValid = true
@@ -16,13 +16,13 @@ package struct DNSEncoder {
         self.compresses = compresses
     }
 
-    package static func encode(_ message: DNSMessage, compresses: Bool) -> [UInt8]? {
+    static func encode(_ message: DNSMessage, compresses: Bool) -> [UInt8]? {
         var encoder = DNSEncoder(compresses: compresses)
         encoder.write(message)
         return encoder.isValid && encoder.bytes.count <= 65535 ? encoder.bytes : nil
     }
 
-    package static func length(of message: DNSMessage, compresses: Bool) -> Int {
+    static func length(of message: DNSMessage, compresses: Bool) -> Int {
         var encoder = DNSEncoder(compresses: compresses)
         encoder.write(message)
         return encoder.bytes.count

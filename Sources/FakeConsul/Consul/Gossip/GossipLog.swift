@@ -4,8 +4,8 @@
 ///
 /// Logging must not change a run. So the log has its own random numbers and its own queue, which schedules no events in
 /// the cluster: its lines are collected whenever the time advances.
-package struct GossipLog: Sendable {
-    package enum Message: Equatable, Sendable {
+struct GossipLog: Sendable {
+    enum Message: Equatable, Sendable {
         case suspected, reachedOnlyOverTCP, fallbackPingTimedOut
         case markedFailed(confirmations: Int)
         case refutedSuspicion, refutedVerdict
@@ -13,11 +13,11 @@ package struct GossipLog: Sendable {
         case reconnecting
     }
 
-    package struct Line: Sendable {
-        package let message: Message
-        package let author: Int
-        package let peer: Int
-        package let time: Instant
+    struct Line: Sendable {
+        let message: Message
+        let author: Int
+        let peer: Int
+        let time: Instant
     }
 
     /// A member's periodic work.
@@ -85,7 +85,7 @@ extension GossipPool {
     }
 
     /// Returns the lines up to a time. The pool must not have changed since the first of them.
-    package mutating func takeLogLines(upTo limit: Instant) -> [GossipLog.Line] {
+    mutating func takeLogLines(upTo limit: Instant) -> [GossipLog.Line] {
         guard var log = log.take() else { return [] }
 
         var lines: [GossipLog.Line] = []

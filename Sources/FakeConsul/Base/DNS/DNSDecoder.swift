@@ -3,16 +3,16 @@
 /// Decodes messages from untrusted bytes. Wrong lengths and pointer loops cause an error. Memory use is bounded by the
 /// message's size, regardless of the counts in its header. Accepts the same input as Consul's DNS library
 /// (github.com/miekg/dns `msg.go`).
-package struct DNSDecoder {
-    package static let headerSize = 12
+struct DNSDecoder {
+    static let headerSize = 12
 
     private let bytes: [UInt8]
     private var offset = 0
-    package private(set) var counts: (questions: Int, answers: Int, authorities: Int, additionals: Int) = (0, 0, 0, 0)
+    private(set) var counts: (questions: Int, answers: Int, authorities: Int, additionals: Int) = (0, 0, 0, 0)
     /// The decoded message; after an error, the parts before it.
-    package private(set) var message = DNSMessage()
+    private(set) var message = DNSMessage()
 
-    package init?(_ bytes: [UInt8]) {
+    init?(_ bytes: [UInt8]) {
         self.bytes = bytes
         guard bytes.count >= Self.headerSize else { return nil }
 
@@ -25,14 +25,14 @@ package struct DNSDecoder {
         offset = Self.headerSize
     }
 
-    package static func decode(_ bytes: [UInt8]) throws(FormatError) -> DNSMessage {
+    static func decode(_ bytes: [UInt8]) throws(FormatError) -> DNSMessage {
         guard var decoder = DNSDecoder(bytes) else { throw FormatError("truncated header") }
         try decoder.decodeSections()
         return decoder.message
     }
 
     /// Decodes everything after the header. A message may consist of its header only.
-    package mutating func decodeSections() throws(FormatError) {
+    mutating func decodeSections() throws(FormatError) {
         if offset == bytes.count {
             return
         }

@@ -1,23 +1,23 @@
 // SPDX-License-Identifier: MIT
 
 /// The URL of an outgoing request, parsed and interpreted like Go's `url.Parse` and HTTP client.
-package struct ClientURL: Sendable {
+struct ClientURL: Sendable {
     /// In lower case; empty if missing.
-    package let scheme: String
+    let scheme: String
     /// `user:password`, decoded; nil if missing.
-    package let userInfo: String?
+    let userInfo: String?
     /// With the port, if the URL has one.
-    package let host: String
+    let host: String
     /// Escaped, as in a request line; empty if missing.
-    package private(set) var path: String
+    private(set) var path: String
     /// Without the `?`; nil if missing.
-    package private(set) var query: String?
+    private(set) var query: String?
     /// Everything between scheme and query if no slash follows the scheme. Such a URL has no host and path.
-    package private(set) var opaque: String
+    private(set) var opaque: String
     /// True if `//` follows the scheme, even with an empty host.
     private let hasAuthority: Bool
 
-    package init(parsing text: String) throws(FormatError) {
+    init(parsing text: String) throws(FormatError) {
         let bytes = Array(text.utf8.prefix { $0 != UInt8(ascii: "#") })
         guard !bytes.contains(where: { $0 < 0x20 || $0 == 0x7f }) else {
             throw FormatError("net/url: invalid control character in URL")
@@ -59,7 +59,7 @@ package struct ClientURL: Sendable {
     /// Returns the URL with another path and query.
     ///
     /// - Parameter path: escaped.
-    package func with(path: String, query: String?) -> ClientURL {
+    func with(path: String, query: String?) -> ClientURL {
         var url = self
         url.path = path
         url.query = query
@@ -67,15 +67,15 @@ package struct ClientURL: Sendable {
         return url
     }
 
-    package var requestTarget: String { (path.isEmpty ? "/" : path) + (query.map { "?" + $0 } ?? "") }
+    var requestTarget: String { (path.isEmpty ? "/" : path) + (query.map { "?" + $0 } ?? "") }
 
     /// The value of an `Authorization` header for the URL's user; nil without one.
-    package var basicAuthorization: String? {
+    var basicAuthorization: String? {
         userInfo.map { "Basic " + Base64.standard.encode(Array(($0.contains(":") ? $0 : $0 + ":").utf8)) }
     }
 
     /// The whole URL. The password is masked as in Go's errors.
-    package var text: String {
+    var text: String {
         let user = userInfo.map { info in
             let name = info.prefix { $0 != ":" }
             return (name.utf8.count < info.utf8.count ? "\(name):***" : info) + "@"
@@ -88,7 +88,7 @@ package struct ClientURL: Sendable {
     }
 
     /// The host without its port and brackets.
-    package var hostName: String {
+    var hostName: String {
         if host.utf8.first == UInt8(ascii: "[") {
             return String(
                 decoding: host.utf8.dropFirst().prefix { $0 != UInt8(ascii: "]") },
@@ -100,14 +100,14 @@ package struct ClientURL: Sendable {
     }
 
     /// The port, or the scheme's default.
-    package var port: String {
+    var port: String {
         let given = hostAndPort?.port ?? ""
         let defaultPort = scheme == "https" ? "443" : "80"
         return given.isEmpty ? defaultPort : given
     }
 
     /// The address to connect to, in Go's form `host:port`.
-    package var dialAddress: String { hostName.withPort(port) }
+    var dialAddress: String { hostName.withPort(port) }
 
     private var hostAndPort: (host: String, port: String)? {
         guard let parts = HostPort.splitAtLastColon(host), !parts.port.contains("]") else { return nil }
@@ -115,7 +115,7 @@ package struct ClientURL: Sendable {
     }
 
     /// Resolves a `Location` header against this URL (RFC 3986 §5.2).
-    package func resolving(_ location: String) throws(FormatError) -> ClientURL {
+    func resolving(_ location: String) throws(FormatError) -> ClientURL {
         let reference = try ClientURL(parsing: location)
         if !reference.scheme.isEmpty {
             return reference
@@ -134,7 +134,7 @@ package struct ClientURL: Sendable {
     }
 
     /// Returns Go's error for a GET request to an address where no server is listening.
-    package static func connectionRefusedError(to text: String) -> String {
+    static func connectionRefusedError(to text: String) -> String {
         let reason: String
         do throws(FormatError) {
             let url = try ClientURL(parsing: text)
@@ -151,7 +151,7 @@ package struct ClientURL: Sendable {
     }
 
     /// Returns the error with which Go's `url.ParseRequestURI` rejects the string, or nil if it is valid.
-    package static func validationError(ofRequestURI text: String) -> String? {
+    static func validationError(ofRequestURI text: String) -> String? {
         let isAbsolute = text == "*" || text.hasPrefix("/")
         do {
             return try ClientURL(parsing: text).scheme.isEmpty && !isAbsolute ? notAbsolute : nil
@@ -228,7 +228,7 @@ package struct ClientURL: Sendable {
 
 extension PercentEncoding {
     /// Returns the first invalid escape, at most three bytes long, as Go reports it.
-    package static func invalidEscape(in path: ArraySlice<UInt8>) -> String {
+    static func invalidEscape(in path: ArraySlice<UInt8>) -> String {
         var rest = path
         while let percent = rest.firstIndex(of: UInt8(ascii: "%")) {
             let escape = rest[percent...].prefix(3)

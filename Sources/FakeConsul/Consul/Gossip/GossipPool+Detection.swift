@@ -2,7 +2,7 @@
 
 extension GossipPool {
     /// Returns true if two members can exchange messages, directly or through other members.
-    package func canCommunicate(_ a: Int, _ b: Int) -> Bool {
+    func canCommunicate(_ a: Int, _ b: Int) -> Bool {
         isGossiping(a) && isGossiping(b) && participants[a].component == participants[b].component
     }
 

@@ -7,7 +7,7 @@ extension GossipPool {
     ///   - hasNewAddress: true if its address differs from that of the previous process.
     ///   - resolvesConflicts: false if it keeps gossiping when another live member has its name, as a server does.
     ///   - isAggregated: true if its views are never read. Ignored after the member's first start.
-    package mutating func started(
+    mutating func started(
         _ member: Int,
         atNewAddress hasNewAddress: Bool = false,
         resolvesConflicts: Bool = true,
@@ -46,7 +46,7 @@ extension GossipPool {
 
     /// Starts simulating an aggregated client individually, because its views are being read. From now on, it and the
     /// remaining aggregated clients have explicit views of each other.
-    package mutating func track(_ member: Int, at now: Instant) {
+    mutating func track(_ member: Int, at now: Instant) {
         guard isKnown(member),
             participants[member].isAggregated,
             let group = participants[member].group
@@ -99,7 +99,7 @@ extension GossipPool {
 
     /// Schedules a member's join through a contact. Returns the time at which the two will know each other.
     @discardableResult
-    package mutating func joined(
+    mutating func joined(
         _ member: Int,
         to contact: Int,
         after delay: GossipDelay = .join,
@@ -124,20 +124,20 @@ extension GossipPool {
     }
 
     /// Returns true if the member's last join failed, and clears that flag. The member should then retry.
-    package mutating func takeFailedJoin(of member: Int) -> Bool {
+    mutating func takeFailedJoin(of member: Int) -> Bool {
         guard isKnown(member), participants[member].hasFailedJoin else { return false }
         participants[member].hasFailedJoin = false
         return true
     }
 
-    package mutating func stopped(_ member: Int, at now: Instant) {
+    mutating func stopped(_ member: Int, at now: Instant) {
         guard isKnown(member) else { return }
         resetViews(of: member)
         participants[member].condition = .dead
         reconcile(after: member, at: now)
     }
 
-    package mutating func froze(_ member: Int, at now: Instant) {
+    mutating func froze(_ member: Int, at now: Instant) {
         guard isKnown(member), participants[member].condition == .running else { return }
         participants[member].condition = .frozen
         for subject in participants[member].views.keys.sorted() {
@@ -146,7 +146,7 @@ extension GossipPool {
         reconcile(after: member, at: now)
     }
 
-    package mutating func resumed(_ member: Int, at now: Instant) {
+    mutating func resumed(_ member: Int, at now: Instant) {
         guard isKnown(member), participants[member].condition == .frozen else { return }
 
         participants[member].condition = .running
@@ -161,7 +161,7 @@ extension GossipPool {
     }
 
     /// Records a change to the links.
-    package mutating func linksChanged(_ links: GossipLinks, at now: Instant) {
+    mutating func linksChanged(_ links: GossipLinks, at now: Instant) {
         guard links != self.links else { return }
         let mayHeal = !self.links.brokenPairs.isEmpty
         self.links = links
@@ -208,7 +208,7 @@ extension GossipPool {
 
     /// Starts a graceful leave: the member announces that it is leaving, and later that it has left. Its process keeps
     /// running until `stopped` is called.
-    package mutating func leaves(_ member: Int, at now: Instant) {
+    mutating func leaves(_ member: Int, at now: Instant) {
         guard isGossiping(member), !participants[member].isLeaving else { return }
 
         participants[member].isLeaving = true
@@ -229,7 +229,7 @@ extension GossipPool {
     }
 
     /// Records that a member has left. It no longer responds to probes, but this does not count as a failure.
-    package mutating func hasLeft(_ member: Int, at now: Instant) {
+    mutating func hasLeft(_ member: Int, at now: Instant) {
         participants[member].hasLeft = true
         participants[member].isLeaving = false
         reconcile(after: member, at: now)
@@ -237,7 +237,7 @@ extension GossipPool {
 
     /// Makes `member` announce that `subject` has left. If `prune` is true, the subject is also removed from the member
     /// list. Without that, a live subject refutes the announcement.
-    package mutating func forcedToLeave(_ subject: Int, by member: Int, prune: Bool, at now: Instant) {
+    mutating func forcedToLeave(_ subject: Int, by member: Int, prune: Bool, at now: Instant) {
         if prune, delaysPruning(of: subject, by: member) {
             return schedulePruning(subject, by: member, isOrigin: true, at: now + GossipTimings.pruneDelay)
         }
@@ -293,7 +293,7 @@ extension GossipPool {
 /// returns to that list after memberlist has seen it fail or leave.
 extension GossipPool {
     /// Returns true if an observer waits for `pruneDelay` before it erases a member.
-    package func delaysPruning(of subject: Int, by observer: Int) -> Bool {
+    func delaysPruning(of subject: Int, by observer: Int) -> Bool {
         subject != observer && isProbed(subject, by: observer) && !isPruned(subject, by: observer)
     }
 
@@ -420,7 +420,7 @@ extension GossipPool {
     }
 
     /// Makes a restarted member rejoin its group. It only learns of members that are alive.
-    package mutating func rejoin(_ member: Int, at now: Instant) {
+    mutating func rejoin(_ member: Int, at now: Instant) {
         guard isGossiping(member), !participants[member].hasJoinedGroup else { return }
 
         if let entry = participants[member].pendingJoin {
@@ -508,12 +508,12 @@ extension GossipPool {
     }
 
     /// Returns true while the others reject a member, because they know its name with another address.
-    package func rejects(_ member: Int) -> Bool {
+    func rejects(_ member: Int) -> Bool {
         isKnown(member) && participants[member].isRejected
     }
 
     /// Returns true if an observer would accept a new address for a member's name.
-    package func acceptsNewAddress(of member: Int, seenBy observer: Int, at now: Instant) -> Bool {
+    func acceptsNewAddress(of member: Int, seenBy observer: Int, at now: Instant) -> Bool {
         switch status(of: member, seenBy: observer) {
         case .none, .left:
             participants[observer].hasJoinedGroup
@@ -525,7 +525,7 @@ extension GossipPool {
     }
 
     /// Announces a member that the others have ignored so far.
-    package mutating func accept(_ member: Int, at now: Instant) {
+    mutating func accept(_ member: Int, at now: Instant) {
         guard isKnown(member) else { return }
 
         computeComponents()

@@ -7,13 +7,13 @@
 /// cut. From these inputs it derives which members can still communicate, and when the others notice, using
 /// memberlist's rules for probes and suspicions. A healthy pool schedules no events. Members are identified by numbers
 /// that the caller assigns.
-package struct GossipPool: Sendable {
-    package struct MemberEvent: Equatable, Sendable {
-        package let observer: Int
-        package let subject: Int
-        package let status: GossipStatus
+struct GossipPool: Sendable {
+    struct MemberEvent: Equatable, Sendable {
+        let observer: Int
+        let subject: Int
+        let status: GossipStatus
         /// True if the subject stayed alive in the observer's view, and only its tags have changed.
-        package var isUpdate = false
+        var isUpdate = false
     }
 
     /// One member's view of another. It is only stored if the other member is not alive, or its status is about to
@@ -128,9 +128,9 @@ package struct GossipPool: Sendable {
         case probes
     }
 
-    package var timings: GossipTimings
+    var timings: GossipTimings
     /// How long a failed member is remembered, for members that advertise their own reconnect timeout.
-    package var reconnectTimeouts: [Int: Duration] = [:]
+    var reconnectTimeouts: [Int: Duration] = [:]
     var random: SeededRandom
     var participants: [Participant] = []
     /// The groups, by ID.
@@ -138,7 +138,7 @@ package struct GossipPool: Sendable {
     var links = GossipLinks()
     var queue = EventQueue<Event>()
     /// The members that each member ignores, by member number.
-    package var ignoredMembers: [Int: Set<Int>] = [:]
+    var ignoredMembers: [Int: Set<Int>] = [:]
     /// The members that were frozen at the last reconciliation and have since resumed. Messages to them were not lost.
     var resumedMembers: Set<Int> = []
     /// For each restarted member, the observers that still have its old tags.
@@ -158,7 +158,7 @@ package struct GossipPool: Sendable {
     var log: GossipLog?
     private var memberEvents: [MemberEvent] = []
 
-    package init(timings: GossipTimings, random: SeededRandom) {
+    init(timings: GossipTimings, random: SeededRandom) {
         self.timings = timings
         self.random = random
     }
@@ -166,12 +166,12 @@ package struct GossipPool: Sendable {
     // MARK: Queries
 
     /// Returns the status in serf's member list. Consul reads this status.
-    package func listedStatus(of subject: Int, seenBy observer: Int) -> GossipStatus {
+    func listedStatus(of subject: Int, seenBy observer: Int) -> GossipStatus {
         isPruned(subject, by: observer) ? .none : status(of: subject, seenBy: observer)
     }
 
     /// Returns how a member sees another, or itself, even if it has pruned that member.
-    package func status(of subject: Int, seenBy observer: Int) -> GossipStatus {
+    func status(of subject: Int, seenBy observer: Int) -> GossipStatus {
         guard isKnown(observer), isKnown(subject), !ignores(subject, observer) else { return .none }
 
         if observer != subject {
@@ -190,14 +190,14 @@ package struct GossipPool: Sendable {
         return participants[subject].hasLeft ? .left : .failed
     }
 
-    package func reached(from member: Int) -> [Int] {
+    func reached(from member: Int) -> [Int] {
         guard isKnown(member) else { return [] }
         guard isGossiping(member) else { return [member] }
         return group(of: member).members.filter { canCommunicate($0, member) }
     }
 
     /// Returns the number of members that a member knows, itself included.
-    package func knownCount(by member: Int) -> Int {
+    func knownCount(by member: Int) -> Int {
         guard isKnown(member) else { return 0 }
         let members = group(of: member).members
         guard participants[member].hasJoinedGroup, ignoredMembers.isEmpty, participants[member].pruned.isEmpty else {
@@ -208,31 +208,31 @@ package struct GossipPool: Sendable {
 
     /// Returns true if a member sees all others as alive. It also returns false if the member's view is about to
     /// change.
-    package func seesAll(_ member: Int) -> Bool {
+    func seesAll(_ member: Int) -> Bool {
         guard isGossiping(member), groups.count == 1, group(of: member).isConnected else { return false }
         return participants[member].hasJoinedGroup && participants[member].views.isEmpty && ignoredMembers.isEmpty
             && participants[member].pruned.isEmpty
     }
 
-    package var nextDeadline: Instant? { queue.next }
+    var nextDeadline: Instant? { queue.next }
 
-    package var nextLogTime: Instant? { log?.queue.next }
+    var nextLogTime: Instant? { log?.queue.next }
 
     /// Collects log lines from now on.
-    package mutating func enableLog() {
+    mutating func enableLog() {
         if log == nil {
             log = GossipLog(random: random.fork("log"), exchangeRandom: random.fork("exchanges"))
         }
     }
 
-    package mutating func takeMemberEvents() -> [MemberEvent] {
+    mutating func takeMemberEvents() -> [MemberEvent] {
         defer { memberEvents.removeAll(keepingCapacity: !memberEvents.isEmpty) }
         return memberEvents
     }
 
     // MARK: Time
 
-    package mutating func advance(to now: Instant) {
+    mutating func advance(to now: Instant) {
         while let (deadline, event) = queue.popNext(upTo: now) {
             switch event {
             case .transition(let observer, let subject):
@@ -357,7 +357,7 @@ extension GossipPool {
     }
 
     /// Records that a member has restarted with different tags, such as a new node ID or release.
-    package mutating func changedTags(of member: Int) {
+    mutating func changedTags(of member: Int) {
         outdatedObservers[member] = group(of: member).tracked.filter { $0 != member }
     }
 

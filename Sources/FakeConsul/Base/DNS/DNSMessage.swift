@@ -1,44 +1,44 @@
 // SPDX-License-Identifier: MIT
 
 /// A DNS request or response (RFC 1035 §4).
-package struct DNSMessage: Hashable, Sendable {
-    package var id: UInt16 = 0
-    package var opcode = DNSOpcode.query
-    package var flags: Flags = []
+struct DNSMessage: Hashable, Sendable {
+    var id: UInt16 = 0
+    var opcode = DNSOpcode.query
+    var flags: Flags = []
     /// The response code. The header has its lower four bits, the OPT record the rest.
-    package var responseCode = 0
-    package var questions: [DNSQuestion] = []
-    package var answers: [DNSRecord] = []
-    package var authorities: [DNSRecord] = []
-    package var additionals: [DNSRecord] = []
+    var responseCode = 0
+    var questions: [DNSQuestion] = []
+    var answers: [DNSRecord] = []
+    var authorities: [DNSRecord] = []
+    var additionals: [DNSRecord] = []
 
     /// The flags, at their positions in the header.
-    package struct Flags: OptionSet, Hashable, Sendable {
-        package let rawValue: UInt16
+    struct Flags: OptionSet, Hashable, Sendable {
+        let rawValue: UInt16
 
-        package static let response = Flags(rawValue: 1 << 15)
-        package static let authoritative = Flags(rawValue: 1 << 10)
-        package static let truncated = Flags(rawValue: 1 << 9)
-        package static let recursionDesired = Flags(rawValue: 1 << 8)
-        package static let recursionAvailable = Flags(rawValue: 1 << 7)
-        package static let zero = Flags(rawValue: 1 << 6)
-        package static let checkingDisabled = Flags(rawValue: 1 << 4)
-        package static let all = Flags(rawValue: 0x87f0)
+        static let response = Flags(rawValue: 1 << 15)
+        static let authoritative = Flags(rawValue: 1 << 10)
+        static let truncated = Flags(rawValue: 1 << 9)
+        static let recursionDesired = Flags(rawValue: 1 << 8)
+        static let recursionAvailable = Flags(rawValue: 1 << 7)
+        static let zero = Flags(rawValue: 1 << 6)
+        static let checkingDisabled = Flags(rawValue: 1 << 4)
+        static let all = Flags(rawValue: 0x87f0)
 
-        package init(rawValue: UInt16) {
+        init(rawValue: UInt16) {
             self.rawValue = rawValue
         }
     }
 
-    package init() {}
+    init() {}
 
-    package init(id: UInt16, querying name: DNSName, _ type: DNSType) {
+    init(id: UInt16, querying name: DNSName, _ type: DNSType) {
         self.id = id
         flags = .recursionDesired
         questions = [DNSQuestion(name: name, type: type)]
     }
 
-    package init(answering request: DNSMessage) {
+    init(answering request: DNSMessage) {
         id = request.id
         opcode = request.opcode
         flags = .response
@@ -50,12 +50,12 @@ package struct DNSMessage: Hashable, Sendable {
         questions = Array(request.questions.prefix(1))
     }
 
-    package var options: DNSRecord? { additionals.last { $0.type == .opt } }
+    var options: DNSRecord? { additionals.last { $0.type == .opt } }
 
     /// The sender's UDP payload size in bytes; nil without an OPT record.
-    package var payloadSize: Int? { options.map { Int($0.recordClass) } }
+    var payloadSize: Int? { options.map { Int($0.recordClass) } }
 
-    package var clientSubnet: DNSClientSubnet? {
+    var clientSubnet: DNSClientSubnet? {
         guard case .options(let all)? = options?.data else { return nil }
         for case .subnet(let subnet) in all {
             return subnet
@@ -63,36 +63,36 @@ package struct DNSMessage: Hashable, Sendable {
         return nil
     }
 
-    package var code: DNSResponseCode? {
+    var code: DNSResponseCode? {
         get { DNSResponseCode(rawValue: responseCode) }
         set { responseCode = newValue?.rawValue ?? 0 }
     }
 }
 
-package struct DNSQuestion: Hashable, Sendable {
-    package var name: DNSName
-    package var type: DNSType
-    package var questionClass: UInt16
+struct DNSQuestion: Hashable, Sendable {
+    var name: DNSName
+    var type: DNSType
+    var questionClass: UInt16
 
-    package init(name: DNSName, type: DNSType, questionClass: UInt16 = DNSRecord.internet) {
+    init(name: DNSName, type: DNSType, questionClass: UInt16 = DNSRecord.internet) {
         self.name = name
         self.type = type
         self.questionClass = questionClass
     }
 }
 
-package struct DNSRecord: Hashable, Sendable {
-    package var name: DNSName
-    package var type: DNSType
+struct DNSRecord: Hashable, Sendable {
+    var name: DNSName
+    var type: DNSType
     /// 1 for the Internet. OPT records use the field for the payload size.
-    package var recordClass: UInt16 = Self.internet
+    var recordClass: UInt16 = Self.internet
     /// In seconds.
-    package var ttl: UInt32
-    package var data: Data
+    var ttl: UInt32
+    var data: Data
 
-    package static let internet: UInt16 = 1
+    static let internet: UInt16 = 1
 
-    package enum Data: Hashable, Sendable {
+    enum Data: Hashable, Sendable {
         /// For A and AAAA.
         case address(IPAddress)
         /// For CNAME, NS and PTR.
@@ -107,19 +107,19 @@ package struct DNSRecord: Hashable, Sendable {
         case other([UInt8])
     }
 
-    package init(_ name: DNSName, _ type: DNSType, ttl: UInt32, _ data: Data) {
+    init(_ name: DNSName, _ type: DNSType, ttl: UInt32, _ data: Data) {
         self.name = name
         self.type = type
         self.ttl = ttl
         self.data = data
     }
 
-    package init(_ name: DNSName, address: IPAddress, ttl: UInt32) {
+    init(_ name: DNSName, address: IPAddress, ttl: UInt32) {
         self.init(name, address.v4 == nil ? .aaaa : .a, ttl: ttl, .address(address))
     }
 
     /// The record as text: `web.service.consul. 0 A 10.0.0.1`.
-    package var text: String { "\(name.text) \(ttl) \(type.name) \(dataText)" }
+    var text: String { "\(name.text) \(ttl) \(type.name) \(dataText)" }
 
     private var dataText: String {
         switch data {
@@ -145,13 +145,13 @@ package struct DNSRecord: Hashable, Sendable {
 }
 
 /// The data of an SRV record (RFC 2782).
-package struct DNSService: Hashable, Sendable {
-    package var priority: UInt16
-    package var weight: UInt16
-    package var port: UInt16
-    package var target: DNSName
+struct DNSService: Hashable, Sendable {
+    var priority: UInt16
+    var weight: UInt16
+    var port: UInt16
+    var target: DNSName
 
-    package init(priority: UInt16 = 1, weight: UInt16, port: UInt16, target: DNSName) {
+    init(priority: UInt16 = 1, weight: UInt16, port: UInt16, target: DNSName) {
         self.priority = priority
         self.weight = weight
         self.port = port
@@ -159,17 +159,17 @@ package struct DNSService: Hashable, Sendable {
     }
 }
 
-package struct DNSAuthority: Hashable, Sendable {
-    package var server: DNSName
-    package var mailbox: DNSName
-    package var serial: UInt32
+struct DNSAuthority: Hashable, Sendable {
+    var server: DNSName
+    var mailbox: DNSName
+    var serial: UInt32
     /// All four durations are in seconds.
-    package var refresh: UInt32
-    package var retry: UInt32
-    package var expire: UInt32
-    package var minTTL: UInt32
+    var refresh: UInt32
+    var retry: UInt32
+    var expire: UInt32
+    var minTTL: UInt32
 
-    package init(
+    init(
         server: DNSName,
         mailbox: DNSName,
         serial: UInt32,
@@ -189,44 +189,44 @@ package struct DNSAuthority: Hashable, Sendable {
 }
 
 /// An option in an OPT record (RFC 6891).
-package enum DNSOption: Hashable, Sendable {
+enum DNSOption: Hashable, Sendable {
     case subnet(DNSClientSubnet)
     case other(code: UInt16, [UInt8])
 }
 
 /// The subnet of a resolver's client (RFC 7871).
-package struct DNSClientSubnet: Hashable, Sendable {
-    package static let code: UInt16 = 8
+struct DNSClientSubnet: Hashable, Sendable {
+    static let code: UInt16 = 8
 
     /// 1 for IPv4, 2 for IPv6, 0 if the resolver does not specify one.
-    package var family: UInt16
-    package var sourceLength: UInt8
-    package var scopeLength: UInt8
-    package var address: IPAddress
+    var family: UInt16
+    var sourceLength: UInt8
+    var scopeLength: UInt8
+    var address: IPAddress
 }
 
-package struct DNSType: RawRepresentable, Hashable, Sendable {
-    package let rawValue: UInt16
+struct DNSType: RawRepresentable, Hashable, Sendable {
+    let rawValue: UInt16
 
-    package static let a = DNSType(rawValue: 1)
-    package static let ns = DNSType(rawValue: 2)
-    package static let cname = DNSType(rawValue: 5)
-    package static let soa = DNSType(rawValue: 6)
-    package static let ptr = DNSType(rawValue: 12)
-    package static let mx = DNSType(rawValue: 15)
-    package static let txt = DNSType(rawValue: 16)
-    package static let aaaa = DNSType(rawValue: 28)
-    package static let srv = DNSType(rawValue: 33)
-    package static let opt = DNSType(rawValue: 41)
-    package static let ds = DNSType(rawValue: 43)
-    package static let axfr = DNSType(rawValue: 252)
-    package static let any = DNSType(rawValue: 255)
+    static let a = DNSType(rawValue: 1)
+    static let ns = DNSType(rawValue: 2)
+    static let cname = DNSType(rawValue: 5)
+    static let soa = DNSType(rawValue: 6)
+    static let ptr = DNSType(rawValue: 12)
+    static let mx = DNSType(rawValue: 15)
+    static let txt = DNSType(rawValue: 16)
+    static let aaaa = DNSType(rawValue: 28)
+    static let srv = DNSType(rawValue: 33)
+    static let opt = DNSType(rawValue: 41)
+    static let ds = DNSType(rawValue: 43)
+    static let axfr = DNSType(rawValue: 252)
+    static let any = DNSType(rawValue: 255)
 
-    package init(rawValue: UInt16) {
+    init(rawValue: UInt16) {
         self.rawValue = rawValue
     }
 
-    package var name: String { Self.names.first { $0.type == self }?.name ?? "TYPE\(rawValue)" }
+    var name: String { Self.names.first { $0.type == self }?.name ?? "TYPE\(rawValue)" }
 
     private static let names: [(name: String, type: DNSType)] = [
         ("A", .a),
@@ -246,18 +246,18 @@ package struct DNSType: RawRepresentable, Hashable, Sendable {
 }
 
 extension DNSType {
-    package init?(name: String) {
+    init?(name: String) {
         guard let type = Self.names.first(where: { $0.name == name })?.type else { return nil }
         self = type
     }
 }
 
-package enum DNSOpcode {
-    package static let query = 0
-    package static let notify = 4
+enum DNSOpcode {
+    static let query = 0
+    static let notify = 4
 }
 
-package enum DNSResponseCode: Int, Sendable, CaseIterable {
+enum DNSResponseCode: Int, Sendable, CaseIterable {
     case noError = 0
     case formatError = 1
     case serverFailure = 2
@@ -266,10 +266,10 @@ package enum DNSResponseCode: Int, Sendable, CaseIterable {
     case refused = 5
 
     /// The name that `dig` prints.
-    package var name: String { ["NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED"][rawValue] }
+    var name: String { ["NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED"][rawValue] }
 
     /// Returns the name of any code. Resolvers outside the simulation can send others.
-    package static func name(of code: Int) -> String {
+    static func name(of code: Int) -> String {
         Self(rawValue: code)?.name ?? "RESERVED\(code)"
     }
 }

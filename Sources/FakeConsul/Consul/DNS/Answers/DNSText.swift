@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-package enum DNSText {
-    package static func fullyQualified(_ name: String) -> String {
+enum DNSText {
+    static func fullyQualified(_ name: String) -> String {
         guard name.utf8.last == UInt8(ascii: ".") else { return name + "." }
         // After an odd number of backslashes, the dot is escaped and does not end the name.
         let backslashes = name.utf8.dropLast().reversed().prefix { $0 == UInt8(ascii: "\\") }.count
@@ -10,12 +10,12 @@ package enum DNSText {
 
     /// Returns true if the name has only host name characters. Otherwise, a server with this node name gets no NS
     /// record (`consul agent/dns InvalidNameRe`).
-    package static func isValidHostName(_ name: String) -> Bool {
+    static func isValidHostName(_ name: String) -> Bool {
         name.utf8.allSatisfy(\.isHostNameByte)
     }
 
     /// Returns `key=value` (RFC 1464), or only the value if the key begins with `rfc1035-`.
-    package static func meta(_ key: String, _ value: String) -> [UInt8] {
+    static func meta(_ key: String, _ value: String) -> [UInt8] {
         let isPlain = key.lowercased().hasPrefix("rfc1035-")
         return DNSEscapes.bytes(of: isPlain ? value : pair(key, value)).map(\.byte)
     }
@@ -48,8 +48,8 @@ package enum DNSText {
 }
 
 /// Reverse names of addresses, such as `4.3.2.1.in-addr.arpa.`
-package enum DNSReverse {
-    package static func name(of address: IPAddress) -> String {
+enum DNSReverse {
+    static func name(of address: IPAddress) -> String {
         if address.v4 != nil {
             return address.bytes.reversed().map { String($0) }.joined(separator: ".") + ".in-addr.arpa."
         }
@@ -60,7 +60,7 @@ package enum DNSReverse {
         return String(decoding: digits, as: UTF8.self) + "ip6.arpa."
     }
 
-    package static func address(of name: String) -> String? {
+    static func address(of name: String) -> String? {
         if name.hasSuffix(".in-addr.arpa.") {
             let rest = name.dropLast(".in-addr.arpa.".utf8.count)
             let parts = rest.split(separator: ".", omittingEmptySubsequences: false)

@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: MIT
 
 /// The gauges that a member's memberlist sets. Like the `GossipLog`, they have no effect on a run.
-package struct GossipGauges: Sendable {
+struct GossipGauges: Sendable {
     /// The number of members in each of memberlist's states. Unlike serf, memberlist soon forgets a member that has
     /// failed or left, and a force-leave doesn't change its state.
-    package struct States: Sendable {
-        package let time: Instant
-        package var alive = 0
-        package var suspect = 0
-        package var dead = 0
-        package var left = 0
+    struct States: Sendable {
+        let time: Instant
+        var alive = 0
+        var suspect = 0
+        var dead = 0
+        var left = 0
     }
 
     /// The states at the member's last push/pull exchange. A member that reaches no other keeps its old values.
-    package var states: States?
-    package var healthScore = 0
+    var states: States?
+    var healthScore = 0
     /// Nil until the first change, which creates the gauge.
-    package var healthScoreChangedAt: Instant?
+    var healthScoreChangedAt: Instant?
     /// The end of the last probe that has changed the score.
     var probeEnd = Instant(nanoseconds: .min)
 
@@ -30,7 +30,7 @@ package struct GossipGauges: Sendable {
 }
 
 extension GossipPool {
-    package mutating func gauges(of member: Int, at now: Instant) -> GossipGauges {
+    mutating func gauges(of member: Int, at now: Instant) -> GossipGauges {
         guard isKnown(member) else { return GossipGauges() }
 
         sampleStates(upTo: now)
@@ -54,7 +54,7 @@ extension GossipPool {
     }
 
     /// Plays the push/pull exchanges since the last call. They have no timers, so call it before the pool changes.
-    package mutating func sampleStates(upTo now: Instant) {
+    mutating func sampleStates(upTo now: Instant) {
         guard let next = log?.exchanges.next, next <= now, var log = log.take() else { return }
 
         while let (time, member) = log.exchanges.popNext(upTo: now) {

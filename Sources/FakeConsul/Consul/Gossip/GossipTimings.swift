@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: MIT
 
 /// The timings of a gossip pool: memberlist's and serf's settings, and the rules that follow from them.
-package struct GossipTimings: Equatable, Sendable {
+struct GossipTimings: Equatable, Sendable {
     /// The interval at which a member probes another. A failed probe takes as long.
-    package var probeInterval: Duration
+    var probeInterval: Duration
     /// How long a member waits for a direct response, before it also probes through other members and over TCP.
-    package var probeTimeout = Duration.milliseconds(500)
+    var probeTimeout = Duration.milliseconds(500)
     /// A member gossips to `gossipNodes` others at this interval.
-    package var gossipInterval = Duration.milliseconds(200)
-    package var gossipNodes = 3
-    package var retransmitMultiplier = 4
+    var gossipInterval = Duration.milliseconds(200)
+    var gossipNodes = 3
+    var retransmitMultiplier = 4
     /// memberlist's `TCPTimeout`.
     var tcpTimeout = Duration.seconds(10)
     /// The push/pull interval, as a multiple of that of a LAN pool.
     var pushPullFactor = 1
-    package var suspicionMultiplier: Int
+    var suspicionMultiplier: Int
     /// A suspicion without confirmations lasts this many times longer than one with enough of them.
     var suspicionMaxMultiplier = 6
     /// How long a failed member still receives gossip, in case it is alive.
@@ -24,25 +24,25 @@ package struct GossipTimings: Equatable, Sendable {
     /// How long after its failure a member is not allowed to return with a different address.
     var reclaimTime = Duration.seconds(30)
     /// How long a failed member is remembered.
-    package var reconnectTimeout = Duration.seconds(72 * 3600)
+    var reconnectTimeout = Duration.seconds(72 * 3600)
     /// How long serf waits before it prunes a live member: its `BroadcastTimeout` and `LeavePropagateDelay`.
-    package static let pruneDelay = Duration.seconds(8)
+    static let pruneDelay = Duration.seconds(8)
     /// How long a member that left is remembered.
     var tombstoneTimeout = Duration.seconds(24 * 3600)
     /// The interval at which members reap failed and left members whose timeout has expired.
-    package var reapInterval = Duration.seconds(15)
+    var reapInterval = Duration.seconds(15)
     /// The longest time until all members of a component know of a failure that one has detected. Measured in
     /// small pools.
-    package var gossipSpread: Duration
+    var gossipSpread: Duration
 
-    package static let lan = GossipTimings(
+    static let lan = GossipTimings(
         probeInterval: .seconds(1),
         suspicionMultiplier: 4,
         gossipToTheDead: .seconds(30),
         gossipSpread: .milliseconds(350)
     )
 
-    package static let wan = GossipTimings(
+    static let wan = GossipTimings(
         probeInterval: .seconds(5),
         probeTimeout: .seconds(3),
         gossipInterval: .milliseconds(500),
@@ -75,14 +75,14 @@ package struct GossipTimings: Equatable, Sendable {
 
     /// Returns the push/pull interval, at which a member exchanges its full state with another member. It grows by 30
     /// seconds each time the pool size doubles beyond 32 members (memberlist's `pushPullScale`).
-    package static func pushPullInterval(members: Int) -> Duration {
+    static func pushPullInterval(members: Int) -> Duration {
         let multiples: Int = (max(1, members) - 1) / 32
         let doublings: Int = Int.bitWidth - multiples.leadingZeroBitCount
         return Duration.seconds(30) * (1 + doublings)
     }
 
     /// Returns how long gossip takes to spread if each member gossips to `nodes` others per interval.
-    package func gossipSpread(every interval: Duration, to nodes: Int, insteadOf standard: Duration) -> Duration {
+    func gossipSpread(every interval: Duration, to nodes: Int, insteadOf standard: Duration) -> Duration {
         guard interval > .zero, nodes > 0, interval != standard || nodes != 3 else { return gossipSpread }
         let rounds = naturalLogarithm(4) / naturalLogarithm(Double(nodes) + 1)
         let spread = Double(gossipSpread.nanoseconds) * Double(interval.nanoseconds) / Double(standard.nanoseconds)
@@ -157,7 +157,7 @@ func naturalLogarithm(_ value: Double) -> Double {
 }
 
 /// The measured duration of a step in gossip: minimum, median and maximum.
-package struct GossipDelay: Equatable, Sendable {
+struct GossipDelay: Equatable, Sendable {
     let minimum: Duration
     let median: Duration
     let maximum: Duration
@@ -170,26 +170,26 @@ package struct GossipDelay: Equatable, Sendable {
     }
 
     /// Returns a random delay. Half of them are below the median.
-    package func draw(_ random: inout SeededRandom) -> Duration {
+    func draw(_ random: inout SeededRandom) -> Duration {
         random.chance(Ratio(1, in: 2)) ? random.duration(in: minimum..<median) : random.duration(in: median..<maximum)
     }
 
     /// From a member's join until others see it.
-    package static let join = GossipDelay(80, 160, 390)
+    static let join = GossipDelay(80, 160, 390)
     /// From a restart until the member has joined, including the start of its process. Others see it up to 50 ms later.
-    package static let restart = GossipDelay(70, 115, 330)
+    static let restart = GossipDelay(70, 115, 330)
     /// From the moment when a restarted process is ready until it and the others see each other.
-    package static let rejoin = GossipDelay(5, 30, 150)
+    static let rejoin = GossipDelay(5, 30, 150)
     /// Until others see a resumed member, and until that member has caught up.
-    package static let resume = GossipDelay(10, 20, 160)
+    static let resume = GossipDelay(10, 20, 160)
     /// Until others see that a member is leaving.
-    package static let leaving = GossipDelay(80, 150, 230)
+    static let leaving = GossipDelay(80, 150, 230)
     /// From a member's decision to leave until it sees itself as left.
-    package static let left = GossipDelay(240, 350, 510)
+    static let left = GossipDelay(240, 350, 510)
     /// From seeing that a member is leaving until seeing that it has left.
     static let leftAfterLeaving = GossipDelay(160, 200, 280)
     /// Until others see a failed member as left after a force-leave.
-    package static let forceLeave = GossipDelay(10, 80, 210)
+    static let forceLeave = GossipDelay(10, 80, 210)
     /// Like `forceLeave`, but with `prune`, which removes the member from the list.
     static let prune = GossipDelay(30, 150, 410)
     /// Until a single isolated member reconnects with the others, if their gossip reaches it.
@@ -199,5 +199,5 @@ package struct GossipDelay: Equatable, Sendable {
     /// From the first contact between two partitioned members until both see each other as alive.
     static let afterReconnect = GossipDelay(200, 600, 2_000)
     /// Until a message reaches a member.
-    package static let message = GossipDelay(1, 60, 250)
+    static let message = GossipDelay(1, 60, 250)
 }
