@@ -9,7 +9,7 @@
 /// `crash`, `leave`, `restart`, `pause` and `resume` also apply to the processes that a simulation test declares.
 /// Select these by name or with their machine. `leave` and a graceful restart ask them to stop, and kill them 30
 /// seconds later. A network fault that names a process applies to its machine.
-public enum Fault: Hashable, Sendable {
+public indirect enum Fault: Hashable, Sendable {
     /// Kills agents: their ports close and open connections are reset. Undoing the fault starts them again with their
     /// data.
     ///
@@ -91,9 +91,9 @@ public enum Fault: Hashable, Sendable {
     /// Reproduces a known failure of Consul. Undoing it doesn't bring back data that it has destroyed.
     ///
     /// - `agent`: the name of the only agent that `agentReplaced` or `sessionGone` affects.
-    indirect case fail(FailureMode, agent: String? = nil)
+    case fail(FailureMode, agent: String? = nil)
     /// Adds a wire rule after the existing ones. Undoing it resets the connections that it blocks with `.hang`.
-    indirect case wire(WireRule)
+    case wire(WireRule)
     /// Waits for a request, and breaks it or its client at that moment: `.trigger(.pause, on: .lock)` freezes the next
     /// process that acquires a lock. The fault ends with its action, or when its lifetime is over.
     ///
@@ -101,7 +101,7 @@ public enum Fault: Hashable, Sendable {
     /// - `lasting`: the duration of an action that takes time.
     /// - `matching`: the only requests to wait for, such as `PUT /v1/kv/jobs/*?acquire`.
     /// - `agent`: the name of the agent that must receive the request; nil for any.
-    indirect case trigger(
+    case trigger(
         TriggerAction,
         on: Moment,
         skip: Int = 0,

@@ -7,7 +7,7 @@
 /// through an outage.
 package struct LocalAgent: Sendable {
     /// An input for the agent. Most inputs are queued while a sync is writing.
-    enum Input: Sendable {
+    indirect enum Input: Sendable {
         case timer(LocalTimer)
         case probed(CheckRun, ProbeResult)
         case readCatalog(Result<CatalogNodeView, ConsulError>)

@@ -40,7 +40,7 @@ enum LocalDefinition: Sendable {
     case storedService(name: String, [UInt8])
     case check(JSONValue)
     /// A copied node's check. It never runs, so it keeps the status that it has in the source.
-    case copiedCheck(HealthCheck)
+    indirect case copiedCheck(HealthCheck)
     case storedCheck(name: String, [UInt8])
 
     /// Returns the definitions in the order in which Consul loads them.

@@ -9,7 +9,7 @@
     var status = ""
     var notes = ""
     /// The probe target and timing. `type.http` is short for `type.probe.http`.
-    var probe = HealthCheckDefinition()
+    @Boxed var probe = HealthCheckDefinition()
     var successBeforePassing = 0
     var failuresBeforeWarning = 0
     var failuresBeforeCritical = 0

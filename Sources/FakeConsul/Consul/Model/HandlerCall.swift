@@ -7,7 +7,7 @@ enum WatchHandler: Sendable {
     /// The same for a shell command line.
     case shell(String)
     /// An HTTP endpoint, which receives the result as the request body.
-    case http(HTTPProbe, timeout: Duration)
+    indirect case http(HTTPProbe, timeout: Duration)
 
     /// The handler as Consul logs it.
     var text: String {

@@ -20,7 +20,7 @@ struct HealthCheck: PlainGoStruct, Sendable {
     var interval = ""
     var timeout = ""
     var exposedPort = 0
-    var definition = HealthCheckDefinition()
+    @Boxed var definition = HealthCheckDefinition()
     /// The peering that the check was imported through; empty for local checks.
     var peerName = ""
     var indexes = RaftIndexes()

@@ -22,7 +22,7 @@ struct NodeService: PlainGoStruct, Sendable {
     /// True if changes to the tags in the catalog survive the agent's anti-entropy.
     var enableTagOverride = false
     var locality: Locality?
-    var proxy = ConnectProxyConfig()
+    @Boxed var proxy = ConnectProxyConfig()
     var connect = ServiceConnect()
     /// The peering that the service was imported through; empty for local services.
     var peerName = ""

@@ -12,7 +12,7 @@ package struct ProbeID: Hashable, Sendable {
 /// A health probe, which the shell runs outside the simulation (`consul agent/checks`).
 package struct ProbeRequest: Hashable, Sendable {
     enum Kind: Hashable, Sendable {
-        case http(HTTPProbe)
+        indirect case http(HTTPProbe)
         /// Passes if `host:port` accepts a connection.
         case tcp(address: String, tls: ProbeTLS? = nil)
         /// Passes if `host:port` replies to an empty datagram. Like Consul, it waits without a timeout.

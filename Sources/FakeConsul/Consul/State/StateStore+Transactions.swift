@@ -30,7 +30,7 @@ indirect enum TransactionOperation: Sendable, BinaryCodable {
 
 /// The result of a transaction: the items if all operations succeeded, otherwise the failures.
 struct TransactionResult: Sendable {
-    enum Item: Sendable {
+    indirect enum Item: Sendable {
         case kv(KVPair)
         case node(Node)
         case service(NodeService)

@@ -93,14 +93,15 @@ package struct ConfigurationRecord: BinaryRecord {
     var defaultInterface = ""
     var certificateEnd: Int64?
     /// The datacenter that `simulation.from` names, so that a replay doesn't need the source.
-    var copy: DatacenterCopy?
+    @Boxed var copy: DatacenterCopy?
     /// A release that overrides the recorded one. It is not stored.
     var release: ConsulRelease?
 
     mutating func fields(_ io: inout some BinaryFields) {
         io(&isDevMode, &settings)
         io(&hostName, &interfaces, &defaultInterface)
-        io(&certificateEnd, &copy)
+        io(&certificateEnd)
+        io(&copy)
     }
 
     func load() throws(FormatError) -> AgentConfiguration {

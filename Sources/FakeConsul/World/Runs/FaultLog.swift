@@ -5,7 +5,7 @@ package struct RunFaults: Sendable {
     /// A fault that has taken effect.
     struct Injected: Sendable {
         enum Source: Hashable {
-            case schedule(ScheduledFault)
+            indirect case schedule(ScheduledFault)
             /// The fault with this number in a scenario inside `simulate`.
             case step(Int)
         }

@@ -9,7 +9,7 @@ package struct SimulationOutcome: Sendable {
     /// The reasons why the run could have missed a violation.
     package internal(set) var gaps: [String]
     /// Nil unless the run has recorded its timeline.
-    var details: TimelineRecorder.Details?
+    @Boxed var details: TimelineRecorder.Details?
     package var faults: RunFaults
     package internal(set) var violations: [RuleFinding] = []
     /// The findings that don't change the verdict.

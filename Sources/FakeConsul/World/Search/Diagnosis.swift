@@ -27,10 +27,10 @@ struct Diagnosis {
 
     /// The number of faults before any shrinking.
     private var faultCount: Int
-    private var shortest: SimulationOutcome
+    @Boxed private var shortest: SimulationOutcome
     /// The failed rerun with a timeline.
-    private var described: SimulationOutcome?
-    private var shrinker: ScheduleShrinker
+    @Boxed private var described: SimulationOutcome?
+    @Boxed private var shrinker: ScheduleShrinker
     private var shrinkRunsLeft: Int
     /// True if the budget has ended before the candidates.
     private var isShrinkingIncomplete = false

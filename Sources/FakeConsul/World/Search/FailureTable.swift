@@ -5,10 +5,10 @@ struct FailureTable {
     struct Entry {
         let run: SeedSearch.Run
         /// The first outcome with this failure.
-        let outcome: SimulationOutcome
+        @Boxed private(set) var outcome: SimulationOutcome
         /// The one with the fewest faults, which takes the place of a diagnosis in a report.
-        fileprivate var simplest: SimulationOutcome
-        var diagnosis: Diagnosis?
+        @Boxed fileprivate var simplest: SimulationOutcome
+        @Boxed var diagnosis: Diagnosis?
 
         /// Nil for the test's own failure.
         var rule: ClientRule? { outcome.failure?.rule }

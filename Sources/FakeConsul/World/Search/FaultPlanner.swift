@@ -12,7 +12,7 @@ struct FaultPlanner {
     }
 
     private enum Purpose {
-        case single(SingleFaults.Candidate)
+        indirect case single(SingleFaults.Candidate)
         case recovery, random
     }
 

@@ -94,7 +94,7 @@ package struct SeedSearch {
         /// The faults and the timeline.
         package var lines: [String] { diagnosis.failureReport.cause }
 
-        fileprivate let diagnosis: Diagnosis
+        @Boxed fileprivate var diagnosis: Diagnosis
     }
 
     /// The reason why only reruns can follow.

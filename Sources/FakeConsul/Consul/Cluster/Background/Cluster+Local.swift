@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// An event for an agent's `LocalAgent`, such as the result of a write.
-enum LocalEvent: Sendable {
+indirect enum LocalEvent: Sendable {
     case input(LocalAgent.Input)
     case wrote(LocalWrite, LocalWrite.Outcome)
     case userEvent(UserEvent)

@@ -135,7 +135,7 @@ package enum ControlCommand: Sendable {
     /// Starts listeners for these agents and responds with their addresses.
     case listen([Int])
     /// Forwards a request to an agent and responds with the agent's response.
-    case forward(Request, agent: Int)
+    indirect case forward(Request, agent: Int)
 }
 
 /// A run to play back separately, without affecting the live cluster.

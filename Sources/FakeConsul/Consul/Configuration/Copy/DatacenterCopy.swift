@@ -13,7 +13,7 @@ package struct DatacenterCopy: BinaryRecord, Sendable {
     private(set) var externalNodes: [SourceNode] = []
     /// The state with which the servers start. Its catalog has only the external nodes, because agents register
     /// themselves and their services.
-    var state = StateSnapshot()
+    @Boxed var state = StateSnapshot()
     /// Sentences that tell the user how the copy differs from its source.
     package var notes: [String] = []
     /// The notes about missing data that could hide an outage. A topology file keeps them.
@@ -21,7 +21,8 @@ package struct DatacenterCopy: BinaryRecord, Sendable {
 
     mutating func fields(_ io: inout some BinaryFields) {
         io(&datacenter, &agents, &externalNodes)
-        io(&state, &notes, &gaps)
+        io(&state)
+        io(&notes, &gaps)
     }
 
     package mutating func addNote(_ note: String, isGap: Bool) {

@@ -82,7 +82,7 @@ extension PeeringTrustBundle: TableRecord {
 }
 
 enum PeeringCommand: Sendable, BinaryCodable {
-    case write(Peering, PeeringSecretsChange?)
+    indirect case write(Peering, PeeringSecretsChange?)
     case writeSecrets(PeeringSecretsChange)
     /// Deletes a peering that is marked for deletion.
     case delete(name: String)

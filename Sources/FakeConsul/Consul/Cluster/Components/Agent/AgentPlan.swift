@@ -4,12 +4,12 @@
 package struct AgentPlan {
     /// The agent's unique name in the cluster, such as `s1`, `c2` or `s1.dc2`. A single agent has its node's name.
     package var name = ""
-    package var configuration: AgentConfiguration
+    @Boxed package var configuration: AgentConfiguration
     package var identity: AgentIdentity
     /// The state that the server's last process stored; nil if nothing is stored (`-dev`, client agents).
-    package var durable: DurableState?
+    @Boxed package var durable: DurableState?
     /// The state with which the server of a copied datacenter starts; nil for other agents.
-    var initialState: DurableState?
+    @Boxed var initialState: DurableState?
     package var registrations = LocalFiles()
     /// True if the agent's process keeps running, and only moves to a new cluster that replaces its old one.
     var isResumed = false

@@ -43,7 +43,7 @@ final class ParkedQuery {
     }
 
     /// The work that runs again after a change.
-    enum Source {
+    indirect enum Source {
         case read(Read, on: Agent, Server)
         case agent(Agent, as: String, (inout AgentView) throws(ConsulError) -> Reply)
         /// The callers wait for an agent's materialized view, which wakes them directly.

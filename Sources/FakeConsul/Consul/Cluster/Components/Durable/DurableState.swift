@@ -8,7 +8,7 @@ package struct DurableState {
 
     var raft = RaftDurableState<Command>()
     /// The state as of the log's snapshot; nil if there is no snapshot.
-    var state: StateSnapshot?
+    @Boxed var state: StateSnapshot?
 
     var isEmpty: Bool { raft.term == 0 && raft.log.isEmpty }
 }
@@ -141,7 +141,7 @@ extension DurableRecord: BinaryCodable {
 /// The state as of a log entry, with Raft's metadata for that entry.
 struct DurableSnapshot {
     var mark: RaftSnapshotMeta
-    var state: StateSnapshot
+    @Boxed var state: StateSnapshot
 }
 
 extension DurableSnapshot: BinaryCodable {
