@@ -84,7 +84,7 @@ let package = Package(
             name: "FakeConsulHarness",
             dependencies: ["FakeConsul", "FakeConsulLibC", "FakeConsulTestSupport"],
             path: "Tests/Harness",
-            swiftSettings: .lean
+            swiftSettings: .leanTests
         ),
         .executableTarget(name: "TracerProbe", path: "Tests/TracerProbe"),
         .tests("FakeConsulTests", using: ["FakeConsulHarness", "FakeConsulSystemClocks", "Scenarios"]),
@@ -106,7 +106,11 @@ if Context.environment["FAKE_CONSUL_LONG_TESTS"] == "1" {
 
 extension Target {
     static func tests(_ name: String, using others: [Dependency]) -> Target {
-        .testTarget(name: name, dependencies: ["FakeConsul", "FakeConsulTestSupport"] + others, swiftSettings: .lean)
+        .testTarget(
+            name: name,
+            dependencies: ["FakeConsul", "FakeConsulTestSupport"] + others,
+            swiftSettings: .leanTests
+        )
     }
 }
 
@@ -116,16 +120,22 @@ nonisolated var allowsUnsafeFlags: Bool { Context.environment["FAKE_CONSUL_NO_UN
 
 extension [SwiftSetting] {
     /// Tests use debug builds, so these must be fast too. See "Debug builds" in ARCHITECTURE.md.
-    static var lean: Self {
+    static var leanTests: Self {
         flags("-enforce-exclusivity=unchecked")
             // Backtraces still have their function names, and failed tests their lines.
             + flags("-Xfrontend", "-gnone", "-Xfrontend", "-disable-debugger-shadow-copies")
             + flags("-Xfrontend", "-disable-llvm-verify", "-Xfrontend", "-sil-verify-none")
+            + flags("-Xllvm", "-sil-disable-pass=mandatory-redundant-load-elimination")
             // Every batch parses the whole module again, but much larger ones take longer for each file.
             + flags("-driver-batch-size-limit", "150")
     }
 
-    static var optimized: Self { lean + flags("-O", "-assert-config", "Debug") }
+    /// Also omits a pass that walks the whole batch for each file. It keeps the metadata that test discovery needs.
+    static var lean: Self {
+        leanTests + flags("-Xllvm", "-sil-disable-pass=preserve-always-emit-conformance-metadata")
+    }
+
+    static var optimized: Self { lean + flags("-O") }
 
     /// Lets other targets specialize Raft. `-cross-module-optimization` would ignore `package` symbols. Only one target
     /// can have this flag, because two would define the same specializations.

@@ -52,7 +52,7 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
-      - run: FAKE_CONSUL_EFFORT=100 FAKE_CONSUL_SEED=$(date -d 00:00 +%s) .ci/new-seeds -Xswiftc -enforce-exclusivity=checked
+      - run: FAKE_CONSUL_EFFORT=100 FAKE_CONSUL_SEED=$(date -d 00:00 +%s) .ci/new-seeds -Xswiftc -enforce-exclusivity=checked -Xswiftc -assert-config -Xswiftc Debug
 
   # Unlike the main job's container, this one has Docker's usual restrictions.
   tracer:
