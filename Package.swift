@@ -78,7 +78,7 @@ let package = Package(
         ),
 
         // CONTRIBUTING.md describes the test targets.
-        .target(name: "FakeConsulTestSupport", dependencies: ["FakeConsulLibC"], path: "Tests/Support"),
+        .target(name: "FakeConsulTestSupport", dependencies: ["FakeConsul", "FakeConsulLibC"], path: "Tests/Support"),
         // It has no tests, but only a test target can use `@testable` in every configuration.
         .testTarget(
             name: "FakeConsulHarness",

@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <ifaddrs.h>
 #include <limits.h>
+#include <mach/mach.h>
 #include <net/if.h>
 #include <netdb.h>
 #include <netinet/in.h>

@@ -25,14 +25,26 @@ extension FakeConsul {
         guard !isOnSimulationThread else {
             throw FakeConsulError("blocking is not available inside simulate; await the call instead")
         }
-        return try runBlocking { try await body(self) }
+
+        let isMain = Thread.isMainThread || DispatchQueue.getSpecific(key: mainQueueKey) != nil
+        return try presence.whileBlocking(isMain: isMain) {
+            try runBlocking { try await body(self) }
+        }
     }
 }
+
+/// Identifies the main queue. On Linux, Swift Testing runs it on another thread than the main thread.
+private let mainQueueKey: DispatchSpecificKey<Bool> = {
+    let key = DispatchSpecificKey<Bool>()
+    DispatchQueue.main.setSpecific(key: key, value: true)
+    return key
+}()
 
 /// Runs `body` outside Swift's thread pool, and blocks the thread until it returns.
 func runBlocking<Value: Sendable>(_ body: @escaping @Sendable () async throws -> Value) throws -> Value {
     let result = Locked<Result<Value, any Error>>(.failure(CancellationError()))
     let done = DispatchSemaphore(value: 0)
+    let isMainThread = Thread.isMainThread
 
     Task(executorPreference: QueueExecutor()) {
         do {
@@ -42,11 +54,18 @@ func runBlocking<Value: Sendable>(_ body: @escaping @Sendable () async throws ->
             result { $0 = .failure(error) }
         }
         done.signal()
+        if isMainThread {
+            // Wakes the run loop.
+            DispatchQueue.main.async {}
+        }
     }
 
-    if Thread.isMainThread {
-        while done.wait(timeout: .now() + .milliseconds(1)) == .timedOut {
-            _ = RunLoop.current.run(mode: .default, before: Date())
+    if isMainThread {
+        // The thread must sleep in the run loop. Elsewhere, it would look idle while jobs wait for the main actor.
+        var pause = 0
+        while done.wait(timeout: .now() + .milliseconds(pause)) == .timedOut {
+            let canRun = RunLoop.current.run(mode: .default, before: Date() + 0.01)
+            pause = canRun ? 0 : 10
         }
     } else {
         done.wait()

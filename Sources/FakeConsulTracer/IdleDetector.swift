@@ -111,7 +111,6 @@ struct IdleDetector {
         }
     }
 
-    /// The state S is not enough, because a thread can be preempted after it has set that.
     private static func isRunnable(_ thread: Tracee) -> Bool {
         guard let isRunnable = thread.status.isRunnable else {
             thread.reportInaccessible()
@@ -152,72 +151,13 @@ struct IdleDetector {
     }
 }
 
-/// The files of a thread in `/proc`.
-final class ThreadStatus {
-    let folder: String
-    /// The reason why the files of a live thread could not be opened.
-    let error: SystemError?
-
-    /// True if `isRunnable` has last found it in the call `futex`.
-    private(set) var wasInFutex = false
-
-    private static let futexPrefix = Array("\(SYS_futex) ".utf8).withUnsafeBytes { $0.loadUnaligned(as: UInt32.self) }
-
-    private let callFile: Int32
-    private let stateFile: Int32
-
-    init(_ id: pid_t) {
-        folder = "/proc/\(id)/task/\(id)"
-        stateFile = open(folder + "/stat", O_RDONLY | O_CLOEXEC)
-        callFile = open(folder + "/syscall", O_RDONLY | O_CLOEXEC)
-        let last = SystemError.last
-        // The files of a thread that is exiting belong to root.
-        error =
-            min(callFile, stateFile) < 0 && (![EACCES, ENOENT, ESRCH].contains(last.code) || Self.hasMemory(folder))
-            ? last : nil
-    }
-
-    deinit {
-        closeDescriptor(callFile)
-        closeDescriptor(stateFile)
-    }
-
-    private static func hasMemory(_ folder: String) -> Bool {
-        guard let firstDigit = (try? Files.read(folder + "/statm"))?.first else { return false }
-        return firstDigit != UInt8(ascii: "0")
-    }
-
-    /// True if it is running or waiting for a CPU; nil if the kernel doesn't say.
-    var isRunnable: Bool? {
-        var start: UInt32 = 0
-        guard pread(callFile, &start, 4, 0) == 4 else { return Self.hasMemory(folder) ? nil : false }
-
-        wasInFutex = start == Self.futexPrefix
-        return UInt8(truncatingIfNeeded: start) == UInt8(ascii: "r")
-    }
-
-    /// The letter that `ps` shows; nil if the thread is gone.
-    var state: Unicode.Scalar? {
-        withUnsafeTemporaryAllocation(byteCount: 64, alignment: 1) { text in
-            let count = pread(stateFile, text.baseAddress, text.count, 0)
-            return text.prefix(max(0, count - 2)).lastIndex(of: UInt8(ascii: ")")).map { Unicode.Scalar(text[$0 + 2]) }
-        }
-    }
-
+extension ThreadStatus {
     func hasHandler(for signal: Int32) -> Bool {
         (field("SigCgt").flatMap { UInt64($0, radix: 16) } ?? 0) >> (signal - 1) & 1 == 1
     }
 
     func isNonblocking(_ descriptor: Int32) -> Bool {
         (field("flags", in: "fdinfo/\(descriptor)").flatMap { Int32($0, radix: 8) } ?? 0) & O_NONBLOCK != 0
-    }
-
-    func field(_ name: String, in file: String = "status") -> String? {
-        let prefix = Array("\(name):\t".utf8)
-        let line = (try? Files.read("\(folder)/\(file)"))?.split(separator: UInt8(ascii: "\n")).first {
-            $0.starts(with: prefix)
-        }
-        return line.map { String(decoding: $0.dropFirst(prefix.count), as: UTF8.self) }
     }
 }
 #endif

@@ -15,6 +15,14 @@ struct BlockingTests {
         try expectEqual(consul.blocking { try await $0.kv.get("k") }?.text, "\(number)")
     }
 
+    @Test(arguments: 1...16)
+    func blocking_advancesTheClock_whileThePoolIsBlocked(number: Int) throws {
+        let consul = try FakeConsul.current
+        let start = consul.clock.now
+        try consul.blocking { try await $0.advance(by: .seconds(60)) }
+        expectAtLeast(consul.clock.now, start + .seconds(60))
+    }
+
     @Test func blocking_rethrows() throws {
         let consul = try FakeConsul.current
         #expect(throws: CancellationError.self) { try consul.blocking { _ in throw CancellationError() } }

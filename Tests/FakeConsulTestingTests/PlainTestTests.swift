@@ -264,7 +264,7 @@ struct PlainTestTests {
         }
 
         try await consul.wait(for: .leader)
-        await expectEqual(consul.journal.entries().map(\.status), [200])
+        try await expectEqual(write.value.status, 200)
     }
 
     @Test(arguments: [true, false])

@@ -47,6 +47,24 @@ final class TestClient {
         return client.readToEnd()
     }
 
+    /// Sends a request from a thread of its own, and returns the status. Cancelling the task closes the connection.
+    static func status(of line: String, at address: String) async throws -> Int? {
+        nonisolated(unsafe) let client = try TestClient(port: port(of: address))
+        let response = await withTaskCancellationHandler {
+            await withCheckedContinuation { continuation in
+                Threads.start {
+                    try? client.sendRequest(line)
+                    continuation.resume(returning: client.readToEnd())
+                }
+            }
+        } onCancel: {
+            shutdown(client.descriptor, Int32(SHUT_RDWR))
+        }
+
+        try Task.checkCancellation()
+        return Int(response.dropFirst("HTTP/1.1 ".count).prefix(3))
+    }
+
     /// Sends an HTTP request that asks the server to close the connection after its response.
     ///
     /// - Parameter line: the method and the target, such as `GET /v1/kv/a`.

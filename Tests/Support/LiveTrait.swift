@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import Dispatch
+import FakeConsul
 import Testing
 
 extension Trait where Self == LiveTrait {
@@ -26,9 +27,9 @@ public struct LiveTrait: TestTrait, SuiteTrait, TestScoping {
     let mayOverlap: Bool
     var isLast = false
 
-    /// For tests that advance a clock with sleepers. They start when no other live test is waiting.
+    /// For tests that advance a clock with clients. They start when no other live test is waiting.
     ///
-    /// Such an advance waits for a free thread in the pool, so it would hold up all other live tests until the
+    /// Such an advance waits until the whole process is idle, so it would hold up all other live tests until the
     /// simulations have ended.
     public var last: Self { LiveTrait(mayOverlap: mayOverlap, isLast: true) }
 
@@ -42,6 +43,9 @@ public struct LiveTrait: TestTrait, SuiteTrait, TestScoping {
         testCase: Test.Case?,
         performing function: @Sendable () async throws -> Void
     ) async throws {
+        // On a slow machine, one of the long tests can compute for minutes.
+        IdleMonitor.defaultLimit { $0 = .unlimited }
+
         try await withoutActuallyEscaping(function) { function in
             // Unstructured tasks don't inherit the executor, but the priority gets them ahead of the simulations.
             let task = Task(executorPreference: Self.executor, priority: .userInitiated) {

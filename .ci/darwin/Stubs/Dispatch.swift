@@ -8,7 +8,14 @@ public struct DispatchQoS: Sendable {
     public static var userInitiated: DispatchQoS {}
 }
 
+public final class DispatchSpecificKey<T>: @unchecked Sendable {
+    public init() {}
+}
+
 public class DispatchQueue: @unchecked Sendable {
+    public class var main: DispatchQueue {}
+    public class func getSpecific<T>(key: DispatchSpecificKey<T>) -> T? {}
+    public func setSpecific<T>(key: DispatchSpecificKey<T>, value: T?) {}
     public init(label: String, qos: DispatchQoS = .unspecified) {}
     public func async(execute work: @escaping @Sendable () -> Void) {}
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* epoll, eventfd and friends, which Swift's Glibc module does not export, and the clock of a simulation's thread. */
+/* epoll, eventfd and friends, which Swift's Glibc module does not export, and the clocks and states of threads. */
 #ifndef FAKE_CONSUL_LINUX_H
 #define FAKE_CONSUL_LINUX_H
 
@@ -35,6 +35,28 @@ static inline int fake_consul_epoll_wait(int descriptor, struct epoll_event *eve
 /* Every event that a socket can give, once for each change. EPOLLET does not survive the import into Swift. */
 static inline unsigned int fake_consul_epoll_all_edges(void) {
     return (unsigned int)EPOLLIN | (unsigned int)EPOLLOUT | (unsigned int)EPOLLRDHUP | (unsigned int)EPOLLET;
+}
+
+/* gettid hides behind a macro that the importer does not set. */
+static inline int fake_consul_thread_id(void) {
+    return (int)syscall(SYS_gettid);
+}
+
+/* Returns the CPU time of a thread of this process in nanoseconds, or -1 if it is gone. pthread_getcpuclockid makes the
+   same clock ID, but only from a pthread_t. */
+static inline long long fake_consul_thread_time(int thread) {
+    struct timespec time;
+    if (clock_gettime((clockid_t)(~(unsigned int)thread << 3 | 6), &time) != 0) return -1;
+    return time.tv_sec * 1000000000LL + time.tv_nsec;
+}
+
+/* Returns the letter after the name in a thread's open file "stat", or 0 if the thread is gone. */
+static inline unsigned char fake_consul_thread_state(int file) {
+    unsigned char text[64];
+    for (long index = pread(file, text, sizeof text, 0) - 3; index >= 0; index--) {
+        if (text[index] == ')') return text[index + 2];
+    }
+    return 0;
 }
 
 /* accept4 hides behind a macro that the importer does not set. */

@@ -54,7 +54,7 @@ extension FakeConsul {
         /// is then empty, and reading it fails the test.
         public var address: String {
             transport.consul.requirePort(of: info)
-            transport.consul.mayHaveClients { $0 = true }
+            transport.consul.presence.recordClient()
             return info.address
         }
         /// The port of that address; 0 if there is none.
@@ -65,7 +65,10 @@ extension FakeConsul {
         /// The agent's first simulated address, as in `/v1/agent/members`. Only a transport can connect to it.
         public var clusterAddress: String { info.clusterAddress }
         /// The address of the agent's DNS server over UDP and TCP, as `host:port`; nil if `ports.dns` is -1.
-        public var dnsAddress: String? { info.dnsAddress }
+        public var dnsAddress: String? {
+            transport.consul.presence.recordClient()
+            return info.dnsAddress
+        }
     }
 
     /// Returns the agent with this name. A single agent is also `s1`.
@@ -160,7 +163,10 @@ extension FakeConsul {
     /// ```
     ///
     /// To see individual calls, filter `journal` by `agent: "web-2"`.
-    public var instances: [InstanceState] { world.cluster.instanceStates }
+    public var instances: [InstanceState] {
+        presence.recordClient()
+        return world.cluster.instanceStates
+    }
 }
 
 extension FakeConsul.Agent: Hashable, CustomStringConvertible {

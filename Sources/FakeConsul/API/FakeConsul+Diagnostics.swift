@@ -5,13 +5,9 @@ extension FakeConsul {
     private static let maxNotesOfEachKind = 3
 
     func printDiagnostics() {
-        guard !hasSimulated, hasTurn else { return }
+        guard !hasSimulated, hasTurn, hasTestFailed else { return }
 
-        if hasTestFailed {
-            diagnostics.map { print("\(testName) failed, with \(schedule { $0.assignment }).\n" + $0) }
-        } else if case (let time, isLoop: true)? = host.clock.missedClient {
-            Self.warn((testName.isEmpty ? "" : testName + ": ") + note(onClientMissedAt: time))
-        }
+        diagnostics.map { print("\(testName) failed, with \(schedule { $0.assignment }).\n" + $0) }
     }
 
     /// The last requests and the faults, followed by the likely causes of a failure; nil if nothing has happened.
@@ -29,17 +25,17 @@ extension FakeConsul {
             }
         }
 
-        // A blocking query is meant to wait, unless its client has given up.
-        let waits = records.filter { $0.wakeReason == .hangUp || $0.endedAt == nil && $0.requestIndex == 0 }.map {
-            "\($0.summary) waits for the manual clock. Send it from a task, and call advance(by:) or wait(until:)"
+        // A test that has advanced the clock or waited knows about it, and a watch is meant to stay open.
+        let waits = records.filter { record in
+            guard record.wakeReason == .hangUp || record.endedAt == nil && record.requestIndex == 0 else {
+                return false
+            }
+            return requestsBeforeLastWait.map { record.number > $0 && record.requestIndex == 0 } ?? true
         }
 
-        return [denials, host.clock.virtual.isPaused ? waits : []].flatMap { $0.unique.prefix(Self.maxNotesOfEachKind) }
-            + (host.clock.missedClient.map { [note(onClientMissedAt: $0.at)] } ?? [])
-    }
-
-    func note(onClientMissedAt time: Instant) -> String {
-        "after \(RunTimeline.format(time - host.world.readyAt)), the clock went on without a client that neither slept "
-            + "on consul.clock nor waited for a response. Unless it had ended, it has missed that time"
+        let clockNotes = host.clock.virtual.isPaused ? waits.map(StalledRequests.note) : []
+        let pauses = world.cluster.journal.pauses
+        let skips = (pauses.skippedPause() ?? pauses.skippedAfterWakeUp).map { [$0] } ?? []
+        return [denials, clockNotes, skips].flatMap { $0.unique.prefix(Self.maxNotesOfEachKind) }
     }
 }

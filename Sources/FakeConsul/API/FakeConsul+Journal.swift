@@ -15,35 +15,45 @@ extension FakeConsul {
     /// Requests of the typed helpers, such as `kv.put`, don't count. To pass an expectation of 0, a client must have
     /// sent some other request, possibly before the journal was cleared.
     ///
-    /// - Throws: ``FakeConsulError`` with the code `verificationFailed`, or `inconclusive` if no request matches or the
-    ///   journal has dropped requests.
+    /// A client with real timers misses the time that an advance skips, and looks like one that has ended. Pass
+    /// `allowsSkippedTime: true` if such a client has no timers, so that it wouldn't have sent anything in that time.
+    ///
+    /// - Throws: ``FakeConsulError`` with the code `verificationFailed`, or `inconclusive` if no request matches, the
+    ///   journal has dropped requests, or a client may have missed time that could change the result.
     public func verify(
         _ match: RequestMatch,
         _ expectation: JournalExpectation,
         statuses: ClosedRange<Int>? = nil,
         since: VirtualInstant? = nil,
         until: VirtualInstant? = nil,
+        allowsSkippedTime: Bool = false,
         fileID: String = #fileID,
         filePath: String = #filePath,
         line: Int = #line
     ) throws(FakeConsulError) {
-        let result = check(JournalMatch(match, statuses: statuses, since: since, until: until), expectation)
-        guard !result.isPass else {
-            // Both can make a count too low.
-            let missed = expectation.isUpperLimit ? host.clock.missedClient : nil
-            return [result.warning, missed.map { note(onClientMissedAt: $0.at) }].compactMap { $0 }.forEach(Self.warn)
-        }
+        let filter = JournalMatch(match, statuses: statuses, since: since, until: until)
+        let result = check(filter, expectation, countsSkippedTime: !allowsSkippedTime)
+        guard !result.isPass else { return result.warning.map(Self.warn) ?? () }
 
         let code: FakeConsulError.Code = result.verdict.isFailure ? .verificationFailed : .inconclusive
-        let reason = "\(match.summary): \(result.verdict.reason)" + world.journalReader.nearestRequests(to: match)
+        let isOnlySkipped = code == .inconclusive && check(filter, expectation, countsSkippedTime: false).isPass
+        let advice = isOnlySkipped ? ". If it has ended, pass allowsSkippedTime: true" : ""
+        let reason =
+            "\(match.summary): \(result.verdict.reason)\(advice)" + world.journalReader.nearestRequests(to: match)
         throw FakeConsulError(code, reason).located(at: .init(fileID: fileID, filePath: filePath, line: line))
     }
 
-    func check(_ match: JournalMatch, _ expectation: JournalExpectation) -> JournalVerdict {
+    func check(
+        _ match: JournalMatch,
+        _ expectation: JournalExpectation,
+        countsSkippedTime: Bool = true
+    ) -> JournalVerdict {
         if host.clock.virtual.isPaused, !world.cluster.faults.isPartOfRun {
             world.cluster.journal.recordPausedClock()
         }
-        return world.journalReader.verify(JournalCheck(match, expectation))
+        var check = JournalCheck(match, expectation)
+        check.countsSkippedTime = countsSkippedTime
+        return world.journalReader.verify(check)
     }
 
     private func entries(_ match: JournalMatch) -> [JournalEntry] {
@@ -87,7 +97,14 @@ extension FakeConsul {
             line: Int = #line
         ) async throws -> JournalEntry {
             try await consul.run { consul in
-                try consul.verify(match, .exactly(1), fileID: fileID, filePath: filePath, line: line)
+                try consul.verify(
+                    match,
+                    .exactly(1),
+                    allowsSkippedTime: true,
+                    fileID: fileID,
+                    filePath: filePath,
+                    line: line
+                )
                 let journal = consul.host.world.cluster.journal
                 return consul.entries(JournalMatch(match)).filter { journal.record($0.number)?.isUnderTest == true }[0]
             }
@@ -116,16 +133,6 @@ extension FakeConsul {
         /// Removes all entries. The numbering of entries is not reset.
         public func clear() async throws {
             try await consul.run { _ = try $0.runningHost().perform(.clearJournal) }
-        }
-    }
-}
-
-extension JournalExpectation {
-    /// True if it passes more easily with fewer requests.
-    fileprivate var isUpperLimit: Bool {
-        switch self {
-        case .atMost, .between, .atMostPerSecond, .exactly(0), .noIndexOlderThan: true
-        case .atLeast, .exactly: false
         }
     }
 }

@@ -22,8 +22,9 @@ extension FakeConsul {
     /// Advances the clock, whether it is running or manual.
     ///
     /// Everything that falls due happens in order: TTLs expire, blocking queries time out, and clients that sleep on
-    /// ``clock`` wake up. The clock stops at each of their deadlines and at each response, so one long advance equals
-    /// many short ones. A health check that probes a real service skips most of its runs.
+    /// ``clock`` wake up. After each wake-up, response and probe of a health check, the clock stops until no code in
+    /// this process can run. So one long advance equals many short ones, and parallel tests may have to wait for each
+    /// other. Real timers, such as `Task.sleep`, don't follow the clock.
     ///
     /// ```swift
     /// try await consul.advance(by: .seconds(30))                                          // no client sends any
@@ -35,36 +36,34 @@ extension FakeConsul {
     ///   - duration: how far to advance. A negative duration does nothing.
     ///   - heartbeats: the sessions and TTL checks to renew on behalf of their clients while the clock advances.
     /// - Throws: ``FakeConsulError`` if `heartbeats` excludes an unknown client, or inside `simulate`. In both cases,
-    ///   the clock does not move. If the task is cancelled or the simulation stops, the advance ends early.
+    ///   the clock does not move. The code is `timedOut` if a thread stays busy for a minute, or a client repeats a
+    ///   request 10,000 times without waiting. If the task is cancelled or the simulation stops, the advance ends
+    ///   early.
     public func advance(by duration: Duration, heartbeats: Heartbeats = .lapse) async throws {
         _ = try hostOutsideSimulation("advance")
         if duration > .zero {
-            await awaitNewClients(before: duration)
+            try await awaitNewClients()
             try await advance(.by(duration), heartbeats, limit: nil)
         }
     }
 
-    private static let maxStartWait = Duration.milliseconds(250)
-
-    /// Gives a client that the test has just started the time for its first request or sleep.
+    /// Makes the next advance wait for the code that the test has started since the last one.
     ///
-    /// - Parameter duration: the virtual time that the client would miss. Many short advances must stay fast.
-    package func awaitNewClients(before duration: Duration) async {
+    /// A task that is just starting may be about to ask for the clock or an address. So even a test without a client
+    /// waits until the process is idle, but only for a moment.
+    package func awaitNewClients() async throws {
+        host.clock.clients.recordActivity()
+        guard !presence.mayHaveClients else { return }
+
         // A task that was created earlier gets its thread first.
-        await Task.detached {}.value
-        guard mayHaveClients({ $0 }) else { return }
-        guard exchange(&hasAwaitedClients, with: true) else { return host.clock.expectClient() }
-
-        let requestCount = host.world.cluster.journal.total
-        let deadline = loop.clock.now + min(duration / 50, Self.maxStartWait)
-        var idleChecks = 0
-        while idleChecks < 3, loop.clock.now < deadline {
-            try? await Task.sleep(for: .milliseconds(1))
-            idleChecks = Threads.isAnotherRunnable == false ? idleChecks + 1 : 0
+        if !presence.isTestBlocking {
+            await Task.detached {}.value
+            await withCheckedContinuation { continuation in
+                IdleMonitor.shared.mainActor.flush(on: loop) { continuation.resume() }
+            }
         }
-
-        if host.world.cluster.journal.total != requestCount {
-            host.clock.expectClient()
+        if try await !advance(.newClients, givingUpAfter: newClientTimeout) {
+            newClientTimeout = max(newClientTimeout / 2, .milliseconds(1))
         }
     }
 
@@ -75,18 +74,41 @@ extension FakeConsul {
     /// - Throws: ``FakeConsulError`` if there is no next event, or inside `simulate`.
     @discardableResult
     public func advanceToNextEvent(heartbeats: Heartbeats = .lapse) async throws -> VirtualInstant {
-        guard let next = try hostOutsideSimulation("advanceToNextEvent").nextEvent else {
-            throw FakeConsulError.noNextEvent
-        }
+        let host = try hostOutsideSimulation("advanceToNextEvent")
+        // A client that is just starting may schedule the next event.
+        try await awaitNewClients()
+        try await advance(.nextEvent(limit: now), .lapse, limit: nil)
+        guard let next = host.nextEvent else { throw FakeConsulError.noNextEvent }
 
         try await advance(.nextEvent(limit: next), heartbeats, limit: World.maxEventsPerAdvance)
         return now
     }
 
-    private func advance(_ goal: ClockController.Goal, _ heartbeats: Heartbeats, limit: Int?) async throws {
+    func advance(_ goal: ClockController.Goal, _ heartbeats: Heartbeats, limit: Int?) async throws {
+        defer { requestsBeforeLastWait = host.world.cluster.journal.total }
         try await loop.suspend(for: "the clock to advance") { host, resume in
             let id = host.clock.advance(goal, heartbeats, limit: limit) { resume($0.mapError { $0 }) }
             return { host.clock.cancelAdvance(id) }
+        }
+    }
+
+    /// Returns false if the advance was ended, because it needed more than some real time.
+    func advance(_ goal: ClockController.Goal, givingUpAfter timeout: Duration) async throws -> Bool {
+        try await loop.suspend(for: "the clock to advance") { host, resume in
+            var id: Int?
+            let timer = host.loop.schedule(after: timeout) {
+                id.map(host.clock.cancelAdvance)
+                resume(.success(false))
+            }
+            id = host.clock.advance(goal) { outcome in
+                host.loop.cancel(timer)
+                resume(outcome.map { true }.mapError { $0 })
+            }
+
+            return {
+                host.loop.cancel(timer)
+                id.map(host.clock.cancelAdvance)
+            }
         }
     }
 
@@ -125,8 +147,7 @@ extension FakeConsul {
     /// try await consul.advance(by: .seconds(60))          // it wakes up 12 times, and keeps its lock
     /// ```
     public nonisolated var clock: Clock {
-        mayHaveClients { $0 = true }
-        return ownClock
+        Clock(loop: loop, time: time, reference: ClientPresence.ClockReference(presence))
     }
 
     nonisolated var ownClock: Clock { Clock(loop: loop, time: time) }
@@ -135,19 +156,15 @@ extension FakeConsul {
     ///
     /// Sleeping tasks wake up in deadline order. Inside `simulate`, the clock moves whenever all tasks wait.
     ///
-    /// Elsewhere, tasks wake up as the clock runs, or as `advance(by:)` passes their deadlines. `advance` stops at each
-    /// deadline until the woken task sleeps again, and waits for requests that are under way, so that a timeout on this
-    /// clock only expires if its request needs that much virtual time. Only `simulate` is exact, though, because
-    /// `advance` cannot see what a client is doing:
-    ///
-    /// - If the client neither sleeps nor sends a request for 250 ms of real time, it is assumed to have ended. A loop
-    ///   gets two seconds, and the test prints a warning if the clock has to continue without it.
-    /// - A timeout within 10% of the length of the preceding sleep can be mistaken for the loop's next sleep.
+    /// Elsewhere, tasks wake up as the clock runs, or as `advance(by:)` passes their deadlines. `advance` waits for
+    /// all the work that a woken task causes, also in other tasks and threads. So a timeout on this clock only expires
+    /// if its request needs that much virtual time.
     ///
     /// Holding the clock does not keep the simulation running.
     public struct Clock: _Concurrency.Clock {
         let loop: EventLoop
         let time: Locked<VirtualClock>
+        var reference: ClientPresence.ClockReference?
 
         /// The virtual time.
         public var now: VirtualInstant {
@@ -183,25 +200,21 @@ extension FakeConsul {
 
         private func sleep(until deadline: VirtualInstant, at callSite: CallSite?) async throws {
             let duration = deadline - virtualTime
-            let task = withUnsafeCurrentTask { $0?.hashValue }
             do {
                 try await loop.suspend(for: "a sleep of \(GoDuration.format(duration))", at: callSite) { host, resume in
                     let id =
                         if host.loop.simulation == nil {
-                            host.clock.sleep(until: deadline, task: task) {
+                            host.clock.sleep(until: deadline) {
                                 resume($0 ? .success(()) : .failure(CancellationError()))
                             }
                         } else {
                             host.clock.schedule(at: deadline) { resume(.success(())) }
                         }
+                    host.observers.notify()
                     return { id.map(host.clock.cancel) }
                 }
             } catch let error as FakeConsulError where error.code == .stopped {
                 throw CancellationError()
-            }
-
-            if loop.simulation == nil {
-                loop.perform { (loop.core as? Host)?.clock.sleeperDidResume() }
             }
         }
     }

@@ -9,13 +9,13 @@ extension FakeConsul {
     /// try await consul.wait(for: .healthy("web", count: 2), within: .seconds(30))
     /// ```
     ///
-    /// If the clock is manual, this advances it from event to event, no further than needed. Clients get time to act
-    /// before each step. If only clients can meet the condition, the clock does not move.
+    /// If the clock is manual, this advances it from event to event, no further than needed. Clients finish their
+    /// work before each step. If only clients can meet the condition, the clock does not move.
     ///
     /// - Parameters:
     ///   - condition: the condition.
-    ///   - limit: the timeout, in virtual time. Busy clients get as much real time. The default covers an
-    ///     election, which takes about 10 seconds with Consul's default timing.
+    ///   - limit: the timeout, in virtual time. A client that may use real timers gets as much real time. The default
+    ///     covers an election, which takes about 10 seconds with Consul's default timing.
     ///   - fileID: the caller's file, for the error.
     ///   - filePath: the path of that file.
     ///   - line: the caller's line.
@@ -33,6 +33,11 @@ extension FakeConsul {
         }
         try await wait(within: limit, cause: condition.cause, at: .init(fileID: fileID, filePath: filePath, line: line))
         { condition.unmet(self) }
+
+        // The client first reacts to its response, so that the test's next step isn't taken for that reaction.
+        if condition.awaitsRequest, loop.simulation == nil, host.clock.virtual.isPaused {
+            _ = try await advance(.newClients, givingUpAfter: Self.maxReactionTime)
+        }
     }
 
     /// Waits until `condition` returns true. A thrown error counts as false.
@@ -61,18 +66,19 @@ extension FakeConsul {
         _ condition: () async throws -> Bool
     ) async throws {
         try await wait(within: limit, cause: .either, at: .init(fileID: fileID, filePath: filePath, line: line)) {
-            var problem = ""
+            var problems: [String] = []
             do {
                 if try await withAutoAdvance(condition) {
                     return nil
                 }
             } catch {
                 try Task.checkCancellation()
-                problem = "it threw \(error); "
+                problems.append("it threw \(error)")
             }
 
             let name = description.map { "\"\($0)\"" } ?? "the condition"
-            return UnmetCondition(missing: name + " was still false after", actual: problem + (await summary))
+            problems += await leaderTerm == nil ? ["the cluster has no leader"] : []
+            return UnmetCondition(missing: name + " was still false after", actual: problems.joined(separator: "; "))
         }
     }
 
@@ -96,7 +102,7 @@ extension FakeConsul {
         let simulation = loop.simulation
         try simulation?.checkCurrentTask(waitingFor: "a condition", at: nil)
         if simulation == nil, cause != .clients, time({ $0.isPaused }) {
-            await awaitNewClients(before: limit)
+            try await awaitNewClients()
         }
 
         let task = SimulatedTask.current.get()?.name ?? "a task"
@@ -107,6 +113,32 @@ extension FakeConsul {
             }
         }
 
+        guard simulation == nil else { return try await poll(&wait, at: location, unmet) }
+
+        await run { $0.host.stalledRequests.waitCount += 1 }
+        try await withCleanup({ await endWait() }) { try await poll(&wait, at: location, unmet) }
+        try await finishCalls()
+    }
+
+    /// Waits for the probes and handlers of a step that was interrupted to check the condition.
+    private func finishCalls() async throws {
+        if host.clock.virtual.isPaused, !host.clock.calls.isEmpty {
+            try await advance(.nextEvent(limit: now), .lapse, limit: nil)
+        }
+    }
+
+    private func endWait() {
+        host.stalledRequests.waitCount -= 1
+        requestsBeforeLastWait = host.world.cluster.journal.total
+    }
+
+    private func poll(
+        _ wait: inout Wait,
+        at location: FakeConsulError.Location,
+        isolation: isolated (any Actor)? = #isolation,
+        _ unmet: () async throws -> UnmetCondition?
+    ) async throws {
+        let (limit, simulation) = (wait.limit, loop.simulation)
         while true {
             let checkedAt = ownClock.now
             guard let unmet = try await unmet() else { return }
@@ -123,7 +155,8 @@ extension FakeConsul {
                 }
             guard canContinue else {
                 let nearest = await run { unmet.request.map($0.host.world.journalReader.nearestRequests) ?? "" }
-                let reason = "\(unmet.missing) \(GoDuration.format(limit)): \(unmet.actual)\(nearest)"
+                let actual = unmet.actual.isEmpty ? "" : ": " + unmet.actual
+                let reason = "\(unmet.missing) \(GoDuration.format(limit))\(actual)\(nearest)"
                 let error = FakeConsulError(.timedOut, reason)
                 throw simulation == nil ? error.located(at: location) : error
             }
@@ -135,39 +168,74 @@ extension FakeConsul {
         let start: Instant
         let realStart: Instant
         let limit: Duration
-        /// The checks without any traffic since a manual clock has reached the limit.
-        var idleChecks = 0
+        /// True if the clients have been idle since the last step of the clock, and before the last check.
+        var areClientsIdle = false
+        /// The real time after which the condition is checked again, although the clients are still busy.
+        var checkInterval = Duration.milliseconds(20)
+        /// The real time at which a manual clock has reached the limit.
+        var limitReachedAt: Instant?
+        var hasPrintedNote = false
     }
 
-    /// About two seconds of real time, and more on a busy machine.
-    private static let maxIdleChecks = 200
-
-    /// How long clients must have been idle before a wait advances the manual clock.
-    private static let idleThreshold = Duration.milliseconds(50)
+    /// The real time for which a client that may use real timers must have been silent before a wait moves the clock.
+    private static let minSilence = Duration.milliseconds(50)
+    private static let maxReactionTime = Duration.seconds(1)
 
     /// Advances the clock, or waits for a change that may meet the condition. Returns false on timeout.
     private func awaitProgress(_ wait: inout Wait) async throws -> Bool {
         let host = try runningHost()
-
+        let clients = host.clock.clients
         let realNow = loop.clock.now
-        let canWaitForTime = wait.cause != .clients && host.now < wait.start + wait.limit
-        let canWaitForClients = wait.cause != .time && realNow < wait.realStart + wait.limit
-        guard canWaitForTime || canWaitForClients && wait.idleChecks < Self.maxIdleChecks else { return false }
+        let waited = realNow - wait.realStart
+        let hasTimeLeft = wait.cause != .clients && host.now < wait.start + wait.limit
 
-        let areClientsIdle = realNow - max(host.lastTraffic, wait.realStart) >= Self.idleThreshold
-        let shouldAdvance = canWaitForTime && host.clock.virtual.isPaused && (wait.cause == .time || areClientsIdle)
-        if wait.cause == .either, !canWaitForTime, host.clock.virtual.isPaused {
-            wait.idleChecks = areClientsIdle ? wait.idleChecks + 1 : 0
-        }
-
-        await withCheckedContinuation { [wait] continuation in
-            if shouldAdvance {
-                host.clock.advance(.nextEvent(limit: wait.start + wait.limit)) { _ in continuation.resume() }
-            } else {
-                host.observers.add(for: host.world, on: loop) { continuation.resume() }
+        if host.clock.virtual.isPaused, hasTimeLeft || wait.cause != .clients && !wait.areClientsIdle {
+            let mayContinueSoon =
+                wait.cause == .either && clients.pauses.hasPausingClient && waited < Self.maxReactionTime
+                && realNow - max(clients.lastTraffic, wait.realStart) < Self.minSilence
+            guard wait.areClientsIdle, mayContinueSoon else {
+                try await takeStep(&wait)
+                return true
             }
+        } else if !hasTimeLeft, !hasRealTimeLeft(&wait) {
+            return false
         }
 
+        // Frequent checks by many tests would keep the process from ever being idle.
+        let interval = min(.milliseconds(5) + waited / 8, .milliseconds(250))
+        await withCheckedContinuation { continuation in
+            host.observers.add(for: host.world, on: loop, within: interval) { continuation.resume() }
+        }
+        return true
+    }
+
+    /// Advances a manual clock to the next event, or first lets the clients finish at the current time.
+    private func takeStep(_ wait: inout Wait) async throws {
+        let limit = wait.areClientsIdle ? wait.start + wait.limit : now
+        wait.areClientsIdle = try await advance(.nextEvent(limit: limit), givingUpAfter: wait.checkInterval)
+        if !wait.areClientsIdle {
+            wait.checkInterval = min(wait.checkInterval * 2, .seconds(5))
+        }
+    }
+
+    /// Returns true if clients may still meet the condition without more virtual time.
+    private func hasRealTimeLeft(_ wait: inout Wait) -> Bool {
+        let realNow = loop.clock.now
+        guard wait.cause != .time, realNow < wait.realStart + wait.limit else { return false }
+        guard wait.cause == .either, host.clock.virtual.isPaused else { return true }
+
+        let limitReachedAt = wait.limitReachedAt ?? realNow
+        wait.limitReachedAt = limitReachedAt
+        guard host.clock.clients.mayUseRealTimers else {
+            return realNow < limitReachedAt + loop.timeouts.waitAfterLimit
+        }
+
+        if realNow > limitReachedAt + .seconds(30), !exchange(&wait.hasPrintedNote, with: true) {
+            let limit = GoDuration.format(wait.limit)
+            host.clock.clients.printNote(
+                "a wait goes on for \(limit) of real time, because a client may use real timers"
+            )
+        }
         return true
     }
 
@@ -181,6 +249,7 @@ extension FakeConsul {
         let cause: Cause
         /// The number of instances or clients to wait for.
         var minimum = 1
+        var awaitsRequest = false
         /// Returns nil once the condition is met.
         let unmet: @Sendable (isolated FakeConsul) -> UnmetCondition?
 
@@ -197,7 +266,7 @@ extension FakeConsul {
 
         /// The journal has at least `count` matching requests of clients, with or without a response.
         public static func request(_ match: RequestMatch, count: Int = 1) -> Condition {
-            Condition(cause: .either, minimum: count) { consul in
+            Condition(cause: .either, minimum: count, awaitsRequest: true) { consul in
                 let reader = consul.world.journalReader
                 let found = reader.records(JournalMatch(match)).count(where: \.isUnderTest)
                 var unmet = UnmetCondition(

@@ -23,15 +23,17 @@ public actor FakeConsul {
     private let configuration: AgentConfiguration
     private(set) var isStopped = false
     /// True from the start of `simulate` to the end of its last run.
-    var isSimulating = false
+    var isSimulating = false { didSet { IdleMonitor.shared.countSimulations(isSimulating ? 1 : -1) } }
     /// True once a run of `simulate` has started.
     private(set) var hasSimulated = false
     /// True if `stop` was called during `simulate`.
     private(set) var isStopPending = false
 
-    /// True if the test has asked for the clock or an address, or has sent a request as a client.
-    nonisolated let mayHaveClients = Locked(false)
-    var hasAwaitedClients = false
+    package nonisolated let presence = ClientPresence()
+    /// The real time for which an advance waits for a first client. It shrinks while other tests keep the process busy.
+    var newClientTimeout = Duration.milliseconds(100)
+    /// The number of requests in the journal when the test last advanced the clock or waited; nil if it never has.
+    var requestsBeforeLastWait: UInt64?
 
     /// Gives a secret the same placeholder in all entries of the journal.
     var tokenMask = TokenMask()
@@ -49,7 +51,7 @@ public actor FakeConsul {
     /// The cluster of `simulate` has no ports, so reading this inside it fails the run.
     public nonisolated var address: String {
         requirePort(of: defaultAgent)
-        mayHaveClients { $0 = true }
+        presence.recordClient()
         return defaultAgent.address
     }
     /// The address of the same agent's HTTPS API, as `host:port`; nil without ``Options/https`` or `ports.https`.
@@ -97,7 +99,7 @@ public actor FakeConsul {
         plan.recording = try RecordingFile.open(configuration.simulation)
         let loop = try EventLoop()
         let world = test.startsIsolated ? Self.isolatedWorld(plan, options) : nil
-        let host = Host(loop: loop, plan: plan, world: world)
+        let host = Host(loop: loop, plan: plan, world: world, presence: test.hasLocalClients ? presence : nil)
         let agents: [AgentInfo]
         let controlAddress: String
         time = host.clock.shared
@@ -157,12 +159,17 @@ public actor FakeConsul {
     ///
     /// - Throws: ``FakeConsulError`` if the options are invalid, or if a port or another resource is unavailable.
     public static func start(_ options: Options = Options()) async throws(FakeConsulError) -> FakeConsul {
-        try await start(options, defaults: "")
+        try await start(options, configuration(for: options), TestContext())
     }
 
+    /// Starts a simulation whose clients are other processes.
+    ///
     /// - Parameter defaults: settings in HCL or JSON that those of the options override.
-    package static func start(_ options: Options, defaults: String) async throws(FakeConsulError) -> FakeConsul {
-        try await start(options, configuration(for: options, defaults: defaults), TestContext())
+    package static func startForPrograms(
+        _ options: Options,
+        defaults: String = ""
+    ) async throws(FakeConsulError) -> FakeConsul {
+        try await start(options, configuration(for: options, defaults: defaults), TestContext(hasLocalClients: false))
     }
 
     /// Starts the simulation of a test, and records it if there is a directory for that.

@@ -38,6 +38,8 @@ struct TestContext: Sendable {
     var name: TestName?
     /// True to start with the cluster of `simulate`, instead of one with ports.
     var startsIsolated = false
+    /// False if the clients are programs, so that none runs in this process.
+    var hasLocalClients = true
     /// Nil unless the simulation is for one of a range of seeds.
     var seedRun: SeedRun?
 }

@@ -32,7 +32,7 @@ extension FakeConsul {
             request.isOwn = role == .invariant || role == .body && request.isOwn
 
             if !request.isOwn, origin == nil {
-                consul.mayHaveClients { $0 = true }
+                consul.presence.recordClient()
             }
 
             let line = "\(request.method) \(request.target)"

@@ -168,7 +168,8 @@ extension World {
         guard try resolver.agents(selector) == [0] else { return nil }
 
         let delay: WireAction = jitter > .zero ? .delay(.uniform(latency..<latency + jitter)) : .delay(latency)
-        let rule = WireRule(name: "slow", RequestMatch(agent: cluster.name(of: 0)), delay)
+        var rule = WireRule(name: "slow", RequestMatch(agent: cluster.name(of: 0)), delay)
+        rule.isLatency = true
         return Injection(.wire(rule), lifetime: injection.lifetime)
     }
 

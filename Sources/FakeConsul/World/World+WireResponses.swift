@@ -62,6 +62,10 @@ extension World {
         let delay = interception.plan.delays.reduce(Duration.zero) { $0 + $1.sample(from: &wireRandom) }
         guard delay > .zero else { return deliver(response, of: interception, id) }
 
+        if interception.matches.allSatisfy({ $0.plan.isLatency || $0.plan.delays.isEmpty }) {
+            cluster.requests.expectArrival(at: cluster.now + delay)
+        }
+
         interception.phase = .responding
         interception.timer = cluster.schedule(after: delay, owner: self) { [interception] world in
             world.deliver(response, of: interception, id)

@@ -184,6 +184,10 @@ package final class DirectRequests {
         return id
     }
 
+    func contains(_ id: RequestID) -> Bool {
+        waiting[id] != nil
+    }
+
     /// Removes a request. Returns false if it has already completed.
     func remove(_ id: RequestID) -> Bool {
         waiting.removeValue(forKey: id) != nil
@@ -283,7 +287,7 @@ extension World {
     /// The number of events to run before their effects are performed.
     private static let batch = 1_024
     /// A report to statsd takes about as long as this many other events.
-    private static let eventsPerMetricsReport = 100
+    static let eventsPerMetricsReport = 100
 
     /// Runs everything that is due until a time, in order. Stops early if a watch's handler must be called.
     ///

@@ -181,12 +181,12 @@ package final class RealTimeDriver: Sendable {
     private func startCluster(seed: UInt64) async throws -> FakeConsul {
         var options = cluster.options
         options.seed = seed
-        guard let certificate else { return try await FakeConsul.start(options) }
+        guard let certificate else { return try await FakeConsul.startForPrograms(options) }
         guard options.copyOf == nil, cluster.datacenters.isEmpty, cluster.servers < 8 else {
             ConfigurationLoader.printOnce(
                 "in this cluster, the agent is not at localhost:8500, so the program must use CONSUL_HTTP_ADDR"
             )
-            return try await FakeConsul.start(options)
+            return try await FakeConsul.startForPrograms(options)
         }
 
         // Each agent's ports are 1,000 above those of the one before, and the program uses the first client agent.
@@ -198,7 +198,7 @@ package final class RealTimeDriver: Sendable {
         options.configuration = (try? TLSContext.client(nil, verifies: false)) == nil ? "" : settings.compact
 
         do {
-            return try await FakeConsul.start(options, defaults: cluster.options.configuration)
+            return try await FakeConsul.startForPrograms(options, defaults: cluster.options.configuration)
         } catch {
             // The program might reach a real agent.
             throw FakeConsulError(

@@ -26,7 +26,7 @@ extension FakeConsul {
     ) async throws -> ScenarioRun {
         guard !isInRun else { throw FakeConsulError("inside simulate, call sim.run instead") }
         try scenario.checkFits(self)
-        await awaitNewClients(before: scenario.convergenceTimeout)
+        try await awaitNewClients()
 
         let result: ScenarioRun = try await withTestbed(for: "a scenario", at: CallSite(fileID, line)) {
             testbed,

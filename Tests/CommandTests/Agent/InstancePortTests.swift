@@ -8,7 +8,7 @@ import Testing
 @testable import fake_consul
 
 /// Service instances whose port another program has, or a fault affects.
-@Suite(.live)
+@Suite(.live.last)
 struct InstancePortTests {
     /// Listens at an instance's address.
     private func takePort(of instance: InstanceState) throws -> Int32 {

@@ -49,7 +49,7 @@ struct ConsulAPIErrorTests {
 
     // MARK: Elections
 
-    @Test(.live) func get_returnsTheValue_afterALeaderCrash() async throws {
+    @Test(.live.last) func get_returnsTheValue_afterALeaderCrash() async throws {
         for seed in 1...UInt64(12) {
             try await withFakeConsul(.init(servers: 3, seed: seed, clock: .manual)) { consul in
                 try await consul.kv.put("a", "b")
@@ -60,7 +60,7 @@ struct ConsulAPIErrorTests {
         }
     }
 
-    @Test(.live) func reads_throw_withoutAQuorum() async throws {
+    @Test(.live.last) func reads_throw_withoutAQuorum() async throws {
         try await withFakeConsul(.init(servers: 3, seed: 1, clock: .manual)) { consul in
             try await consul.kv.put("a", "b")
             try await consul.inject(.crash(.leader))
@@ -194,7 +194,7 @@ struct ConsulAPIErrorTests {
 
     // MARK: Calls that name no agent
 
-    @Test(.live, arguments: [Fault.crash("s1"), .pause("s1")])
+    @Test(.live.last, arguments: [Fault.crash("s1"), .pause("s1")])
     func calls_useAnotherAgent_whenTheFirstIsDown(fault: Fault) async throws {
         for seed in 1...UInt64(4) {
             try await withFakeConsul(.init(servers: 3, seed: seed, clock: .manual)) { consul in

@@ -7,7 +7,7 @@ import Testing
 @testable import FakeConsulHarness
 
 /// Clusters of several agents, as a user's test would use them.
-@Suite(.live)
+@Suite(.live.last)
 struct FakeConsulAgentsTests {
     @Test func singleAgent_isNamedAfterItsNode() async throws {
         let consul = try await FakeConsul.start()

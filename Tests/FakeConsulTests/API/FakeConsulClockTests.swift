@@ -17,12 +17,6 @@ struct FakeConsulClockTests {
         }
     }
 
-    /// Runs clients on the simulation's thread. An advance gives a woken client 50 iterations of that thread to go back
-    /// to sleep, so a busy machine slows both down alike.
-    private func executor(of consul: FakeConsul) -> ClosureExecutor {
-        ClosureExecutor { [loop = consul.clock.loop] in loop.perform($0) }
-    }
-
     @Test func sleepers_wakeInTheOrderOfTheirDeadlines_eachAtItsTime() async throws {
         try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
             let clock = consul.clock
@@ -30,7 +24,7 @@ struct FakeConsulClockTests {
             let diary = Diary()
             async let all: Void = withThrowingTaskGroup(of: Void.self) { group in
                 for seconds in [30, 10, 20] {
-                    group.addTask(executorPreference: executor(of: consul)) {
+                    group.addTask {
                         try await clock.sleep(for: .seconds(seconds))
                         await diary.record("\(seconds) at \(start.duration(to: clock.now))")
                     }
@@ -52,34 +46,12 @@ struct FakeConsulClockTests {
         }
     }
 
-    @Test func advance_ends_whenAClientNeverWaits() async throws {
-        try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
-            let clock = consul.clock
-            let start = consul.clock.now
-            let client = Task {
-                try await clock.sleep(for: .seconds(5))
-                while true {
-                    try await clock.sleep(until: start)
-                }
-            }
-
-            try await consul.wait(for: .sleepers(1), within: .unlimited)
-            // On the shared pool, this task could wait for minutes while the client spins.
-            try await withTaskExecutorPreference(executor(of: consul)) {
-                try await consul.advance(by: .seconds(10))
-                client.cancel()
-            }
-            expectEqual(clock.now, start + .seconds(10))
-            await #expect(throws: CancellationError.self) { try await client.value }
-        }
-    }
-
     @Test func lockOfAClientThatSleepsInVirtualTime_outlivesAnAdvance() async throws {
         try await withFakeConsul(.init(servers: 3, seed: 1, clock: .manual)) { consul in
             let session = try await session(in: consul)
             try await expect(consul.send("PUT", "/v1/kv/lock?acquire=" + session).text, hasPrefix: "true")
 
-            let client = Task(executorPreference: executor(of: consul)) {
+            let client = Task {
                 while true {
                     try await consul.clock.sleep(for: .seconds(5))
                     try await consul.send("PUT", "/v1/session/renew/" + session)

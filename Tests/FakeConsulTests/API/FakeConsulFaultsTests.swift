@@ -7,7 +7,7 @@ import Testing
 @testable import FakeConsulHarness
 
 /// The control API, from Swift.
-@Suite(.live)
+@Suite(.live.last)
 struct FakeConsulFaultsTests {
     private struct Stop: Error {}
 

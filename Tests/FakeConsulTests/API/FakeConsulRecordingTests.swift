@@ -8,7 +8,7 @@ import Testing
 @testable import FakeConsulHarness
 
 /// Simulations inside a test that are recorded.
-@Suite(.live)
+@Suite(.live.last)
 struct FakeConsulRecordingTests {
     @Test func callsFromSwift_replay() async throws {
         let file = FileManager.default.temporaryDirectory.appendingPathComponent("\(UUID()).simrec").path

@@ -9,7 +9,7 @@ import Testing
 @testable import FakeConsulHarness
 
 /// The memory, thread and descriptors of a simulation.
-@Suite(.live)
+@Suite(.live.last)
 struct FakeConsulResourceTests {
     enum Use: CaseIterable {
         case requests, interruptedAdvance, passingSimulation, failingSimulation

@@ -8,7 +8,7 @@ import Testing
 @testable import FakeConsulHarness
 
 /// How a simulation ends: with the scope that it was started for, by `stop`, or when it is dropped.
-@Suite(.live)
+@Suite(.live.last)
 struct FakeConsulScopeTests {
     private struct Stop: Error {}
 

@@ -7,7 +7,7 @@ import Testing
 @testable import FakeConsulHarness
 
 /// The public actor, as a user's test would use it.
-@Suite(.live)
+@Suite(.live.last)
 struct FakeConsulTests {
     @Test func directWrite_isSeenOverTheWire() async throws {
         let consul = try await FakeConsul.start(.init(seed: 1))

@@ -7,7 +7,7 @@ import Testing
 @testable import FakeConsulHarness
 
 /// Waiting for a condition, with a running clock and with a paused one.
-@Suite(.live)
+@Suite(.live.last)
 struct FakeConsulWaitingTests {
     private func message(_ wait: () async throws -> Void) async -> String? {
         do {
@@ -100,17 +100,14 @@ struct FakeConsulWaitingTests {
             try await consul.wait { true }
             let never = { try await consul.wait(until: "pigs fly", within: .milliseconds(20)) { false } }
             let message = try require(await message(never))
-            expect(
-                message,
-                hasPrefix: #""pigs fly" was still false after 20ms: node1 leader in term "#,
-                "\(message)"
-            )
+            expectEqual(message, #""pigs fly" was still false after 20ms"#)
 
             let failing = {
                 try await consul.wait(within: .milliseconds(20)) { throw FakeConsulError("no") }
             }
-            let start = "the condition was still false after 20ms: it threw no; node1 leader"
-            await expectEqual(self.message(failing)?.hasPrefix(start), true)
+            try await consul.inject(.crash(.leader))
+            let text = "the condition was still false after 20ms: it threw no; the cluster has no leader"
+            await expectEqual(self.message(failing), text)
         }
     }
 

@@ -7,7 +7,7 @@ import Testing
 @testable import FakeConsul
 @testable import FakeConsulHarness
 
-@Suite(.liveOverlapping)
+@Suite(.liveOverlapping.last)
 struct SeedDataTests {
     private let folder = TemporaryDirectory()
 

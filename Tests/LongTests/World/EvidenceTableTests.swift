@@ -11,7 +11,7 @@ import Testing
 
 /// Every tool that chooses the faults for the user's code passes only the correct subject. For the exam, see
 /// `ExamEvidenceTests`.
-@Suite(.liveOverlapping)
+@Suite(.liveOverlapping.last)
 struct EvidenceTableTests {
     enum Tool: CaseIterable {
         case simulate, scenarioInSimulate, lockstep, fixture, scenario, run

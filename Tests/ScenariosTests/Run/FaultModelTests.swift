@@ -8,7 +8,7 @@ import Testing
 @testable import Scenarios
 
 /// Every kind of injection behaves the same in every interface.
-@Suite(.live)
+@Suite(.live.last)
 struct FaultModelTests {
     enum Interface: CaseIterable {
         case swift, http, scenario

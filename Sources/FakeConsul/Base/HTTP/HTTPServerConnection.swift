@@ -57,6 +57,11 @@ final class HTTPServerConnection {
     var request: Request? { exchange?.request }
     var isHandlingRequest: Bool { exchange != nil }
 
+    /// The time at which an incomplete request has begun. For the first request, that is when the client has connected.
+    var readingSince: Instant? {
+        if case .reading(let since) = state { since } else { nil }
+    }
+
     var isStreaming: Bool {
         if case .streaming = state { true } else { false }
     }

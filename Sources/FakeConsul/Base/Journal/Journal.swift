@@ -24,6 +24,8 @@ final class Journal {
     var hasAllRefusals = false
     /// Unaffected by clearing the journal. It lacks the outcome of a request whose record was dropped before its end.
     let exposure = ExposureTracker()
+    /// Only a Swift test's host records them.
+    let pauses = ClientPauses()
     /// False if a scenario's simulated clients only make load, next to the code under test.
     var testsSimulatedClients = true
     /// Nil unless a timeline is being recorded.
@@ -40,6 +42,8 @@ final class Journal {
     var onNextRequest: (() -> Void)?
     /// Called when such a request has started, before its receiver handles it.
     var onStart: ((JournalRecord) -> Void)?
+    /// The same for the shell, and only for real clients.
+    var onOpen: ((RequestID, JournalRecord) -> Void)?
     /// Called when a client stops waiting for a request that will still get a response.
     var onHangUp: ((JournalRecord) -> Void)?
     /// Called when the port of an agent or an instance closes or reopens.
@@ -253,7 +257,7 @@ final class Journal {
             records[position(of: stalled.number)] = record
             open[id] = stalled.number
             if record.isUnderTest {
-                onStart?(record)
+                reportStart(of: record, id, isSimulated: isSimulated)
             }
             return
         }
@@ -265,7 +269,7 @@ final class Journal {
         if record.isUnderTest {
             exposure.requestStarted(&record)
             onNextRequest.take()?()
-            onStart?(record)
+            reportStart(of: record, id, isSimulated: isSimulated)
         }
         if record.endedAt != nil {
             countOutcome(of: &record)
@@ -284,6 +288,13 @@ final class Journal {
         }
 
         open[id] = total
+    }
+
+    private func reportStart(of record: JournalRecord, _ id: RequestID, isSimulated: Bool) {
+        onStart?(record)
+        if !isSimulated {
+            onOpen?(id, record)
+        }
     }
 
     /// - Parameter isComplete: false if the connection broke while the body was being sent.
@@ -472,6 +483,7 @@ final class Journal {
     func clear() {
         details?.willClear()
         coverage.clear()
+        pauses.clear()
         records = []
         failures = [:]
         base = total + 1

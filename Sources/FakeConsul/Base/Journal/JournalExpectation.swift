@@ -84,6 +84,8 @@ extension JournalExpectation {
 package struct JournalCheck: Hashable, Sendable {
     package let match: JournalMatch
     package let expectation: JournalExpectation
+    /// False to ignore that the clock may have skipped time without a client: see `ClientPauses`.
+    var countsSkippedTime = true
 
     package init(_ match: JournalMatch, _ expectation: JournalExpectation) {
         self.match = match

@@ -42,7 +42,22 @@ extension JournalReader {
             )
         }
 
-        let isViolated = !excess.isEmpty || isTooFew && eviction == nil
+        // A client that has missed some time has sent too few requests. That can't explain an excess.
+        var pause: String?
+        if check.countsSkippedTime, isTooFew || check.expectation.hasUpperLimit {
+            pause = skippedPause(in: check.match, hasMatches: !matching.isEmpty)
+            // Most such clients have ended, so they only keep a check from failing.
+            if isTooFew {
+                pause = pause ?? journal.pauses.skippedAfterWakeUp
+            } else {
+                warning = warning ?? journal.pauses.skippedAfterWakeUp
+            }
+        }
+        if let pause {
+            gaps.append(pause)
+        }
+
+        let isViolated = !excess.isEmpty || isTooFew && eviction == nil && pause == nil
         let (evidence, absence) = self.evidence(for: check, matching, measured: measured, notes: notes)
         return JournalVerdict(
             verdict: Verdict(
@@ -167,6 +182,14 @@ extension JournalReader {
             + "check and clear it more often, or check only the time since then"
     }
 
+    /// Describes the time that the clock has skipped without a client that could have sent matching requests.
+    private func skippedPause(in match: JournalMatch, hasMatches: Bool) -> String? {
+        let anyTime = JournalMatch(match.request)
+        return journal.pauses.skippedPause(since: match.since, until: match.until, includesSoleClient: !hasMatches) {
+            anyTime.matches($0, agent: name(of: $0.agent))
+        }
+    }
+
     /// Returns the closed ports at which requests may have been missed, by whether a client is known to use them.
     private func closedPorts(in match: JournalMatch) -> (used: [Int], unused: [Int]) {
         // A refused connection has no status.
@@ -225,6 +248,10 @@ extension JournalReader {
 
 extension JournalExpectation {
     fileprivate var isAbsence: Bool { [.atMost(0), .exactly(0), .between(0...0), .atMostPerSecond(0)].contains(self) }
+
+    fileprivate var hasUpperLimit: Bool {
+        if case .atLeast = self { false } else { true }
+    }
 
     fileprivate var minimum: Int {
         switch self {

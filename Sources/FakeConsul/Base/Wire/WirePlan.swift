@@ -41,6 +41,8 @@ struct WirePlan {
     private(set) var deliveryMode = DeliveryMode.complete
     /// True if Consul executes the request even if the client does not get its response.
     let executesRequest: Bool
+    /// True if the delay stands for a slow link.
+    let isLatency: Bool
 
     static let maxBodySize = 1 << 20
     private static let maxActions = 16
@@ -48,6 +50,7 @@ struct WirePlan {
     /// - Parameter checksValues: false if the values in the actions are known to be valid. Checking them is slow.
     init(_ rule: WireRule, checksValues: Bool = true) throws(FakeConsulError) {
         executesRequest = rule.executesRequest
+        isLatency = rule.isLatency
         do throws(FakeConsulError) {
             try rule.match.check()
         } catch {

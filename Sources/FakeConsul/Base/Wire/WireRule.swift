@@ -18,6 +18,8 @@ public struct WireRule: Hashable, Sendable {
     package var count: Int?
     package var executesRequest: Bool
     package var includesInFlight: Bool
+    /// True if its delay stands for a slow link. Like other latency, that doesn't wait for a test to advance the clock.
+    var isLatency = false
 
     /// Creates a rule. It is validated when you inject it.
     ///

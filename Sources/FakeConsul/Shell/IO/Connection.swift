@@ -42,6 +42,8 @@ final class Connection: ReadinessHandler {
     /// True while requests wait for the output to drain.
     private var isBackpressured = false
     private var state = State.open
+    private var spinningClient = SpinningClient()
+    private var pauseTimer: EventID?
 
     /// No new request starts while this much output is unsent.
     private static let outputHighWater = 256 << 10
@@ -93,6 +95,12 @@ final class Connection: ReadinessHandler {
 
     /// True if the connection only has to send the rest of its last response.
     var isEnding: Bool { state == .open && outstanding == 0 && http.closeMode != .none && unsent > 0 }
+
+    /// True if a request has just begun to arrive, or the connection is about to be reset.
+    var hasTransfer: Bool {
+        let isArriving = http.readingSince.map { server.loop.now - $0 < server.loop.timeouts.partialRequest } ?? false
+        return state == .open && (isArriving || http.closeMode == .reset && unsent == 0)
+    }
 
     private var unsent: Int { http.output.count - sent + (tlsSession?.unsent ?? 0) }
 
@@ -158,7 +166,8 @@ final class Connection: ReadinessHandler {
                 endInput()
             }
             if count > 0 && state == .open {
-                consume(UnsafeRawBufferPointer(start: server.loop.scratch.baseAddress, count: count))
+                let bytes = UnsafeRawBufferPointer(start: server.loop.scratch.baseAddress, count: count)
+                consume(spinningClient.removingPadding(from: bytes))
             }
 
             return count > 0 ? count : nil
@@ -172,6 +181,7 @@ final class Connection: ReadinessHandler {
     }
 
     private func consume(_ bytes: UnsafeRawBufferPointer) {
+        guard !bytes.isEmpty else { return }
         guard let tlsSession else { return http.receive(bytes, now: server.loop.now) }
 
         if !hasReceivedBytes, let response = TLSAcceptor.responseToPlainHTTP(bytes) {
@@ -352,6 +362,23 @@ final class Connection: ReadinessHandler {
         end()
         if state == .open && outstanding == 0 && (isBackpressured || canRead) {
             server.loop.later { [weak self] in self?.resume() }
+        } else if server.hasLocalClients, !spinningClient.isPaused {
+            pauseSpinningClient()
+        }
+    }
+
+    /// Keeps a client asleep that would spin while it waits for its response.
+    private func pauseSpinningClient() {
+        guard state == .open, let request, http.bufferedCount == 0, !isEOFReported,
+            SpinningClient.mayHaveSent(request, isFirstOnConnection: requestCount == 1)
+        else { return }
+
+        spinningClient.pause(connectedTo: descriptor, on: server.loop)
+        guard spinningClient.isPaused, pauseTimer == nil else { return }
+
+        pauseTimer = server.loop.schedule(after: SpinningClient.timeUntilRenewal, owner: self) { connection in
+            connection.pauseTimer = nil
+            connection.pauseSpinningClient()
         }
     }
 

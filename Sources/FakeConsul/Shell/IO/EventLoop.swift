@@ -42,6 +42,19 @@ package final class EventLoop: @unchecked Sendable {
         var commandOutput = Duration.milliseconds(500)
         /// How long an advance of the clock waits for a watch's handler.
         var watchHandler = Duration.seconds(15)
+        /// How long an advance waits, in total, for the probes of slow services.
+        var slowProbes = Duration.seconds(30)
+        /// How long an advance waits for this process to become idle.
+        var busyProcess = IdleMonitor.defaultLimit { $0 }
+        /// How long an advance waits for the rest of a request. Nagle's algorithm holds that back until the first part
+        /// is acknowledged, which can take 200 ms.
+        var partialRequest = Duration.milliseconds(250)
+        /// How long an advance waits for a client in another process to react to a response.
+        var remoteClient = Duration.milliseconds(500)
+        /// How long a wait goes on after the virtual limit, for the short real delays of clients that use the clock.
+        var waitAfterLimit = Duration.seconds(2)
+        /// How long a request waits for a manual clock before a note says so.
+        var stalledRequest = Duration.seconds(3)
         /// How long a finished run of `simulate` waits for tasks that are outside its executor.
         var escapedTasks = Duration.seconds(2)
     }
@@ -115,6 +128,9 @@ package final class EventLoop: @unchecked Sendable {
             token: UInt64(generation) << 32 | UInt64(UInt32(bitPattern: descriptor))
         )
     }
+
+    /// A descriptor that was opened at about the same time as one of the loop's own is below this number.
+    var descriptorLimit: Int32 { Int32(handlers.count) + 1_024 }
 
     /// Stops watching a descriptor. Must be called before the descriptor is closed.
     package func unwatch(_ descriptor: Int32) {
@@ -408,6 +424,9 @@ package struct WallClock: Sendable {
 
     /// The monotonic clock of the machine, in microseconds.
     package static var monotonicMicroseconds: Int64 { read(CLOCK_MONOTONIC) / 1000 }
+
+    /// The CPU time of all threads of this process.
+    static var processCPUTime: Duration { .nanoseconds(read(CLOCK_PROCESS_CPUTIME_ID)) }
 
     private static func read(_ clock: clockid_t) -> Int64 {
         var time = timespec()

@@ -37,6 +37,8 @@ package final class HTTPServer {
     let loop: EventLoop
     /// The service owns the server, and must call `closeAll` before it is deallocated.
     unowned let service: any HTTPService
+    /// True if clients may run in this process.
+    var hasLocalClients = false
 
     private var listeners: [ListenerID: Listener] = [:]
     private var connections: [Connection?] = []
@@ -118,6 +120,9 @@ package final class HTTPServer {
             }
             .sorted { $0.id.serial < $1.id.serial }
     }
+
+    /// True if a request has only arrived in part, or a connection is about to be reset.
+    var hasTransfer: Bool { connections.contains { $0?.hasTransfer == true } }
 
     /// Returns the number of a listener's connections that have no request.
     func idleCount(at listener: ListenerID) -> Int {

@@ -149,6 +149,34 @@ package enum Sockets {
         setsockopt(descriptor, level, option, &value, socklen_t(MemoryLayout<Int32>.size))
     }
 
+    /// Returns a socket of this process that has this port at its own end.
+    ///
+    /// - Parameter count: the number of descriptors to examine.
+    static func descriptor(
+        boundTo port: UInt16,
+        amongFirst count: Int32,
+        where isWanted: (Int32) -> Bool = { _ in true }
+    ) -> Int32? {
+        // A test can have thousands of descriptors, so this avoids the generic code that is slow in a debug build.
+        // The port is at the same place in an IPv6 address.
+        let address = UnsafeMutablePointer<sockaddr_in>.allocate(capacity: 1)
+        defer { address.deallocate() }
+        let pointer = UnsafeMutableRawPointer(address).assumingMemoryBound(to: sockaddr.self)
+        let (wanted, capacity) = (port.bigEndian, socklen_t(MemoryLayout<sockaddr_in>.size))
+
+        var descriptor: Int32 = 0
+        while descriptor < count {
+            var size = capacity
+            if getsockname(descriptor, pointer, &size) == 0, size >= capacity, address.pointee.sin_port == wanted,
+                isWanted(descriptor)
+            {
+                return descriptor
+            }
+            descriptor += 1
+        }
+        return nil
+    }
+
     // MARK: Datagrams on unconnected sockets
 
     /// Receives one datagram and its sender's address. Bytes that do not fit into `buffer` are lost.

@@ -259,21 +259,3 @@ final class JobQueue: Sendable {
     /// True if the caller is on the loop's thread.
     var isCurrent: Bool { thread.map { pthread_equal($0, pthread_self()) != 0 } ?? false }
 }
-
-extension Threads {
-    /// True if another thread of this process runs, or waits for a CPU; nil on systems other than Linux.
-    static var isAnotherRunnable: Bool? {
-        guard let threads = try? Files.names(in: "/proc/self/task"), !threads.isEmpty else { return nil }
-
-        // A thread that has just woken this one may only be waiting to go to sleep.
-        sched_yield()
-        var count = 0
-        return threads.contains { thread in
-            let status = (try? Files.read("/proc/self/task/\(thread)/stat")) ?? []
-            if let end = status.lastIndex(of: UInt8(ascii: ")")), status[end...].starts(with: ") R".utf8) {
-                count += 1
-            }
-            return count > 1
-        }
-    }
-}

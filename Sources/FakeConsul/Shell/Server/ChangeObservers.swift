@@ -6,14 +6,15 @@ final class ChangeObservers {
     /// The trace's length when the last handler was added.
     private var eventCount = 0
 
-    private static let maxDelay = Duration.milliseconds(10)
-
-    /// Calls `handler` after the next event in the cluster, or after a few milliseconds at the latest, because the
-    /// caller may also be waiting for a client's own state.
-    func add(for world: World, on loop: EventLoop, _ handler: @escaping () -> Void) {
-        handlers.append(handler)
+    /// Calls `handler` after the next event in the cluster, or after some real time at the latest, because the caller
+    /// may also be waiting for a client's own state.
+    func add(for world: World, on loop: EventLoop, within maxDelay: Duration, _ handler: @escaping () -> Void) {
         eventCount = world.cluster.trace.recorded
-        loop.schedule(after: Self.maxDelay, owner: self) { $0.notify() }
+        let timer = loop.schedule(after: maxDelay, owner: self) { $0.notify() }
+        handlers.append {
+            loop.cancel(timer)
+            handler()
+        }
     }
 
     func notify(ifChanged world: World) {

@@ -5,6 +5,8 @@ protocol ClockControllerDelegate: AnyObject {
     var world: World { get }
     /// The time of the next event: either a cluster event or a client waking up.
     var nextEvent: Instant? { get }
+    /// True while the test waits for a request that may need retries and timeouts.
+    var isAutoAdvancing: Bool { get }
 
     /// Brings the world up to the clock's time, and wakes the clients that are due.
     func run()
@@ -12,24 +14,21 @@ protocol ClockControllerDelegate: AnyObject {
 }
 
 /// Owns a host's virtual clock, the clients that sleep on it, and the pending requests to advance it.
+///
+/// An advance takes one step at a time: it wakes a client, or runs events until one has an effect. Before the next
+/// step, it waits until the `ClientMonitor` finds the clients idle, and until probes and handlers have ended.
 package final class ClockController {
     /// Called once: with true at the deadline, or with false if the simulation stops first.
     typealias Wake = (Bool) -> Void
 
-    enum Goal {
+    enum Goal: Equatable {
         case by(Duration)
         /// To the next event, but no further than the limit.
         case nextEvent(limit: Instant)
-    }
-
-    /// A wait in real time for clients that may still be acting at the current virtual time.
-    private struct Wait {
-        /// The real time.
-        let start: Instant
-        /// The ticks since the last request or response.
-        var quietTicks = 0
-        var ticksPassed = 0
-        var hasEndlessRequests = false
+        /// Only waits until this process is idle, even if the test has had no client so far.
+        case newClients
+        /// As far as the pending requests need. Any other advance replaces it.
+        case responses
     }
 
     private struct Advance {
@@ -44,32 +43,50 @@ package final class ClockController {
         var eventsSinceStop = 0
     }
 
+    private struct Timer {
+        let wake: Wake
+        /// Nil unless it is a client's sleep. Other timers act within `wake`, so the clock need not wait for them.
+        var sleep: (number: Int, start: Instant, isRemote: Bool)?
+    }
+
     weak var delegate: (any ClockControllerDelegate)?
     package private(set) var virtual: VirtualClock { didSet { shared { $0 = virtual } } }
     /// A copy of the clock for other threads.
     let shared: Locked<VirtualClock>
+    let clients: ClientMonitor
+    private(set) lazy var calls = OutgoingCalls(of: self, on: loop)
+    /// The earliest deadline of a sleeping client or a timer. It is read several times for each event.
+    private(set) var nextWakeUp: Instant?
 
     private let loop: EventLoop
-    private var sleepers = Sleepers()
+    private var timers = EventQueue<Timer>() { didSet { nextWakeUp = timers.next } }
+    /// The numbers of the sleeps among the timers, and the reverse.
+    private var sleepNumbers: [EventID: Int] = [:]
+    private var sleepIDs: [Int: EventID] = [:]
+    private var lastSleepNumber = 0
     /// The pending advances. They run one after another.
-    private var advances: [Advance] = []
+    private var advances: [Advance] = [] { didSet { clients.isAdvancing = !advances.isEmpty } }
     private var lastAdvanceID = 0
-    /// Nil while the clock is not waiting for clients.
-    private var wait: Wait?
-    /// The running handlers of watches that an advance waits for, with the timers that limit the wait.
-    private var handlers: [ProbeID: EventID] = [:]
-    /// The serial number of the current tick, so that late timers of earlier ticks are ignored.
-    private var currentTick = 0
-    /// The time of the latest stop of an advance. If clients sleep on the clock, it is kept until the next input.
-    private var lastStop: Instant?
-    /// A time at which an advance has continued without a client: the first for a loop, or else the latest.
-    private(set) var missedClient: (at: Instant, isLoop: Bool)?
+    /// The number of advances, without those that only complete requests.
+    private(set) var explicitAdvanceCount = 0
+    private var willContinue = false
+    /// The target of the latest advance by a duration, until the next input.
+    private var lastTarget: Instant?
+    /// The time of the latest input; nil once the clock has moved by itself as far as it may.
+    private var lastInput: Instant?
 
-    init(_ clock: VirtualClock, on loop: EventLoop, shared: Locked<VirtualClock>? = nil) {
+    init(_ clock: VirtualClock, on loop: EventLoop, shared: Locked<VirtualClock>?, presence: ClientPresence?) {
         self.loop = loop
         virtual = clock
         self.shared = shared ?? Locked(clock)
         self.shared { $0 = clock }
+        clients = ClientMonitor(presence: presence, on: loop)
+        clients.onChange = { [weak self] error in
+            if let error {
+                self?.failAdvance(error)
+            }
+            self?.continueAdvance()
+        }
     }
 
     // MARK: Reading and setting the time
@@ -78,10 +95,11 @@ package final class ClockController {
 
     func pause() {
         virtual.pause(at: loop.clock.now)
+        inputDidArrive()
     }
 
     func resume(rate: Double) {
-        lastStop = nil
+        lastTarget = nil
         virtual.resume(at: loop.clock.now, rate: rate)
     }
 
@@ -109,126 +127,129 @@ package final class ClockController {
     // MARK: Sleeping clients
 
     /// The number of sleeping clients and timers.
-    var sleeperCount: Int { sleepers.count }
-    var sleepingClientCount: Int { sleepers.sleepCount }
-    /// The earliest deadline of a sleeping client.
-    var nextWakeUp: Instant? { sleepers.next }
+    var sleeperCount: Int { timers.count }
+    var sleepingClientCount: Int { sleepIDs.count }
+
+    /// True while an advance lets a woken client finish before it wakes the next one, so that their order is fixed.
+    var holdsBackSleepers: Bool { isAdvancing && virtual.isPaused && clients.mayBeRunning }
 
     /// Calls `wake` when the virtual time reaches the deadline.
     ///
-    /// - Parameter task: identifies the sleeping task; nil for a client in another process.
+    /// - Parameter isRemote: true if the client uses the control API, and so may be in another process.
     /// - Returns: nil if the deadline has already passed. In that case, `wake` is called immediately.
-    func sleep(until deadline: Instant, task: Int? = nil, wake: @escaping Wake) -> EventID? {
+    func sleep(until deadline: Instant, isRemote: Bool = false, wake: @escaping Wake) -> EventID? {
         guard deadline > now else {
             wake(true)
             return nil
         }
 
-        let id = sleepers.add(Sleepers.Sleep(task: task, duration: deadline - now), until: deadline, wake: wake)
-        prolongWait()
-        endWaitIfSettled()
+        lastSleepNumber += 1
+        let id = timers.schedule(at: deadline, Timer(wake: wake, sleep: (lastSleepNumber, now, isRemote)))
+        sleepNumbers[id] = lastSleepNumber
+        sleepIDs[lastSleepNumber] = id
+        clients.sleepDidBegin(at: now, isRemote: isRemote)
+        continueLater()
         return id
     }
 
     /// Calls `work` at the deadline. Unlike after a sleep, an advance continues as soon as `work` returns.
     func schedule(at deadline: Instant, _ work: @escaping () -> Void) -> EventID {
-        sleepers.addTimer(at: deadline) { reachedDeadline in
+        let timer = Timer { reachedDeadline in
             if reachedDeadline {
                 work()
             }
         }
+        return timers.schedule(at: deadline, timer)
     }
 
     func cancel(_ id: EventID) {
-        sleepers.remove(id)
+        timers.cancel(id)
+        if !sleepNumbers.isEmpty, let number = sleepNumbers.removeValue(forKey: id) {
+            sleepIDs[number] = nil
+            clients.recordActivity()
+        }
     }
 
     /// Wakes the client with the earliest deadline. Returns false if no client is due at this time.
     func wakeNext(upTo time: Instant) -> Bool {
-        guard let wake = sleepers.takeNext(upTo: time) else { return false }
-        wake(true)
+        guard let nextWakeUp, nextWakeUp <= time, !holdsBackSleepers, let (_, timer) = timers.popNext(upTo: time) else {
+            return false
+        }
+
+        if let sleep = timer.sleep, let id = sleepIDs.removeValue(forKey: sleep.number) {
+            sleepNumbers[id] = nil
+            clients.sleepDidEnd(since: sleep.start, isRemote: sleep.isRemote)
+        }
+        timer.wake(true)
         return true
-    }
-
-    /// Records that a woken client's task is running, which starts its time limit for going back to sleep.
-    func sleeperDidResume() {
-        // Otherwise, a client that never waits could restart the time limit forever.
-        guard sleepers.awaitingThread > 0 else { return }
-        sleepers.markRunning()
-        if wait != nil, sleepers.awaitingThread == 0 {
-            waitForSleepers()
-        }
-    }
-
-    /// Records that a woken client needs no thread, because it runs in another process.
-    func remoteSleeperDidResume() {
-        sleepers.markRunning()
-    }
-
-    /// Makes the next advance wait for a client that may be about to start.
-    func expectClient() {
-        sleepers.expectClient()
-    }
-
-    /// Records that a request has arrived.
-    func requestDidBegin(_ request: Request, id: RequestID) {
-        inputDidArrive()
-        guard !request.isOwn else { return }
-
-        sleepers.requestDidBegin(id, isEarlyQuery: !isAdvancing && request.blockingIndex != nil)
-        prolongWait()
-    }
-
-    /// Records that a request has ended. Does nothing if it is not a client's.
-    ///
-    /// - Parameter hasResponse: false if the client itself has ended the request.
-    func requestDidEnd(_ id: RequestID, hasResponse: Bool) {
-        if sleepers.requestDidEnd(id, hasResponse: hasResponse) {
-            prolongWait()
-        }
     }
 
     /// Stops the clock and ends all sleeps and advances, because the simulation is stopping.
     func shutDown() {
         pause()
-        while let wake = sleepers.takeNext(upTo: Instant(nanoseconds: .max)) {
-            wake(false)
+        clients.stopWaiting()
+        sleepNumbers = [:]
+        sleepIDs = [:]
+        while let (_, timer) = timers.popNext(upTo: Instant(nanoseconds: .max)) {
+            timer.wake(false)
         }
 
-        wait = nil
         for advance in advances.takeAll() {
             advance.completion(.failure(.stopped))
         }
     }
 
-    // MARK: Handlers of watches
-
-    /// Makes advances wait for a handler, so that it takes no virtual time and its watch sees every change.
-    ///
-    /// - Parameter onTimeout: called if an advance continues without the handler.
-    func handlerDidStart(_ id: ProbeID, onTimeout: @escaping () -> Void) {
-        stopWaiting(forHandler: id)
-        handlers[id] = loop.schedule(after: loop.timeouts.watchHandler, owner: self) { controller in
-            if controller.isAdvancing {
-                onTimeout()
-            }
-            controller.stopWaiting(forHandler: id)
-        }
+    /// How far the clients have got.
+    var position: OutgoingCalls.Position {
+        OutgoingCalls.Position(sleep: lastSleepNumber, request: delegate?.world.cluster.journal.total ?? 0)
     }
 
-    func stopWaiting(forHandler id: ProbeID) {
-        guard let timer = handlers.removeValue(forKey: id) else { return }
-
-        loop.cancel(timer)
-        if handlers.isEmpty, isAdvancing {
-            loop.later(owner: self) { $0.continueAdvance() }
-        }
+    /// Returns true if a sleep or a request that began after a position waits for virtual time. Watches don't count.
+    func hasWait(after position: OutgoingCalls.Position) -> Bool {
+        sleepIDs.keys.contains { $0 > position.sleep }
+            || clients.openRequests.contains { $0.record.number > position.request && !$0.isWatch }
     }
 
-    func stopWaitingForHandlers() {
-        for id in Array(handlers.keys) {
-            stopWaiting(forHandler: id)
+    // MARK: Completing requests while the clock is paused
+
+    /// Enough for a few requests to a healthy cluster.
+    private static let maxOvershoot = ClientMonitor.maxQuickResponse
+    /// The time for which a request can move the clock.
+    static let maxResponseTime = Duration.seconds(600)
+
+    /// The time up to which the host may move a paused clock at once, to complete requests; nil for no limit.
+    var settleLimit: Instant? {
+        guard !isAdvancing else { return now }
+        guard !clients.mayBeInProcess else {
+            return min((lastTarget ?? lastInput ?? now) + Self.maxOvershoot, (nextWakeUp ?? .latest) - .nanoseconds(1))
         }
+
+        // Otherwise, a slow request of a remote client would carry the clock past the end of a series of advances.
+        guard let lastTarget, delegate?.isAutoAdvancing == false else { return nil }
+        return sleepingClientCount > 0 || clients.hasRequestFromAdvance ? lastTarget + Self.maxOvershoot : nil
+    }
+
+    /// Starts an advance if a request needs more time than `settleLimit`. It moves the clock only while this process is
+    /// idle, for example because the test awaits the response.
+    func completeSlowRequests() {
+        guard !isAdvancing, lastInput != nil, clients.mayBeInProcess, let simulation = delegate,
+            nextStepOfRequests(in: simulation, upTo: now + Self.maxResponseTime) != nil
+        else { return }
+
+        clients.recordActivity()
+        advance(.responses) { _ in }
+    }
+
+    private func nextStepOfRequests(in simulation: any ClockControllerDelegate, upTo end: Instant) -> Instant? {
+        simulation.world.cluster.nextStepOfRequests(upTo: end, includingDelays: simulation.isAutoAdvancing)
+    }
+
+    /// Records that a request or a control operation has arrived.
+    func inputDidArrive() {
+        clients.recordActivity()
+        lastInput = now
+        lastTarget = nil
+        continueLater()
     }
 
     // MARK: Advancing the clock
@@ -236,24 +257,9 @@ package final class ClockController {
     /// The number of events after which an advance yields to the event loop, for requests, signals and cancellation.
     private static let eventsPerSlice = 4_096
 
-    /// Enough for a few requests to a healthy cluster.
-    private static let maxOvershoot = Duration.milliseconds(100)
-
     var isAdvancing: Bool { !advances.isEmpty }
 
-    /// The time beyond which a paused clock must not move by itself to complete a request; nil if it may. Otherwise, a
-    /// slow request would carry it past the deadlines of other clients, and past the end of the advance.
-    var overshootLimit: Instant? { lastStop.map { $0 + Self.maxOvershoot } }
-
-    /// Lifts that limit, unless an advance is under way.
-    func inputDidArrive() {
-        if !isAdvancing {
-            lastStop = nil
-        }
-    }
-
-    /// Advances the clock. Everything that falls due happens in order. When a sleeping client wakes up, the clock waits
-    /// for it to act and go back to sleep.
+    /// Advances the clock. Everything that falls due happens in order, and the clients finish reacting to each step.
     ///
     /// - Returns: the ID for `cancelAdvance`.
     @discardableResult
@@ -263,7 +269,12 @@ package final class ClockController {
         limit: Int? = World.maxEventsPerAdvance,
         completion: @escaping (Result<Void, FakeConsulError>) -> Void
     ) -> Int {
+        if let first = advances.first, first.goal == .responses {
+            cancelAdvance(first.id)
+        }
+
         lastAdvanceID += 1
+        explicitAdvanceCount += goal == .responses ? 0 : 1
         let id = lastAdvanceID
         advances.append(Advance(id: id, goal: goal, heartbeats: heartbeats, limit: limit, completion: completion))
         if advances.count == 1 {
@@ -279,202 +290,174 @@ package final class ClockController {
 
         if advances.remove(at: index).target != nil {
             delegate?.world.stopHeartbeats()
+            lastInput = now
         }
         if index == 0 {
-            wait = nil
-            lastStop = nil
+            clients.stopWaiting()
             continueAdvance()
+        }
+    }
+
+    /// Makes a waiting advance check again whether it may move the clock.
+    func continueLater() {
+        guard isAdvancing, !exchange(&willContinue, with: true) else { return }
+
+        loop.later(owner: self) { controller in
+            controller.willContinue = false
+            controller.continueAdvance()
         }
     }
 
     private func continueAdvance() {
         var budget = Self.eventsPerSlice
-        while let simulation = delegate, let advance = advances.first, wait == nil, handlers.isEmpty {
-            guard sleepers.areSettled else { return waitForSleepers() }
+        while let simulation = delegate, let advance = advances.first {
+            let expectsNewClient = advance.goal == .newClients
+            guard clients.checkIdle(at: now, hasSleepers: !sleepIDs.isEmpty, expectsNewClient: expectsNewClient) else {
+                return
+            }
+            guard budget > 0 else { return continueLater() }
 
+            // A stop counts too, because timers alone can keep an advance busy.
+            budget -= 1
             guard let target = advance.target else {
                 begin(advance, in: simulation)
                 continue
             }
 
-            guard budget > 0 else { return loop.later(owner: self) { $0.continueAdvance() } }
-
+            let callStart = calls.startOfAwaitedCall()
             if let limit = advance.limit, advance.eventsSinceStop >= limit {
-                endAdvance(in: simulation, with: .failure(.tooManyEvents(limit, stoppedAt: now)))
-                continue
-            }
-
-            advances[0].eventsSinceStop += budget
-            guard let count = try? move(simulation, to: min(target, sleepers.next ?? target), atMost: budget) else {
-                budget = 0
-                continue
-            }
-
-            // A stop counts too, because timers alone can keep an advance busy.
-            budget -= count + 1
-            if !advances.isEmpty {
-                advances[0].eventsSinceStop = 0
-            }
-
-            lastStop = virtual.isPaused ? min(now, target) : nil
-            simulation.run()
-            if advances.first?.id == advance.id, now >= target, sleepers.areSettled, handlers.isEmpty {
+                failAdvance(.tooManyEvents(limit, stoppedAt: now))
+            } else if let stop = nextStop(of: advance.goal, target: callStart ?? target, isHeld: callStart != nil) {
+                budget -= move(simulation, to: stop, atMost: budget)
+            } else if callStart == nil {
                 endAdvance(in: simulation, with: .success(()))
+            } else if calls.sendProbes() {
+                clients.recordActivity()
+            } else {
+                return
             }
         }
     }
 
     private func begin(_ advance: Advance, in simulation: any ClockControllerDelegate) {
-        simulation.run()
-        // Any event may end the simulation, which also empties the queue.
-        guard !advances.isEmpty else { return }
-
         do throws(FakeConsulError) {
             try simulation.world.cluster.check(advance.heartbeats)
         } catch {
             return advances.removeFirst().completion(.failure(error))
         }
 
-        // Consecutive advances add up exactly, although a request may have moved the clock a little further.
-        let start = max(lastStop ?? now, now - Self.maxOvershoot)
-        let target =
-            switch advance.goal {
-            case .by(let duration): start + duration
-            case .nextEvent(let limit): min(limit, max(now, simulation.nextEvent ?? limit))
-            }
-
-        if case .by = advance.goal {
-            sleepers.expectTimeouts()
+        switch advance.goal {
+        case .by(let duration):
+            // Consecutive advances add up exactly, although a request may have moved the clock a little further.
+            advances[0].target = max(lastTarget ?? now, now - Self.maxOvershoot) + duration
+        case .nextEvent(let limit):
+            advances[0].target = min(limit, max(now, simulation.nextEvent ?? limit))
+        case .responses:
+            advances[0].target = now + Self.maxResponseTime
+        case .newClients:
+            return advances.removeFirst().completion(.success(()))
         }
 
-        advances[0].target = target
+        lastTarget = nil
+        calls.resetLimit()
+        simulation.run()
         simulation.world.startHeartbeats(advance.heartbeats)
     }
 
+    /// Returns the time up to which the clock may move next; nil if it has arrived.
+    ///
+    /// - Parameter isHeld: true if the clock waits for a call that has started at the target.
+    private func nextStop(of goal: Goal, target: Instant, isHeld: Bool) -> Instant? {
+        guard let simulation = delegate else { return nil }
+
+        let now = now
+        let stop: Instant?
+        if let nextWakeUp, nextWakeUp <= now {
+            stop = now
+        } else if goal == .responses, !isHeld {
+            stop = nextStepOfRequests(in: simulation, upTo: target)
+        } else if now < target, !isHeld {
+            stop = target
+        } else {
+            // The requests that are on their way still get their responses. A handler may be waiting for one.
+            stop = virtual.isPaused ? nextStepOfRequests(in: simulation, upTo: target + Self.maxOvershoot) : nil
+        }
+        return stop.map { min($0, nextWakeUp ?? $0) }
+    }
+
+    /// Runs the events up to a time, but stops after one that a client may react to. Returns their number.
+    private func move(_ simulation: any ClockControllerDelegate, to target: Instant, atMost limit: Int) -> Int {
+        let cluster = simulation.world.cluster
+        let start = now
+        var eventCount = 0
+        var isStop = true
+
+        // An event's effects stay in the queue until the clock has reached its time.
+        while cluster.effects.isEmpty || !isAffectedByEffects(of: simulation, before: target) {
+            guard let next = cluster.machines.nextDeadline, next <= target else {
+                cluster.advance(to: max(target, cluster.now))
+                break
+            }
+            guard eventCount < limit else {
+                isStop = false
+                break
+            }
+
+            cluster.advance(to: next)
+            eventCount += cluster.effects.hasMetrics ? World.eventsPerMetricsReport : 1
+        }
+
+        skip(by: cluster.now - now)
+        clients.pauses.recordSkip(from: start, to: now)
+        if !advances.isEmpty {
+            advances[0].eventsSinceStop = isStop ? 0 : advances[0].eventsSinceStop + eventCount
+        }
+        simulation.run()
+        return eventCount
+    }
+
+    /// Performs the pending effects. Returns true if the clock must stop for them.
+    private func isAffectedByEffects(of simulation: any ClockControllerDelegate, before target: Instant) -> Bool {
+        skip(by: simulation.world.cluster.now - now)
+        simulation.performEffects()
+        return !isAdvancing || clients.mayBeActing || calls.startOfAwaitedCall() != nil
+            || (nextWakeUp ?? target) < target
+    }
+
+    private func failAdvance(_ error: FakeConsulError) {
+        guard let simulation = delegate, let advance = advances.first else { return }
+
+        clients.stopWaiting()
+        if advance.goal == .newClients {
+            return advances.removeFirst().completion(.success(()))
+        }
+        if advance.goal == .responses {
+            // No caller could get this error, and the test may be waiting for a response.
+            clients.printNote(error.reason)
+            let end = now + Self.maxResponseTime
+            simulation.world.cluster.settleRequests(upTo: end, includingDelays: simulation.isAutoAdvancing)
+            skip(by: simulation.world.cluster.now - now)
+        }
+        endAdvance(in: simulation, with: .failure(error))
+    }
+
     private func endAdvance(in simulation: any ClockControllerDelegate, with outcome: Result<Void, FakeConsulError>) {
-        // The test may now await a request, which must then complete by itself.
-        let isStepOfWait = if case .nextEvent? = advances.first?.goal { true } else { false }
-        if isStepOfWait || !sleepers.hasClients {
-            lastStop = nil
+        let advance = advances.removeFirst()
+        let target = advance.target ?? now
+        lastTarget = nil
+        lastInput = now
+
+        switch advance.goal {
+        case .by where virtual.isPaused:
+            lastTarget = min(now, target)
+        case .responses where simulation.nextEvent.map({ $0 > target }) ?? true:
+            lastInput = nil
+        default:
+            break
         }
 
         simulation.world.stopHeartbeats()
         simulation.run()
-        if !advances.isEmpty {
-            advances.removeFirst().completion(outcome)
-        }
-    }
-
-    /// Returns the number of events that ran, and throws if more are due than the limit allows.
-    private func move(
-        _ simulation: any ClockControllerDelegate,
-        to target: Instant,
-        atMost limit: Int
-    ) throws(FakeConsulError) -> Int {
-        defer { skip(by: simulation.world.cluster.now - now) }
-        let flush = {
-            self.skip(by: simulation.world.cluster.now - self.now)
-            simulation.performEffects()
-        }
-
-        // Stop at a response, so that its client can react to it.
-        sleepers.parkNewRequests()
-        var eventCount = 0
-        while sleepers.hasParkedRequests, eventCount < limit,
-            let next = simulation.world.cluster.machines.nextDeadline, next <= target
-        {
-            eventCount += 1
-            simulation.world.cluster.advance(to: next)
-            guard !simulation.world.cluster.effects.hasHandlerCall else { return eventCount }
-
-            flush()
-            guard sleepers.areSettled else { return eventCount }
-        }
-
-        return try eventCount
-            + simulation.world.advance(
-                to: max(target, simulation.world.cluster.now),
-                atMost: limit - eventCount,
-                flush: flush
-            )
-    }
-
-    // MARK: Waiting for woken clients
-
-    /// The number of ticks without a request or a response after which the clock stops waiting.
-    private var graceTicks: Int {
-        switch sleepers.reasonToWait {
-        case .thread: 2_000
-        case .loop: 400
-        case .unknown: 50
-        case .furtherRequests: 2
-        }
-    }
-
-    /// The real time for which a wait goes on while a client may just lack a CPU.
-    private static let maxWaitForCPU = Duration.seconds(3)
-    /// The number of ticks after which requests no longer prolong a wait, because a client may never stop sending them.
-    private static let maxProlongedTicks = 250
-    private static let tick = Duration.milliseconds(5)
-    /// The maximum length of a tick.
-    private static let maxTick = Duration.milliseconds(600)
-
-    private func waitForSleepers() {
-        wait = Wait(start: loop.clock.now)
-        startTick()
-    }
-
-    private func startTick() {
-        currentTick += 1
-        let end: @Sendable () -> Void = { [loop, currentTick] in
-            loop.perform { (loop.core as? Host)?.clock.endTick(currentTick) }
-        }
-
-        loop.schedule(after: Self.tick, owner: self) { [currentTick] controller in
-            guard controller.wait != nil, controller.currentTick == currentTick else { return }
-
-            // In-process clients run on Swift's thread pool, so a tick lasts until the pool has a free thread.
-            // Higher-priority tasks have their own queue, which can be busy while the default one is free.
-            Task.detached(priority: .userInitiated) { _ = Task.detached(operation: end) }
-            controller.loop.schedule(after: Self.maxTick, owner: controller) { $0.endTick(currentTick) }
-        }
-    }
-
-    /// Ends a tick, unless it has already ended.
-    private func endTick(_ tick: Int) {
-        guard currentTick == tick, var wait else { return }
-
-        wait.quietTicks += 1
-        wait.ticksPassed += 1
-        self.wait = wait
-        guard wait.quietTicks >= graceTicks else { return startTick() }
-
-        if sleepers.lacksReaction, loop.clock.now - wait.start < Self.maxWaitForCPU, Threads.isAnotherRunnable == true {
-            return startTick()
-        }
-
-        // The clients have exited, are busy with something else, or wait for virtual time.
-        let isLoop = sleepers.reasonToWait == .loop || wait.hasEndlessRequests && sleepers.lacksReaction
-        if sleepers.isClientMissing || isLoop, missedClient?.isLoop != true {
-            missedClient = (now, isLoop)
-        }
-        sleepers.giveUpWaiting()
-        self.wait = nil
-        continueAdvance()
-    }
-
-    private func prolongWait() {
-        if let current = wait, current.ticksPassed < Self.maxProlongedTicks {
-            wait?.quietTicks = 0
-        } else {
-            wait?.hasEndlessRequests = true
-        }
-    }
-
-    private func endWaitIfSettled() {
-        if wait != nil, sleepers.areSettled {
-            wait = nil
-            loop.later(owner: self) { $0.continueAdvance() }
-        }
+        advance.completion(outcome)
     }
 }

@@ -99,9 +99,8 @@ final class ControlCommandRunner {
             guard let next = host.nextEvent else { return complete(.failure(.noNextEvent)) }
             advance(.nextEvent(limit: next), heartbeats, for: id, on: host, completion: complete)
         case .sleep(let duration):
-            sleeps[id] = host.clock.sleep(until: host.now + duration) { [weak host] reachedDeadline in
+            sleeps[id] = host.clock.sleep(until: host.now + duration, isRemote: true) { [weak host] reachedDeadline in
                 host?.control.sleeps[id] = nil
-                host?.clock.remoteSleeperDidResume()
                 if reachedDeadline {
                     complete(.success(()))
                 }

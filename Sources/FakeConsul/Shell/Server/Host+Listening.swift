@@ -152,6 +152,7 @@ extension Host {
         }
 
         tunnels.reset(to: agent)
+        clock.clients.endRequests(at: now) { $0.isFrom(.dns) || requests.contains($0) || listeners.http[$0] != nil }
     }
 
     /// Closes the listeners that a replayed world had closed before it got this host.
@@ -168,6 +169,9 @@ extension Host {
     /// Creates the HTTP and DNS servers, which pass their requests to this host.
     func makeListeners() -> AgentListeners {
         let http = HTTPServer(loop: loop, service: self)
+        http.hasLocalClients = clock.clients.presence != nil
+        clock.clients.server = http
+
         let random = world.cluster.random.fork("datagrams")
         let dns = DNSServer(loop: loop, random: random) { [weak self] packet, id, listener, isTCP, client in
             guard let self else { return }

@@ -18,12 +18,11 @@ extension Host: HTTPService {
     }
 
     func received(_ request: Request, id: RequestID, at listener: ListenerID) {
+        clock.inputDidArrive()
         if listener == .control {
-            clock.inputDidArrive()
             return receivedControl(request, id: id)
         }
         if listener.agent >= Instance.first {
-            clock.requestDidBegin(request, id: id)
             return world.received(request, id: id, at: listener.agent)
         }
 
@@ -41,8 +40,6 @@ extension Host: HTTPService {
             world.cluster.journal.recordPausedClock()
         }
 
-        lastTraffic = loop.now
-        clock.requestDidBegin(request, id: id)
         world.onConnectionUse?(
             world.socketClients[listener.agent],
             request.remoteAddress,
@@ -77,7 +74,7 @@ extension Host: HTTPService {
             return false
         }
 
-        clock.requestDidEnd(id, hasResponse: false)
+        clock.clients.clientDidHangUp(id)
         let willRespond = world.clientHungUp(id)
         if !willRespond {
             audit?.discardRequest(id)

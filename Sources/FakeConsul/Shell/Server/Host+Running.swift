@@ -5,7 +5,6 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
     /// Beyond this limit, clients wake up late. Without it, more clients than the machine can simulate would stall the
     /// loop.
     private static let maxEventsToCatchUp = 20_000
-    private static let maxSettleTime = Duration.seconds(600)
 
     package var now: Instant { clock.now }
 
@@ -13,6 +12,8 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
         guard let sleeper = clock.nextWakeUp else { return world.cluster.machines.nextDeadline }
         return world.cluster.machines.nextDeadline.map { min($0, sleeper) } ?? sleeper
     }
+
+    var isAutoAdvancing: Bool { autoAdvanceCount > 0 }
 
     var clockState: ClockState { ClockState(clock.virtual, at: loop.clock.now, nextEvent: nextEvent) }
 
@@ -35,11 +36,13 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
     }
 
     func run(upTo now: Instant) -> Instant? {
+        clock.calls.sendProbesUnlessAwaited()
         if let replication, replication.usesReplicatedLog {
             return run(upTo: now, with: replication)
         }
 
         runStandalone(upTo: now)
+        stalledRequests.scheduleCheck()
 
         var next = nextEvent
         if let due = world.cluster.nextLogTime {
@@ -53,9 +56,13 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
         if completesRequestsEarly {
             settleRequests(at: now)
         }
+        let lastArrival = world.cluster.requests.lastArrival
         performPendingWork()
 
-        if world.hasUnappliedSetup {
+        if world.cluster.requests.lastArrival != lastArrival, completesRequestsEarly {
+            // A response has just entered a slow link.
+            runStandalone(upTo: now)
+        } else if world.hasUnappliedSetup {
             world.hasUnappliedSetup = false
             world.cluster.awaitFollowers()
             clock.catchUp(with: world.cluster.now, at: now)
@@ -113,7 +120,8 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
                 performEffects()
             }
 
-            guard isRunning || clock.nextWakeUp != nil, let next = nextEvent, next < time else { break }
+            let hasSleepers = clock.nextWakeUp != nil && !clock.holdsBackSleepers
+            guard isRunning || hasSleepers, let next = nextEvent, next < time else { break }
             step(to: next)
         }
         step(to: time)
@@ -130,13 +138,16 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
     /// Completes client requests that are only waiting for RPCs between agents, so that clients don't have to wait for
     /// them. While the clock runs, the cluster may only get slightly ahead of it.
     private func settleRequests(at now: Instant) {
-        let isPaused = clock.virtual.isPaused
-        let limit = clock.virtual.time(at: now) + (isPaused ? Self.maxSettleTime : Cluster.maxClockLead)
-        let deadline = autoAdvanceCount > 0 ? limit : clock.overshootLimit ?? limit
-        let includesDelays = autoAdvanceCount > 0 && isPaused
-
-        world.cluster.settleRequests(upTo: deadline, includingDelays: includesDelays)
-        clock.catchUp(with: world.cluster.now, at: now)
+        let time = clock.virtual.time(at: now)
+        if clock.virtual.isPaused {
+            let limit = clock.settleLimit ?? time + ClockController.maxResponseTime
+            world.cluster.settleRequests(upTo: limit, includingDelays: isAutoAdvancing)
+            clock.catchUp(with: world.cluster.now, at: now)
+            clock.completeSlowRequests()
+        } else {
+            world.cluster.settleRequests(upTo: time + Cluster.maxClockLead)
+            clock.catchUp(with: world.cluster.now, at: now)
+        }
     }
 
     // MARK: Effects
@@ -152,7 +163,7 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
     }
 
     package func respond(_ id: RequestID, _ response: Response) {
-        lastTraffic = loop.now
+        clock.clients.recordActivity()
         audit?.recordResponse(id, response.status.code, time: now)
         listeners.http[id]?.respond(response)
     }
@@ -202,11 +213,12 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
             audit?.discardRequest(id)
             listeners.http[id]?.hangUp(mode, response)
         case .probe(let id, let request):
-            externalTasks.start(request, as: id) { [weak self] in self?.report(.probe(id, $0)) }
+            start(request, as: id)
         case .callHandler(let id, let call):
             start(call, as: id)
         case .cancelProbe(let id):
             externalTasks.cancel(.probe(id))
+            clock.calls.remove(id)
         case .command(let id, let command):
             externalTasks.perform(command, of: id) { [weak self] in self?.report(.command(id, $0)) }
         case .file(let agent, let file):
@@ -262,6 +274,34 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
         }
     }
 
+    private func start(_ probe: ProbeRequest, as id: ProbeID) {
+        let agent = world.cluster.probes.purpose(of: id)?.agent
+        let expire: () -> Void = { [weak self] in self?.externalTasks.expire(.probe(id)) }
+        let start: () -> Void = { [weak self] in
+            self?.externalTasks.start(probe, as: id) { [weak self] result in
+                self?.clock.calls.remove(id)
+                self?.report(.probe(id, result))
+            }
+        }
+
+        clock.calls.add(id, .probe(timeout: probe.effectiveTimeout, start: start, expire: expire)) { [weak self] in
+            self?.warnOfSkippedCall(
+                "The clock no longer waits for slow health checks, so they may skip runs",
+                at: agent
+            )
+        }
+    }
+
+    private func warnOfSkippedCall(_ message: String, watch: String? = nil, at agent: Int?) {
+        if clock.clients.presence != nil {
+            clock.clients.printNote(message)
+        }
+        if let agent, world.cluster.agents.indices.contains(agent) {
+            let line = watch.map { AgentLog.Line("agent", message, ["watch": $0]) } ?? AgentLog.Line("agent", message)
+            world.cluster.log(.warn, line, of: world.cluster.agents[agent])
+        }
+    }
+
     private func start(_ call: HandlerCall, as id: ProbeID) {
         guard !call.isFromProduction || call.handler.isOnLoopback else {
             let error =
@@ -269,18 +309,13 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
             return world.report(.handlerEnded(id, HandlerResult(error: error)))
         }
 
-        clock.handlerDidStart(id) { [weak self] in
-            guard let cluster = self?.world.cluster else { return }
+        clock.calls.add(id, .handler) { [weak self] in
             let message = "The clock no longer waits for a watch handler, so its watch may skip changes"
-            cluster.log(
-                .warn,
-                AgentLog.Line("agent", message, ["watch": call.handler.name]),
-                of: cluster.agents[call.agent]
-            )
+            self?.warnOfSkippedCall(message, watch: call.handler.name, at: call.agent)
         }
         externalTasks.start(call, as: id) { [weak self] result in
             self?.report(.handlerEnded(id, result))
-            self?.clock.stopWaiting(forHandler: id)
+            self?.clock.calls.remove(id)
         }
     }
 
@@ -315,13 +350,22 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
         }
     }
 
-    /// Notifies the clock if the effect ends a request, whose client may then act.
+    /// Notifies the clock if a client may react to the effect.
     private func notifyClock(of effect: Effect) {
         switch effect {
-        case .respond(let id, _), .end(let id), .hangUp(let id, _, _), .drop(let id):
-            clock.requestDidEnd(id, hasResponse: true)
-        default:
+        case .respond(let id, let response):
+            clock.clients.requestDidEnd(id, ClientPauses.Outcome(status: response.status.code), at: now)
+        case .end(let id), .respondDNS(let id, _):
+            clock.clients.requestDidEnd(id, .success, at: now)
+        case .hangUp(let id, _, _), .drop(let id):
+            clock.clients.requestDidEnd(id, .failure, at: now)
+        case .begin(let id, _):
+            clock.clients.streamDidBegin(id)
+            clock.clients.recordActivity()
+        case .persist, .file:
             break
+        default:
+            clock.clients.recordActivity()
         }
     }
 

@@ -14,10 +14,11 @@ package final class Host {
     package let clock: ClockController
     let control: ControlCommandRunner
     let observers = ChangeObservers()
+    private(set) lazy var stalledRequests = StalledRequests(of: clock, on: loop)
     package let requests = DirectRequests()
     package private(set) lazy var listeners = makeListeners()
     private(set) lazy var tunnels = InstanceTunnels(in: world, listeners: listeners, on: loop)
-    private(set) lazy var externalTasks = ExternalTasks(loop: loop, tls: probeTLS)
+    private(set) lazy var externalTasks = makeExternalTasks()
     /// The TLS contexts for health checks. All agents have the same certificates.
     package private(set) lazy var probeTLS = ProbeTLSContexts { [weak self] in
         self?.ownAgent(0).configuration.tls.internalRPC ?? AgentConfiguration.TLS.Listener()
@@ -37,8 +38,6 @@ package final class Host {
 
     /// The instances that could not listen, until the current effects have been performed.
     var listenFailures: [ListenFailure] = []
-    /// The real time of the last request or response over a socket.
-    var lastTraffic = Instant(nanoseconds: 0)
     /// The file error that stopped the world, if any.
     private(set) var failure: String?
     /// Called once if a file error stops the world, after all its sockets have been closed.
@@ -71,6 +70,7 @@ package final class Host {
     ///   - world: a world that continues isolated and with a paused clock, such as that of a replayed recording; nil
     ///     for a new world.
     ///   - sharedClock: the copy of the clock for other threads, if an earlier host has already published one.
+    ///   - presence: tells whether the test in this process has clients; nil if all clients are in other processes.
     package init(
         loop: EventLoop,
         plan: WorldPlan,
@@ -78,7 +78,8 @@ package final class Host {
         operatorDirectory: String? = nil,
         scenarios: ScenarioLibrary? = nil,
         world: World? = nil,
-        sharedClock: Locked<VirtualClock>? = nil
+        sharedClock: Locked<VirtualClock>? = nil,
+        presence: ClientPresence? = nil
     ) {
         self.loop = loop
         var plan = plan
@@ -99,18 +100,26 @@ package final class Host {
             clock.pause(at: start)
         }
 
-        self.clock = ClockController(clock, on: loop, shared: sharedClock)
+        self.clock = ClockController(clock, on: loop, shared: sharedClock, presence: presence)
         control = ControlCommandRunner(scenarios: scenarios)
         self.world = world ?? World(plan, now: start)
         readDataFiles()
         self.plan.discardData()
         self.clock.delegate = self
+        self.clock.clients.attach(to: self.world.cluster.journal)
         loop.core = self
 
         // Must be added before the HTTP and DNS servers, which send the responses.
         if !storage.isEmpty || plan.recording != nil {
             loop.add(self)
         }
+    }
+
+    private func makeExternalTasks() -> ExternalTasks {
+        let tasks = ExternalTasks(loop: loop, tls: probeTLS)
+        // A server in this process may only be waiting for a thread that other tests occupy.
+        tasks.confirmsTimeouts = { [weak self] in self?.clock.clients.presence != nil && self?.isClockPaused == true }
+        return tasks
     }
 
     /// Opens the audit log, if it is configured.
@@ -175,6 +184,7 @@ package final class Host {
         new.timeline = world.timeline.take()
         new.timeline?.follow(new.cluster)
         world = new
+        clock.clients.attach(to: new.cluster.journal)
         tunnels.attach(to: new)
         control.streams.restart(in: new)
     }
@@ -234,7 +244,7 @@ package final class Host {
     /// - Parameter keepingClients: true to keep the connections of clients whose response has not started.
     package func cancelPendingWork(keepingClients: Bool = false) {
         externalTasks.cancelAll()
-        clock.stopWaitingForHandlers()
+        clock.calls.removeAll()
         listeners.dns.dropAll()
         requests.dropAll()
         requests.dropQuestions()
@@ -261,7 +271,7 @@ package final class Host {
             completion(self?.failure == nil ? response : nil)
         }
 
-        clock.requestDidBegin(request, id: id)
+        clock.inputDidArrive()
         world.received(request, id: id, at: agent)
         run()
         return id

@@ -90,9 +90,9 @@ final class ClientExchange {
 
         let routed = RoutedRequest(parsed, on: network) { [target] in self.received($0, from: target) }
         self.routed = routed
-        routed.onArrival = { [parsed] id in
+        routed.onArrival = { id in
             self.sent = id
-            self.host.clock.requestDidBegin(parsed, id: id)
+            self.host.clock.inputDidArrive()
         }
 
         routed.start(to: target)
@@ -169,15 +169,16 @@ final class ClientExchange {
     private func finish(_ result: Result<ConsulResponse, any Error>) {
         guard let completion = completion.take() else { return }
         host.autoAdvanceCount -= request.advancesClock ? 1 : 0
+        host.clock.clients.recordActivity()
         routed = nil
         completion(result)
     }
 
     private func cancel() {
+        sent.map(host.clock.clients.clientDidHangUp)
         routed?.cancel()
         finish(.failure(CancellationError()))
-        if let sent {
-            host.clock.requestDidEnd(sent, hasResponse: false)
+        if sent != nil {
             host.run()
         }
     }

@@ -6,7 +6,7 @@ import Testing
 @testable import FakeConsul
 @testable import FakeConsulHarness
 
-@Suite(.live, .enabled(if: TestSystem.hasOpenSSL))
+@Suite(.live.last, .enabled(if: TestSystem.hasOpenSSL))
 struct FakeConsulHTTPSTests {
     private func sendRequest(_ address: String, _ path: String, as name: String? = nil) throws -> String {
         let port = try TestClient.port(of: address)

@@ -7,7 +7,7 @@ import Testing
 @testable import FakeConsulHarness
 
 /// Faults on the wire as a client at a socket sees them.
-@Suite(.live)
+@Suite(.live.last)
 struct WireFaultTests {
     private func fake(
         _ actions: WireAction...,

@@ -53,6 +53,9 @@ extension Cluster {
     /// Returns the time to which `settleRequests` would advance first; nil if it has nothing to do.
     func nextStepOfRequests(upTo end: Instant, includingDelays: Bool = false) -> Instant? {
         guard let next = machines.nextDeadline, next <= end else { return nil }
+        if let arrival = requests.lastArrival, now < arrival, arrival <= end {
+            return next
+        }
         if requests.hasClientAwaitingRetry(where: canReachLeader) {
             return next
         }

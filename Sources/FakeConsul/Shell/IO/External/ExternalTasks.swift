@@ -32,6 +32,8 @@ package final class ExternalTasks {
     private let tls: ProbeTLSContexts
     /// Returns the value of an environment variable. Tests replace it.
     var environment: (String) -> String? = { Environment[$0] }
+    /// Returns true if a probe only times out once this process is idle.
+    var confirmsTimeouts: () -> Bool = { false }
     private(set) var running: [ID: any ExternalTask] = [:]
 
     package init(loop: EventLoop, tls: ProbeTLSContexts = ProbeTLSContexts()) {
@@ -60,6 +62,9 @@ package final class ExternalTasks {
             }
         }
 
+        if case .probe = id {
+            run.confirmsTimeout = confirmsTimeouts
+        }
         let task = make(run)
         running[id] = task
         task.start()
@@ -68,6 +73,11 @@ package final class ExternalTasks {
     /// Cancels a task. Its result will not be reported.
     func cancel(_ id: ID) {
         running.removeValue(forKey: id)?.cancel()
+    }
+
+    /// Ends a probe as if its timeout had expired.
+    func expire(_ id: ID) {
+        (running[id]?.run as? TaskRun<ProbeResult>)?.expire()
     }
 
     package func cancelAll() {
@@ -201,6 +211,9 @@ final class TaskRun<Result>: TaskContext {
     private let tls: ProbeTLSContexts
     private var completion: ((_ result: Result, _ isLast: Bool) -> Void)?
     private var timer: EventID?
+    private var onTimeout: (() -> Void)?
+    /// Returns true if the task only times out once this process is idle.
+    var confirmsTimeout: () -> Bool = { false }
 
     init(
         loop: EventLoop,
@@ -225,7 +238,19 @@ final class TaskRun<Result>: TaskContext {
     var timeoutMessage: String { stream == nil ? dialer.timeoutMessage : "context deadline exceeded" }
 
     func startTimeout(_ action: @escaping () -> Void) {
-        timer = loop.schedule(after: timeout, action)
+        onTimeout = action
+        timer = loop.schedule(after: timeout) { [self] in
+            guard confirmsTimeout() else { return expire() }
+
+            // The closure only uses the task on its loop.
+            nonisolated(unsafe) let run = self
+            _ = IdleMonitor.shared.wait(limit: loop.timeouts.busyProcess) { [loop] _ in loop.perform { run.expire() } }
+        }
+    }
+
+    /// Makes the timeout expire now, unless the task has ended.
+    func expire() {
+        onTimeout.take()?()
     }
 
     func connect(_ dial: Dial, failed: @escaping (String) -> Void, _ onEvent: @escaping (SocketStream.Event) -> Void) {
@@ -306,6 +331,7 @@ final class TaskRun<Result>: TaskContext {
 
     func end() {
         completion = nil
+        onTimeout = nil
         if let timer = timer.take() {
             loop.cancel(timer)
         }

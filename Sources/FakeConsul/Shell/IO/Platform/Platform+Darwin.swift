@@ -72,6 +72,11 @@ package enum Platform {
         prepared(FakeConsulLibC.accept(listener, address, length))
     }
 
+    /// Returns false, because only `URLSession` on Linux needs this.
+    static func makeUnwritable(_ descriptor: Int32, peer: Int32) -> Bool {
+        false
+    }
+
     /// Only Linux reports destroyed sockets.
     static func openSocketReports() -> Int32 {
         -1

@@ -88,6 +88,18 @@ package enum Platform {
         fake_consul_accept(listener, address, length)
     }
 
+    /// Makes a TCP socket unwritable, by queueing a byte that is not sent at once. Returns false if none was queued.
+    ///
+    /// - Parameter peer: the other end. A late acknowledgement from it would send the byte.
+    static func makeUnwritable(_ descriptor: Int32, peer: Int32) -> Bool {
+        // This sends the byte of an earlier call, so that the kernel's timer starts again.
+        Sockets.set(descriptor, Int32(IPPROTO_TCP), TCP_NODELAY)
+        Sockets.set(peer, Int32(IPPROTO_TCP), TCP_QUICKACK)
+        Sockets.set(descriptor, Int32(IPPROTO_TCP), TCP_NOTSENT_LOWAT)
+        var byte: UInt8 = 0
+        return send(descriptor, &byte, 1, Int32(MSG_MORE | MSG_DONTWAIT | MSG_NOSIGNAL)) == 1
+    }
+
     /// Opens a socket that reports each TCP socket of this machine that is destroyed. Returns -1 without such reports.
     static func openSocketReports() -> Int32 {
         fake_consul_socket_reports()

@@ -38,6 +38,8 @@ final class PendingRequests {
     private(set) var abandoned: Set<RequestID> = []
     /// The time of the last stream message in flight, or of a reload's next step. A paused clock auto-advances to it.
     private var lastExpectedEvent: Instant?
+    /// The time at which the last response that is on a slow link reaches its client.
+    private(set) var lastArrival: Instant?
 
     init(on machines: Machines<Cluster>, effects: EffectQueue, journal: Journal, parked: ParkedQueries, rpc: RPCNetwork)
     {
@@ -348,6 +350,10 @@ final class PendingRequests {
     }
 
     // MARK: Progress
+
+    func expectArrival(at time: Instant) {
+        lastArrival = max(time, lastArrival ?? time)
+    }
 
     func expectEvent(at time: Instant) {
         lastExpectedEvent = max(time, lastExpectedEvent ?? time)

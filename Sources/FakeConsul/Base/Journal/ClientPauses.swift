@@ -1,0 +1,287 @@
+// SPDX-License-Identifier: MIT
+
+/// Finds the pauses of clients that the virtual clock may not have timed.
+///
+/// A client that waits for a real timer looks like one that has ended. If the clock then skips time, the journal may
+/// lack requests that the client would have sent in that time.
+///
+/// A request doesn't show which client has sent it, so all requests with the same method and path count as one
+/// *series*. A series pauses when its last request has a response, unless `isExplained` finds a reason for that.
+final class ClientPauses {
+    /// What a client has got for its request.
+    enum Outcome {
+        case success
+        /// An error that clients don't retry, such as 403.
+        case rejection
+        /// An error that clients usually retry, such as 500 or a reset.
+        case failure
+
+        init(status: Int) {
+            switch status {
+            case ..<400, 404: self = .success
+            case 429, 500...: self = .failure
+            default: self = .rejection
+            }
+        }
+    }
+
+    private struct Response {
+        let outcome: Outcome
+        let time: Instant
+        /// True if a wake-up or a watch has caused the request.
+        let wasTriggered: Bool
+        /// True if some code held the virtual clock.
+        let hadClock: Bool
+        var isFollowedBySleep = false
+    }
+
+    private struct Pause {
+        let start: Instant
+        /// The value of `skippedTime` at its start.
+        let skippedBefore: Duration
+        /// False if the test showed no sign of using the clock. This may then be its only client.
+        let isBesideClock: Bool
+    }
+
+    private final class Series {
+        let key: String
+        /// The latest request.
+        var request: JournalRecord
+        var openCount = 0
+        var isOpenRequestTriggered = false
+        /// The response that the client may still be reacting to.
+        var response: Response?
+        var pause: Pause?
+        /// The time that the clock has skipped in earlier pauses.
+        var missed: Range<Instant>?
+        /// True if the client has handled an earlier failure without a real timer.
+        var retriesInVirtualTime = false
+
+        init(_ key: String, _ request: JournalRecord) {
+            self.key = key
+            self.request = request
+        }
+    }
+
+    private enum Trigger {
+        case wakeUp(sleepingSince: Instant)
+        /// That of a watch, or of a request that was triggered itself.
+        case response(at: Instant)
+    }
+
+    private var series: [String: Series] = [:]
+    /// The series that have had a response since the clients were last idle, and since the last sleep began.
+    private var reacting: [String: Series] = [:]
+    private var respondedSinceSleep: [String: Series] = [:]
+    /// What has woken the clients since they were last idle, if the simulation has.
+    private var trigger: Trigger?
+    /// True if a woken client has neither slept again nor sent a request.
+    private var lacksReaction = false
+    /// The pause of such a client.
+    private var sleeperPause: Pause?
+    private var pauseCount = 0
+    private var skippedTime = Duration.zero
+    private var lastSkipEnd = Instant(nanoseconds: 0)
+
+    /// Completing a few requests moves the clock by less than this.
+    private static let minSkip = Duration.milliseconds(100)
+    /// A client sends these when it starts or stops, and not periodically.
+    private static let lifecyclePaths = [
+        "/v1/agent/service/register", "/v1/agent/service/deregister", "/v1/agent/check/register",
+        "/v1/agent/check/deregister", "/v1/session/create", "/v1/session/destroy", "/v1/acl/login", "/v1/acl/logout",
+    ]
+
+    /// True if a client may be waiting for a real timer right now.
+    var hasPausingClient: Bool { pauseCount > 0 || sleeperPause != nil }
+
+    // MARK: Recording
+
+    func recordStart(of request: JournalRecord) {
+        lacksReaction = false
+        // With more series than that, the journal has dropped requests, which is a gap of its own.
+        guard let series = series(of: request, mayAdd: series.count < Journal.defaultCapacity) else { return }
+
+        series.request = request
+        series.openCount += 1
+        series.isOpenRequestTriggered =
+            if case .response(let time)? = trigger { request.at - time <= Self.minSkip } else { trigger != nil }
+        if series.response.take()?.outcome == .failure {
+            series.retriesInVirtualTime = true
+        }
+
+        guard let pause = series.pause.take() else { return }
+
+        pauseCount -= 1
+        if case .wakeUp(let start)? = trigger, start <= pause.start {
+            // A ticker in another task has timed this pause.
+            series.retriesInVirtualTime = true
+        } else if let range = skippedRange(in: pause) {
+            series.missed = (series.missed?.lowerBound ?? range.lowerBound)..<range.upperBound
+        }
+    }
+
+    /// - Parameters:
+    ///   - hasBlocked: true for a blocking query that has had to wait.
+    ///   - hadClock: true if some code holds the virtual clock.
+    func recordResponse(
+        to request: JournalRecord,
+        _ outcome: Outcome,
+        hasBlocked: Bool,
+        hadClock: Bool,
+        at now: Instant
+    ) {
+        guard let series = series(of: request, mayAdd: false) else { return }
+
+        // A watch must go on by itself, whatever has caused its last query.
+        let wasTriggered = series.isOpenRequestTriggered && request.requestIndex == 0
+        let isAfterWakeUp = if case .wakeUp? = trigger { true } else { false }
+        if !isAfterWakeUp, wasTriggered || hasBlocked && outcome == .success {
+            trigger = .response(at: now)
+        }
+
+        series.openCount -= 1
+        series.response = Response(outcome: outcome, time: now, wasTriggered: wasTriggered, hadClock: hadClock)
+        reacting[series.key] = series
+        respondedSinceSleep[series.key] = series
+    }
+
+    func recordHangUp(of request: JournalRecord) {
+        series(of: request, mayAdd: false)?.openCount -= 1
+        lacksReaction = false
+    }
+
+    func recordSleep(at now: Instant) {
+        lacksReaction = false
+        for series in exchange(&respondedSinceSleep, with: [:]).values {
+            guard let response = series.response, now - response.time <= Self.minSkip else { continue }
+
+            series.response?.isFollowedBySleep = true
+            series.retriesInVirtualTime = series.retriesInVirtualTime || response.outcome == .failure
+        }
+    }
+
+    /// Records that an advance has woken a client.
+    func recordWakeUp(sleepingSince start: Instant) {
+        trigger = .wakeUp(sleepingSince: start)
+        lacksReaction = true
+    }
+
+    /// Records that all clients have finished reacting.
+    func recordIdle(at now: Instant, hasSleepers: Bool) {
+        trigger = nil
+        if exchange(&lacksReaction, with: false), sleeperPause == nil {
+            sleeperPause = Pause(start: now, skippedBefore: skippedTime, isBesideClock: true)
+        }
+
+        guard !reacting.isEmpty else { return }
+
+        for series in exchange(&reacting, with: [:]).values {
+            guard let response = series.response.take(), series.openCount == 0,
+                !isExplained(response, of: series, hasSleepers: hasSleepers)
+            else { continue }
+
+            series.pause = Pause(
+                start: now,
+                skippedBefore: skippedTime,
+                isBesideClock: hasSleepers || response.hadClock
+            )
+            pauseCount += 1
+        }
+    }
+
+    /// Returns true if the client that has got a response now sleeps on the clock, or has ended.
+    private func isExplained(_ response: Response, of series: Series, hasSleepers: Bool) -> Bool {
+        if response.isFollowedBySleep {
+            return true
+        }
+        // A client can poll on the clock, and still retry with a real timer.
+        if response.outcome == .failure, !series.retriesInVirtualTime {
+            return false
+        }
+        if response.wasTriggered {
+            return true
+        }
+
+        // Without a sleeper, the code that holds the clock can only be this client.
+        let path = series.request.path
+        return hasSleepers ? Self.lifecyclePaths.contains { path.hasPrefix($0) } : response.hadClock
+    }
+
+    /// Records that the clock has moved without waiting for real time.
+    func recordSkip(from start: Instant, to end: Instant) {
+        if start < end {
+            skippedTime += end - start
+            lastSkipEnd = end
+        }
+    }
+
+    /// Forgets the time that has been skipped so far.
+    func clear() {
+        series = series.filter { $0.value.openCount > 0 || $0.value.pause != nil || $0.value.response != nil }
+        for series in series.values {
+            series.missed = nil
+            series.pause = series.pause.map {
+                Pause(start: max($0.start, lastSkipEnd), skippedBefore: skippedTime, isBesideClock: $0.isBesideClock)
+            }
+        }
+        sleeperPause = nil
+    }
+
+    private func series(of request: JournalRecord, mayAdd: Bool) -> Series? {
+        let key = request.method.name + " " + request.path
+        if let known = series[key] {
+            return known
+        }
+
+        series[key] = mayAdd ? Series(key, request) : nil
+        return series[key]
+    }
+
+    private func skippedRange(in pause: Pause) -> Range<Instant>? {
+        skippedTime - pause.skippedBefore > Self.minSkip && pause.start < lastSkipEnd ? pause.start..<lastSkipEnd : nil
+    }
+
+    // MARK: Reading
+
+    /// Describes the time that the clock has skipped within a period, while a series was paused; nil if there is none.
+    ///
+    /// - Parameters:
+    ///   - isMatch: selects the series by their latest requests.
+    ///   - includesSoleClient: true to also select a client in a test that doesn't use the clock. It could have sent
+    ///     any request next.
+    func skippedPause(
+        since: Instant? = nil,
+        until: Instant? = nil,
+        includesSoleClient: Bool = false,
+        where isMatch: (JournalRecord) -> Bool = { _ in true }
+    ) -> String? {
+        for series in series.values.sorted(by: { $0.request.number > $1.request.number }) {
+            let ranges = [series.pause.flatMap(skippedRange), series.missed].compactMap { $0 }
+            guard let time = ranges.lazy.compactMap({ Self.length(of: $0, since: since, until: until) }).first,
+                includesSoleClient && series.pause?.isBesideClock == false || isMatch(series.request)
+            else { continue }
+
+            return "the clock skipped \(time) after \(series.request.method.name) \(series.request.path), while its "
+                + "client neither slept on consul.clock nor waited for a response. " + Self.advice
+        }
+        return nil
+    }
+
+    /// Describes the time that the clock has skipped since a woken client has done nothing; nil if there is none.
+    var skippedAfterWakeUp: String? {
+        sleeperPause.flatMap(skippedRange).flatMap { Self.length(of: $0, since: nil, until: nil) }.map {
+            "the clock skipped \($0) after it had woken a client that neither slept again nor sent a request. "
+                + Self.advice
+        }
+    }
+
+    private static let advice =
+        "Unless that client had ended, it has missed this time: let it use consul.clock for all its timers, or test it "
+        + "without advancing the clock"
+
+    /// Formats the length of the part of a range that is within a period; nil if that is negligible.
+    private static func length(of range: Range<Instant>, since: Instant?, until: Instant?) -> String? {
+        let time = min(range.upperBound, until ?? .latest) - max(range.lowerBound, since ?? range.lowerBound)
+        return time > minSkip ? GoDuration.format(.milliseconds(time.nanoseconds / 1_000_000)) : nil
+    }
+}
