@@ -56,6 +56,21 @@ func watchSurvivesALeaderCrash() async throws {
     try await consul.wait(until: "the watch sees web") { await client.watchedPorts == [8001] }
 }
 
+@Test(.fakeConsul(servers: 3, clients: 1))
+func watchWithRealTimersSurvivesARestart() async throws {
+    let consul = try FakeConsul.current
+    let client = DiscoveryClient(url: consul.url)
+    let watch = Task { try await client.watch("web", clock: ContinuousClock()) }
+    defer { watch.cancel() }
+    try await consul.wait(for: .blockedQueries(1))
+
+    try await consul.inject(.restart("c1"))
+    try await consul.advance(by: .seconds(60))
+    try await consul.register(.init("web", port: 8001))
+
+    try await consul.wait(until: "the watch sees web") { await client.watchedPorts == [8001] }
+}
+
 /// An ordinary client, which knows nothing about fake-consul.
 private actor DiscoveryClient {
     private(set) var watchedPorts: [Int] = []
