@@ -62,7 +62,7 @@ extension FakeConsul {
                 IdleMonitor.shared.mainActor.flush(on: loop) { continuation.resume() }
             }
         }
-        if try await !advance(.newClients, givingUpAfter: newClientTimeout) {
+        if try await !advance(.idle, givingUpAfter: newClientTimeout) {
             newClientTimeout = max(newClientTimeout / 2, .milliseconds(1))
         }
     }

@@ -36,7 +36,7 @@ extension FakeConsul {
 
         // The client first reacts to its response, so that the test's next step isn't taken for that reaction.
         if condition.awaitsRequest, loop.simulation == nil, host.clock.virtual.isPaused {
-            _ = try await advance(.newClients, givingUpAfter: Self.maxReactionTime)
+            _ = try await advance(.idle, givingUpAfter: Self.maxReactionTime)
         }
     }
 
@@ -175,6 +175,7 @@ extension FakeConsul {
         /// The real time at which a manual clock has reached the limit.
         var limitReachedAt: Instant?
         var hasPrintedNote = false
+        var hasHadLastCheck = false
     }
 
     /// The real time for which a client that may use real timers must have been silent before a wait moves the clock.
@@ -198,7 +199,14 @@ extension FakeConsul {
                 return true
             }
         } else if !hasTimeLeft, !hasRealTimeLeft(&wait) {
-            return false
+            // Other tests may have kept the clients from running for all that time.
+            guard clients.mayBeInProcess, host.clock.virtual.isPaused, !exchange(&wait.hasHadLastCheck, with: true)
+            else {
+                return false
+            }
+            clients.recordActivity()
+            try await advance(.idle, .lapse, limit: nil)
+            return true
         }
 
         // Frequent checks by many tests would keep the process from ever being idle.
@@ -221,22 +229,24 @@ extension FakeConsul {
     /// Returns true if clients may still meet the condition without more virtual time.
     private func hasRealTimeLeft(_ wait: inout Wait) -> Bool {
         let realNow = loop.clock.now
-        guard wait.cause != .time, realNow < wait.realStart + wait.limit else { return false }
-        guard wait.cause == .either, host.clock.virtual.isPaused else { return true }
+        guard wait.cause != .time else { return false }
+        guard wait.cause == .either, host.clock.virtual.isPaused else { return realNow < wait.realStart + wait.limit }
 
         let limitReachedAt = wait.limitReachedAt ?? realNow
         wait.limitReachedAt = limitReachedAt
         guard host.clock.clients.mayUseRealTimers else {
-            return realNow < limitReachedAt + loop.timeouts.waitAfterLimit
+            return realNow < limitReachedAt + min(wait.limit, loop.timeouts.waitAfterLimit)
         }
 
-        if realNow > limitReachedAt + .seconds(30), !exchange(&wait.hasPrintedNote, with: true) {
+        if wait.limit > .seconds(60), realNow > limitReachedAt + .seconds(30),
+            !exchange(&wait.hasPrintedNote, with: true)
+        {
             let limit = GoDuration.format(wait.limit)
             host.clock.clients.printNote(
                 "a wait goes on for \(limit) of real time, because a client may use real timers"
             )
         }
-        return true
+        return realNow < limitReachedAt + wait.limit
     }
 
     /// A condition that a test can wait for: see `wait(for:within:)`.

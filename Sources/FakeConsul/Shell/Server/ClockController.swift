@@ -26,7 +26,7 @@ package final class ClockController {
         /// To the next event, but no further than the limit.
         case nextEvent(limit: Instant)
         /// Only waits until this process is idle, even if the test has had no client so far.
-        case newClients
+        case idle
         /// As far as the pending requests need. Any other advance replaces it.
         case responses
     }
@@ -311,7 +311,7 @@ package final class ClockController {
     private func continueAdvance() {
         var budget = Self.eventsPerSlice
         while let simulation = delegate, let advance = advances.first {
-            let expectsNewClient = advance.goal == .newClients
+            let expectsNewClient = advance.goal == .idle
             guard clients.checkIdle(at: now, hasSleepers: !sleepIDs.isEmpty, expectsNewClient: expectsNewClient) else {
                 return
             }
@@ -354,7 +354,7 @@ package final class ClockController {
             advances[0].target = min(limit, max(now, simulation.nextEvent ?? limit))
         case .responses:
             advances[0].target = now + Self.maxResponseTime
-        case .newClients:
+        case .idle:
             return advances.removeFirst().completion(.success(()))
         }
 
@@ -428,7 +428,7 @@ package final class ClockController {
         guard let simulation = delegate, let advance = advances.first else { return }
 
         clients.stopWaiting()
-        if advance.goal == .newClients {
+        if advance.goal == .idle {
             return advances.removeFirst().completion(.success(()))
         }
         if advance.goal == .responses {
