@@ -204,6 +204,10 @@ final class AgentProcess {
             return 1
         }
 
+        // A script may send a signal as soon as it has seen a line of the log.
+        let handled = [SIGINT, SIGTERM, SIGHUP, SIGUSR1, SIGUSR2]
+        let signals = SignalSource(handled, on: loop) { [weak self] in self?.received($0) }
+
         loop.add(log)
         log.flush()
         if isBannerLast {
@@ -211,8 +215,6 @@ final class AgentProcess {
         }
         dataDirectoryHint.map(ConfigurationLoader.printOnce)
 
-        let handled = [SIGINT, SIGTERM, SIGHUP, SIGUSR1, SIGUSR2]
-        let signals = SignalSource(handled, on: loop) { [weak self] in self?.received($0) }
         whenReady { $0.announceReady() }
         return run(until: signals)
     }
