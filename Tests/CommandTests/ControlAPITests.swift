@@ -10,7 +10,7 @@ import Testing
 @Suite(.live)
 struct ControlAPITests {
     @Test func controlCommands_respondOnceTheyAreDone() async throws {
-        let consul = try await FakeConsul.start(.init(seed: 1))
+        let consul = try await FakeConsul.startForPrograms(.init(seed: 1))
         let client = try AgentClient(address: consul.simAddress)
         try expectEqual(
             client.send("PUT", "/sim/v1/clock", Array(#"{"mode":"paused"}"#.utf8)).status,
@@ -32,7 +32,7 @@ struct ControlAPITests {
     }
 
     @Test func reset_getsAResponse_andForgetsFaultsAndState() async throws {
-        let consul = try await FakeConsul.start(.init(seed: 1))
+        let consul = try await FakeConsul.startForPrograms(.init(seed: 1))
         try await consul.kv.put("a", "1")
 
         try await consul.inject(.fillDisk(.leader))
@@ -46,7 +46,7 @@ struct ControlAPITests {
     }
 
     @Test func simulationAddress_staysOpen_whenAllAgentsAreDown() async throws {
-        let consul = try await FakeConsul.start(.init(seed: 1))
+        let consul = try await FakeConsul.startForPrograms(.init(seed: 1))
         let client = try AgentClient(address: consul.simAddress)
         let body = Array(#"{"kind":"crash","selector":"all"}"#.utf8)
         let response = try client.send("POST", "/sim/v1/faults", body)
@@ -74,7 +74,7 @@ struct ControlAPITests {
     }
 
     @Test func heartbeats_areKeptOverHTTP() async throws {
-        try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
+        try await runTest(on: FakeConsul.startForPrograms(.init(seed: 1, clock: .manual))) { consul in
             let request = Array(#"{"Name": "worker", "TTL": "10s", "LockDelay": "0s"}"#.utf8)
             let created = try await consul.send("PUT", "/v1/session/create", body: request)
             let session = try require(JSONValue.reading(created.body)).text("ID")

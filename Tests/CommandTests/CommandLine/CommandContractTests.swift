@@ -25,7 +25,7 @@ struct CommandContractTests {
         defer { try? FileManager.default.removeItem(at: folder) }
 
         // The recorded agent had just started. Here, the first command may be slow to start.
-        let consul = try await FakeConsul.start(
+        let consul = try await FakeConsul.startForPrograms(
             .init(
                 configuration: configuration.canonicalText,
                 consulVersion: ConsulRelease(contract.release),
