@@ -258,6 +258,7 @@ struct FakeConsulAdvanceTests {
     /// Registers an HTTP check, and answers its probes with the status that a closure returns.
     private func withCheckedServer(
         servers: Int = 3,
+        timeout: String = "1h",
         _ respond: @escaping @Sendable (FakeConsul) async throws -> Int,
         _ body: (FakeConsul) async throws -> Void
     ) async throws {
@@ -279,8 +280,8 @@ struct FakeConsulAdvanceTests {
                 closeDescriptor(listener)
             }
 
-            let check =
-                #"{"HTTP": "http://127.0.0.1:\#(port)/", "Interval": "10s", "Timeout": "5s", "Status": "warning"}"#
+            let timing = #""Interval": "10s", "Timeout": "\#(timeout)""#
+            let check = #"{"HTTP": "http://127.0.0.1:\#(port)/", \#(timing), "Status": "warning"}"#
             try await consul.call("PUT", "/v1/agent/service/register", json: #"{"Name": "web", "Check": \#(check)}"#)
             try await body(consul)
         }
@@ -312,7 +313,7 @@ struct FakeConsulAdvanceTests {
         seconds: Int,
         status: FakeConsul.CheckStatus
     ) async throws {
-        try await withCheckedServer { consul in
+        try await withCheckedServer(timeout: "5s") { consul in
             try await consul.clock.sleep(for: .seconds(seconds))
             return 200
         } _: { consul in
@@ -342,6 +343,18 @@ struct FakeConsulAdvanceTests {
                 try await consul.advance(by: .seconds(9))
                 try await expectEqual(check(in: consul).status, .passing)
             }
+        }
+    }
+
+    @Test func probe_ignoresRealTime_whileItsServerSleepsOnTheClock() async throws {
+        try await withCheckedServer(timeout: "5s") { consul in
+            try await consul.clock.sleep(for: .seconds(4))
+            return 200
+        } _: { consul in
+            try await consul.wait(within: .unlimited) { await consul.run { $0.host.clock.sleepingClientCount > 0 } }
+            await consul.run { $0.loop.expireTimeouts() }
+            try await consul.advance(by: .seconds(5))
+            try await expectEqual(check(in: consul).status, .passing)
         }
     }
 

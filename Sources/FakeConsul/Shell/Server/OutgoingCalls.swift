@@ -115,6 +115,12 @@ final class OutgoingCalls {
         slowProbeTime = .zero
     }
 
+    /// Returns true if a probe's server is waiting for the clock.
+    func waitsForClock(_ id: ProbeID) -> Bool {
+        guard let call = calls[id], case .probe = call.kind, let position = call.position else { return false }
+        return clock.hasWait(after: position)
+    }
+
     /// Returns the start of the newest call that the clock must wait for; nil if it may move.
     ///
     /// If a sleep or a request has begun during a probe, the probe's server is waiting for the clock, and not the other

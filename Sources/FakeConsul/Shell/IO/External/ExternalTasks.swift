@@ -34,6 +34,8 @@ package final class ExternalTasks {
     var environment: (String) -> String? = { Environment[$0] }
     /// Returns true if a probe only times out once this process is idle.
     var confirmsTimeouts: () -> Bool = { false }
+    /// Returns true if a probe's server waits for the virtual clock, so that real time doesn't count.
+    var waitsForClock: (ProbeID) -> Bool = { _ in false }
     private(set) var running: [ID: any ExternalTask] = [:]
 
     package init(loop: EventLoop, tls: ProbeTLSContexts = ProbeTLSContexts()) {
@@ -62,8 +64,9 @@ package final class ExternalTasks {
             }
         }
 
-        if case .probe = id {
+        if case .probe(let probe) = id {
             run.confirmsTimeout = confirmsTimeouts
+            run.waitsForClock = { [waitsForClock] in waitsForClock(probe) }
         }
         let task = make(run)
         running[id] = task
@@ -214,6 +217,8 @@ final class TaskRun<Result>: TaskContext {
     private var onTimeout: (() -> Void)?
     /// Returns true if the task only times out once this process is idle.
     var confirmsTimeout: () -> Bool = { false }
+    /// Returns true if the timeout then starts again.
+    var waitsForClock: () -> Bool = { false }
 
     init(
         loop: EventLoop,
@@ -244,7 +249,17 @@ final class TaskRun<Result>: TaskContext {
 
             // The closure only uses the task on its loop.
             nonisolated(unsafe) let run = self
-            _ = IdleMonitor.shared.wait(limit: loop.timeouts.busyProcess) { [loop] _ in loop.perform { run.expire() } }
+            _ = IdleMonitor.shared.wait(limit: loop.timeouts.busyProcess) { [loop] _ in
+                loop.perform { run.confirmTimeout() }
+            }
+        }
+    }
+
+    private func confirmTimeout() {
+        if let onTimeout, waitsForClock() {
+            startTimeout(onTimeout)
+        } else {
+            expire()
         }
     }
 
