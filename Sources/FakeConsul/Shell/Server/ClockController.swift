@@ -93,6 +93,9 @@ package final class ClockController {
 
     var now: Instant { virtual.time(at: loop.clock.now) }
 
+    /// True if the clock is paused, and belongs to a test in this process.
+    var isManual: Bool { virtual.isPaused && clients.presence != nil }
+
     func pause() {
         virtual.pause(at: loop.clock.now)
         inputDidArrive()

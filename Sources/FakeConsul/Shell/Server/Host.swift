@@ -118,7 +118,7 @@ package final class Host {
     private func makeExternalTasks() -> ExternalTasks {
         let tasks = ExternalTasks(loop: loop, tls: probeTLS)
         // A server in this process may only be waiting for a thread that other tests occupy.
-        tasks.confirmsTimeouts = { [weak self] in self?.clock.clients.presence != nil && self?.isClockPaused == true }
+        tasks.confirmsTimeouts = { [weak self] in self?.clock.isManual == true }
         tasks.waitsForClock = { [weak self] in self?.clock.calls.waitsForClock($0) == true }
         return tasks
     }

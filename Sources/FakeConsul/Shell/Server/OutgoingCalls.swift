@@ -45,6 +45,8 @@ final class OutgoingCalls {
     }
 
     var isEmpty: Bool { calls.isEmpty }
+    /// False once the current advance has used up its time for slow probes.
+    private var awaitsProbes: Bool { slowProbeTime < loop.timeouts.slowProbes }
 
     /// - Parameter onSkip: called if an advance continues without the call, or without the next probes.
     func add(_ id: ProbeID, _ kind: Kind, onSkip: @escaping () -> Void) {
@@ -74,8 +76,8 @@ final class OutgoingCalls {
     func sendProbesUnlessAwaited() {
         guard hasUnsent else { return }
 
-        let isManual = clock.virtual.isPaused && clock.clients.presence != nil
-        if !clock.isAdvancing && !isManual || clock.isAdvancing && slowProbeTime >= loop.timeouts.slowProbes {
+        let isAwaited = clock.isAdvancing ? awaitsProbes : clock.isManual
+        if !isAwaited {
             // Clients are active meanwhile, so nothing that they do counts as the server's.
             _ = sendProbes(at: Position(sleep: .max, request: .max))
         }
@@ -129,7 +131,7 @@ final class OutgoingCalls {
         var newest: Instant?
         for (id, call) in calls {
             if case .probe(let timeout, _, let expire) = call.kind, let position = call.position {
-                guard slowProbeTime < loop.timeouts.slowProbes else { continue }
+                guard awaitsProbes else { continue }
                 guard !clock.hasWait(after: position) else {
                     calls[id]?.virtualTimer = call.virtualTimer ?? clock.schedule(at: call.start + timeout, expire)
                     continue
@@ -143,16 +145,13 @@ final class OutgoingCalls {
     /// Without a limit, one unreachable service would slow a long advance down to real time. Other tests can delay a
     /// server in this process, so only timeouts count there.
     private func countIfSlow(_ call: Call) {
-        guard case .probe(let timeout, _, _) = call.kind, clock.isAdvancing, slowProbeTime < loop.timeouts.slowProbes
-        else {
-            return
-        }
+        guard case .probe(let timeout, _, _) = call.kind, clock.isAdvancing, awaitsProbes else { return }
 
         let time = loop.clock.now - call.realStart
         if clock.clients.presence == nil || time >= timeout {
             slowProbeTime += min(time, timeout)
         }
-        if slowProbeTime >= loop.timeouts.slowProbes {
+        if !awaitsProbes {
             call.onSkip()
         }
     }

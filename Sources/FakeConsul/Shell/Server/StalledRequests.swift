@@ -29,7 +29,7 @@ final class StalledRequests {
     /// Schedules a check if a client may need virtual time. Call it in every iteration of the event loop.
     func scheduleCheck() {
         let clients = clock.clients
-        guard !isChecking, clients.presence != nil, clock.virtual.isPaused, reported.count < Self.maxNotes,
+        guard !isChecking, clock.isManual, reported.count < Self.maxNotes,
             clients.hasOpenRequests
                 || !hasReportedClients && (clock.sleepingClientCount > 0 || clients.failureCount > failureCount)
         else { return }
