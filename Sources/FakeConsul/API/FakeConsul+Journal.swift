@@ -15,8 +15,8 @@ extension FakeConsul {
     /// Requests of the typed helpers, such as `kv.put`, don't count. To pass an expectation of 0, a client must have
     /// sent some other request, possibly before the journal was cleared.
     ///
-    /// A client with real timers misses the time that an advance skips, and looks like one that has ended. Pass
-    /// `allowsSkippedTime: true` if such a client has no timers, so that it wouldn't have sent anything in that time.
+    /// A client with real timers misses the time that an advance skips, and it can't be told from a finished
+    /// client. Pass `allowsSkippedTime: true` if your client had finished, and so would not have sent anything.
     ///
     /// - Throws: ``FakeConsulError`` with the code `verificationFailed`, or `inconclusive` if no request matches, the
     ///   journal has dropped requests, or a client may have missed time that could change the result.

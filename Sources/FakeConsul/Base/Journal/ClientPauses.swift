@@ -2,13 +2,13 @@
 
 /// Finds the pauses of clients that the virtual clock may not have timed.
 ///
-/// A client that waits for a real timer looks like one that has ended. If the clock then skips time, the journal may
+/// A client that waits for a real timer looks like a finished client. If the clock then skips time, the journal may
 /// lack requests that the client would have sent in that time.
 ///
 /// A request doesn't show which client has sent it, so all requests with the same method and path count as one
 /// *series*. A series pauses when its last request has a response, unless `isExplained` finds a reason for that.
 final class ClientPauses {
-    /// What a client has got for its request.
+    /// The result of a client's request.
     enum Outcome {
         case success
         /// An error that clients don't retry, such as 403.
@@ -65,7 +65,7 @@ final class ClientPauses {
 
     private enum Trigger {
         case wakeUp(sleepingSince: Instant)
-        /// That of a watch, or of a request that was triggered itself.
+        /// The response to a watch, or to a request that was itself triggered.
         case response(at: Instant)
     }
 
@@ -73,7 +73,7 @@ final class ClientPauses {
     /// The series that have had a response since the clients were last idle, and since the last sleep began.
     private var reacting: [String: Series] = [:]
     private var respondedSinceSleep: [String: Series] = [:]
-    /// What has woken the clients since they were last idle, if the simulation has.
+    /// The simulation's event that has woken the clients since they were last idle, if any.
     private var trigger: Trigger?
     /// True if a woken client has neither slept again nor sent a request.
     private var lacksReaction = false

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Whether the test in this process has clients. A test without any doesn't have to wait for them.
+/// Tracks whether the test in this process has clients. Without clients, its clock doesn't have to wait.
 ///
 /// May be used from any thread.
 package final class ClientPresence: Sendable {

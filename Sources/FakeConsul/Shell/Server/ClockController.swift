@@ -27,7 +27,7 @@ package final class ClockController {
         case nextEvent(limit: Instant)
         /// Only waits until this process is idle, even if the test has had no client so far.
         case idle
-        /// As far as the pending requests need. Any other advance replaces it.
+        /// Moves the clock as far as the pending requests need. Any other advance replaces it.
         case responses
     }
 
@@ -388,7 +388,7 @@ package final class ClockController {
         return stop.map { min($0, nextWakeUp ?? $0) }
     }
 
-    /// Runs the events up to a time, but stops after one that a client may react to. Returns their number.
+    /// Runs the events up to a time, but stops once a client may react. Returns the number of events.
     private func move(_ simulation: any ClockControllerDelegate, to target: Instant, atMost limit: Int) -> Int {
         let cluster = simulation.world.cluster
         let start = now

@@ -3,7 +3,7 @@
 #if canImport(Darwin)
 import FakeConsulLibC
 
-/// What the kernel says about a thread of this process. `ThreadStatus+Linux.swift` describes the members.
+/// The state of a thread of this process. `ThreadStatus+Linux.swift` describes the members.
 final class ThreadStatus {
     typealias ID = thread_act_t
 

@@ -4,7 +4,7 @@
 import CFakeConsulLinux
 import FakeConsulLibC
 
-/// What the kernel says about a thread, from its files in `/proc`.
+/// The state of a thread, from its files in `/proc`.
 package final class ThreadStatus {
     package let id: pid_t
     package let folder: String
