@@ -42,13 +42,16 @@ static inline int fake_consul_thread_id(void) {
     return (int)syscall(SYS_gettid);
 }
 
-/* Returns the CPU time of a thread of this process in nanoseconds, or -1 if it is gone. pthread_getcpuclockid makes the
-   same clock ID, but only from a pthread_t. */
-static inline long long fake_consul_thread_time(int thread) {
+/* Returns the CPU time of a process, or of a thread of this process, in nanoseconds; -1 if it is gone.
+   pthread_getcpuclockid makes the same clock ID, but only from a pthread_t. */
+static inline long long fake_consul_cpu_time(int id, bool is_thread) {
     struct timespec time;
-    if (clock_gettime((clockid_t)(~(unsigned int)thread << 3 | 6), &time) != 0) return -1;
+    if (clock_gettime((clockid_t)(~(unsigned int)id << 3 | (is_thread ? 6 : 2)), &time) != 0) return -1;
     return time.tv_sec * 1000000000LL + time.tv_nsec;
 }
+
+/* Returns true if this process has a child. It leaves the status of one that has ended to the code that waits for it. */
+bool fake_consul_has_children(void);
 
 /* Returns the letter after the name in a thread's open file "stat", or 0 if the thread is gone. */
 static inline unsigned char fake_consul_thread_state(int file) {

@@ -51,6 +51,9 @@ extension FakeConsul {
         if host.clock.virtual.isPaused, !world.cluster.faults.isPartOfRun {
             world.cluster.journal.recordPausedClock()
         }
+        if !isSimulating {
+            world.cluster.journal.pauses.clockUse = presence.clockUse(atRate: host.clock.virtual.rate)
+        }
         var check = JournalCheck(match, expectation)
         check.countsSkippedTime = countsSkippedTime
         return world.journalReader.verify(check)

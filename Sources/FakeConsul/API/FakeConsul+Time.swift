@@ -171,6 +171,7 @@ extension FakeConsul {
             if let run = loop.simulation, !loop.isCurrent {
                 run.recordEscape("read the clock", at: nil)
             }
+            reference?.recordUse()
             return virtualTime
         }
 
@@ -200,6 +201,7 @@ extension FakeConsul {
 
         private func sleep(until deadline: VirtualInstant, at callSite: CallSite?) async throws {
             let duration = deadline - virtualTime
+            reference?.recordUse()
             do {
                 try await loop.suspend(for: "a sleep of \(GoDuration.format(duration))", at: callSite) { host, resume in
                     let id =

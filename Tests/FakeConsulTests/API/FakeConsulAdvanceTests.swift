@@ -204,6 +204,61 @@ struct FakeConsulAdvanceTests {
         }
     }
 
+    /// Like `URLSession` on Linux, the client keeps a source for its writable socket until it has a response.
+    @Test(.enabled(if: TestSystem.isLinux)) func clock_isApproximate_whileDispatchSpinsOnASocket() async throws {
+        try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
+            let notes = Locked<[String]>([])
+            await consul.run { $0.host.clock.clients.printNote = { note in notes { $0.append(note) } } }
+            let (clock, start) = await (consul.clock, consul.now)
+
+            let server = Task {
+                let client = try TestClient(port: TestClient.port(of: consul.address))
+                let (ends, end) = AsyncStream<Void>.makeStream()
+                let source = DispatchSource.makeWriteSource(fileDescriptor: client.descriptor)
+                source.setEventHandler {}
+                source.setCancelHandler { end.finish() }
+                source.activate()
+
+                try? await clock.sleep(for: .seconds(4))
+                let time = clock.now - start
+                source.cancel()
+                for await _ in ends {}
+                return withExtendedLifetime(client) { time }
+            }
+            defer { server.cancel() }
+
+            try await consul.advance(by: .seconds(10))
+            try await expectEqual(server.value, .seconds(4))
+            expect(notes { $0 }.joined(), hasPrefix: "the clock is approximate, because Dispatch spins")
+        }
+    }
+
+    @Test(.enabled(if: TestSystem.isLinux)) func clock_waitsForAChildProcess_thatATickHasStarted() async throws {
+        try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
+            let (clock, start) = await (consul.clock, consul.now)
+            let ends = Locked<[Duration]>([])
+            let client = Task {
+                while true {
+                    try await clock.sleep(for: .seconds(10))
+                    Threads.start {
+                        let script = "(i=0; while [ $i -lt 3000 ]; do i=$((i + 1)); done); true"
+                        let arguments = ["sh", "-c", script].map { $0.withCString(strdup) } + [nil]
+                        defer { arguments.forEach { free($0) } }
+
+                        var child: pid_t = 0
+                        posix_spawn(&child, "/bin/sh", nil, nil, arguments, [nil])
+                        while waitpid(child, nil, 0) < 0, errno == EINTR {}
+                        ends { $0.append(clock.now - start) }
+                    }
+                }
+            }
+            defer { client.cancel() }
+
+            try await consul.advance(by: .seconds(35))
+            expectEqual(ends { $0 }, [.seconds(10), .seconds(20), .seconds(30)])
+        }
+    }
+
     // MARK: Code that never waits
 
     @Test func advance_explainsALoopOfRequests() async throws {

@@ -176,6 +176,76 @@ struct FakeConsulRealTimerTests {
         }
     }
 
+    @Test func limit_mentionsARequest_thatAnotherClientsSleepMayHide() async throws {
+        try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
+            _ = try await TestClient.status(of: Self.poll, at: consul.address)
+            let ticker = try await startTicker(of: consul, sending: "GET /v1/kv/beat")
+            defer { ticker.cancel() }
+
+            try await consul.advance(by: .seconds(60))
+            await expect(
+                consul.check(JournalMatch(.get("/v1/kv/a")), .atMost(10)).warning ?? "",
+                hasPrefix: "GET /v1/kv/a was not repeated while the clock skipped 1m0s"
+            )
+            await expectNil(consul.check(JournalMatch(.get("/v1/kv/beat")), .atMost(10)).warning)
+            await expectNil(consul.check(.all, .atMost(10), countsSkippedTime: false).warning)
+        }
+    }
+
+    @Test func limit_doesNotMentionAPoller_thatIsStillInItsFirstSleep() async throws {
+        try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
+            let poller = Task { [clock = consul.clock] in
+                _ = try await TestClient.status(of: Self.poll, at: consul.address)
+                try await clock.sleep(for: .seconds(61))
+            }
+            defer { poller.cancel() }
+
+            try await consul.advance(by: .seconds(60))
+            await expectNil(consul.check(.all, .atMost(1)).warning)
+        }
+    }
+
+    @Test(arguments: [true, false])
+    func limit_mentionsAClient_thatKeepsTheClockButNeverUsesIt(readsTime: Bool) async throws {
+        try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
+            let client = Task { [clock = consul.clock] in
+                _ = try await TestClient.status(of: Self.poll, at: consul.address)
+                _ = readsTime ? clock.now : nil
+                try await Task.sleep(for: .unlimited)
+                _ = clock.now
+            }
+            defer { client.cancel() }
+
+            try await consul.advance(by: .seconds(60))
+            await expectEqual(consul.check(.all, .atMost(10)).warning == nil, readsTime)
+        }
+    }
+
+    @Test func limit_isInconclusive_ifOnlyARealTimeoutCouldEndARequest() async throws {
+        try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
+            try await consul.inject(WireRule(.all, .delay(.seconds(400))))
+            let client = Task { try await TestClient.status(of: Self.poll, at: consul.address) }
+            defer { client.cancel() }
+            try await consul.wait(for: .request(.all), within: .unlimited)
+
+            try await consul.advance(by: .seconds(300))
+            let error = await expectError(.inconclusive) { try await consul.verify(.all, .atMost(10)) }
+            expect(error?.reason ?? "", contains: "the clock skipped 5m0s while GET /v1/kv/a had no response")
+        }
+    }
+
+    @Test func limit_isInconclusive_ifTheClockRunsFasterThanRealTimers() async throws {
+        try await withFakeConsul(.init(seed: 1, clock: .running(rate: 300))) { consul in
+            let poller = try await startRealPoller(of: consul)
+            defer { poller.cancel() }
+            try await consul.letTimePass(.seconds(3))
+
+            let error = await expectError(.inconclusive) { try await consul.verify(.all, .atMost(10)) }
+            expect(error?.reason ?? "", contains: "the clock runs 300 times as fast as real time")
+            try await consul.verify(.all, .atLeast(1))
+        }
+    }
+
     // MARK: Waits
 
     @Test func wait_outlastsARealTimer() async throws {

@@ -25,6 +25,16 @@ final class ClientPauses {
         }
     }
 
+    enum ClockUse: Equatable {
+        /// The clients are in other processes, or in the simulation.
+        case unobserved
+        /// No code has the clock, so all timers are real.
+        case none(rate: Double?)
+        /// Some code has the clock, but has never read it or slept on it.
+        case kept
+        case used
+    }
+
     private struct Response {
         let outcome: Outcome
         let time: Instant
@@ -32,7 +42,8 @@ final class ClientPauses {
         let wasTriggered: Bool
         /// True if some code held the virtual clock.
         let hadClock: Bool
-        var isFollowedBySleep = false
+        /// The number of the sleep that began right after it.
+        var followingSleep: Int?
     }
 
     private struct Pause {
@@ -52,6 +63,12 @@ final class ClientPauses {
         /// The response that the client may still be reacting to.
         var response: Response?
         var pause: Pause?
+        /// The time since the series has presumably ended, and the number of the sleep that suggests this.
+        var presumedEnd: (pause: Pause, sleep: Int?)?
+        /// The time since its latest request began.
+        var wait: Pause?
+        /// True once an event of the simulation has caused one of its requests.
+        var followsClock = false
         /// The time that the clock has skipped in earlier pauses.
         var missed: Range<Instant>?
         /// True if the client has handled an earlier failure without a real timer.
@@ -61,6 +78,8 @@ final class ClientPauses {
             self.key = key
             self.request = request
         }
+
+        var isOfLifecycle: Bool { ClientPauses.lifecyclePaths.contains { request.path.hasPrefix($0) } }
     }
 
     private enum Trigger {
@@ -80,16 +99,23 @@ final class ClientPauses {
     /// The pause of such a client.
     private var sleeperPause: Pause?
     private var pauseCount = 0
+    /// The number of the newest sleep that has ended.
+    private var lastWokenSleep = 0
     private var skippedTime = Duration.zero
     private var lastSkipEnd = Instant(nanoseconds: 0)
 
     /// Completing a few requests moves the clock by less than this.
     private static let minSkip = Duration.milliseconds(100)
+    /// Clients rarely have a shorter timeout.
+    private static let minTimeout = Duration.seconds(1)
     /// A client sends these when it starts or stops, and not periodically.
     private static let lifecyclePaths = [
         "/v1/agent/service/register", "/v1/agent/service/deregister", "/v1/agent/check/register",
         "/v1/agent/check/deregister", "/v1/session/create", "/v1/session/destroy", "/v1/acl/login", "/v1/acl/logout",
     ]
+
+    /// How the test uses the clock. The shell updates it before the journal is checked.
+    var clockUse = ClockUse.unobserved
 
     /// True if a client may be waiting for a real timer right now.
     var hasPausingClient: Bool { pauseCount > 0 || sleeperPause != nil }
@@ -105,6 +131,9 @@ final class ClientPauses {
         series.openCount += 1
         series.isOpenRequestTriggered =
             if case .response(let time)? = trigger { request.at - time <= Self.minSkip } else { trigger != nil }
+        series.followsClock = series.followsClock || series.isOpenRequestTriggered
+        series.presumedEnd = nil
+        series.wait = Pause(start: request.at, skippedBefore: skippedTime, isBesideClock: true)
         if series.response.take()?.outcome == .failure {
             series.retriesInVirtualTime = true
         }
@@ -150,18 +179,19 @@ final class ClientPauses {
         lacksReaction = false
     }
 
-    func recordSleep(at now: Instant) {
+    func recordSleep(_ number: Int, at now: Instant) {
         lacksReaction = false
         for series in exchange(&respondedSinceSleep, with: [:]).values {
             guard let response = series.response, now - response.time <= Self.minSkip else { continue }
 
-            series.response?.isFollowedBySleep = true
+            series.response?.followingSleep = number
             series.retriesInVirtualTime = series.retriesInVirtualTime || response.outcome == .failure
         }
     }
 
     /// Records that an advance has woken a client.
-    func recordWakeUp(sleepingSince start: Instant) {
+    func recordWakeUp(of number: Int, sleepingSince start: Instant) {
+        lastWokenSleep = max(lastWokenSleep, number)
         trigger = .wakeUp(sleepingSince: start)
         lacksReaction = true
     }
@@ -176,22 +206,21 @@ final class ClientPauses {
         guard !reacting.isEmpty else { return }
 
         for series in exchange(&reacting, with: [:]).values {
-            guard let response = series.response.take(), series.openCount == 0,
-                !isExplained(response, of: series, hasSleepers: hasSleepers)
-            else { continue }
+            guard let response = series.response.take(), series.openCount == 0 else { continue }
 
-            series.pause = Pause(
-                start: now,
-                skippedBefore: skippedTime,
-                isBesideClock: hasSleepers || response.hadClock
-            )
-            pauseCount += 1
+            let pause = Pause(start: now, skippedBefore: skippedTime, isBesideClock: hasSleepers || response.hadClock)
+            if !isExplained(response, of: series, hasSleepers: hasSleepers) {
+                series.pause = pause
+                pauseCount += 1
+            } else if !series.followsClock, !series.isOfLifecycle {
+                series.presumedEnd = (pause, response.followingSleep)
+            }
         }
     }
 
     /// Returns true if the client that has got a response now sleeps on the clock, or has ended.
     private func isExplained(_ response: Response, of series: Series, hasSleepers: Bool) -> Bool {
-        if response.isFollowedBySleep {
+        if response.followingSleep != nil {
             return true
         }
         // A client can poll on the clock, and still retry with a real timer.
@@ -203,8 +232,7 @@ final class ClientPauses {
         }
 
         // Without a sleeper, the code that holds the clock can only be this client.
-        let path = series.request.path
-        return hasSleepers ? Self.lifecyclePaths.contains { path.hasPrefix($0) } : response.hadClock
+        return hasSleepers ? series.isOfLifecycle : response.hadClock
     }
 
     /// Records that the clock has moved without waiting for real time.
@@ -217,12 +245,15 @@ final class ClientPauses {
 
     /// Forgets the time that has been skipped so far.
     func clear() {
+        let restart = { [self] (pause: Pause) in
+            Pause(start: max(pause.start, lastSkipEnd), skippedBefore: skippedTime, isBesideClock: pause.isBesideClock)
+        }
+
         series = series.filter { $0.value.openCount > 0 || $0.value.pause != nil || $0.value.response != nil }
         for series in series.values {
             series.missed = nil
-            series.pause = series.pause.map {
-                Pause(start: max($0.start, lastSkipEnd), skippedBefore: skippedTime, isBesideClock: $0.isBesideClock)
-            }
+            series.pause = series.pause.map(restart)
+            series.wait = series.wait.map(restart)
         }
         sleeperPause = nil
     }
@@ -255,14 +286,51 @@ final class ClientPauses {
         includesSoleClient: Bool = false,
         where isMatch: (JournalRecord) -> Bool = { _ in true }
     ) -> String? {
-        for series in series.values.sorted(by: { $0.request.number > $1.request.number }) {
-            let ranges = [series.pause.flatMap(skippedRange), series.missed].compactMap { $0 }
-            guard let time = ranges.lazy.compactMap({ Self.length(of: $0, since: since, until: until) }).first,
+        for series in newestFirst {
+            if let reason = missedTime(of: series, since: since, until: until),
                 includesSoleClient && series.pause?.isBesideClock == false || isMatch(series.request)
+            {
+                return reason
+            }
+        }
+        return nil
+    }
+
+    private var newestFirst: [Series] { series.values.sorted { $0.request.number > $1.request.number } }
+
+    private func missedTime(of series: Series, since: Instant?, until: Instant?) -> String? {
+        let ranges = [series.pause.flatMap(skippedRange), series.missed].compactMap { $0 }
+        if let time = ranges.lazy.compactMap({ Self.length(of: $0, since: since, until: until) }).first {
+            return "the clock skipped \(time) after \(series.key), while its client neither slept on consul.clock nor "
+                + "waited for a response. " + Self.advice
+        }
+
+        guard case .none(let rate) = clockUse, series.request.requestIndex == 0 || series.openCount == 0 else {
+            return nil
+        }
+        if let rate, rate > 1 {
+            return "the clock runs \(rate.rounded() == rate ? "\(Int(rate))" : "\(rate)") times as fast as real time, "
+                + "but the client of \(series.key) doesn't use consul.clock. Pass it that clock, or use a rate of 1"
+        }
+
+        guard series.openCount > 0, let wait = series.wait, skippedTime - wait.skippedBefore > Self.minTimeout,
+            let time = skippedRange(in: wait).flatMap({ Self.length(of: $0, since: since, until: until) })
+        else { return nil }
+        return "the clock skipped \(time) while \(series.key) had no response, and a timeout in real time doesn't "
+            + "expire meanwhile. " + Self.advice
+    }
+
+    /// Describes a series that only counts as ended because of what may be another client; nil if there is none.
+    func presumedEnd(since: Instant?, until: Instant?, where isMatch: (JournalRecord) -> Bool) -> String? {
+        for series in newestFirst {
+            // A client that is still in the sleep after its response may well repeat the request.
+            guard let (pause, sleep) = series.presumedEnd, sleep.map({ $0 <= lastWokenSleep }) ?? (clockUse == .kept),
+                let time = skippedRange(in: pause).flatMap({ Self.length(of: $0, since: since, until: until) }),
+                isMatch(series.request)
             else { continue }
 
-            return "the clock skipped \(time) after \(series.request.method.name) \(series.request.path), while its "
-                + "client neither slept on consul.clock nor waited for a response. " + Self.advice
+            return "\(series.key) was not repeated while the clock skipped \(time). If its client waits for a real "
+                + "timer, it has missed this time. If it only sends that request once, pass allowsSkippedTime: true"
         }
         return nil
     }

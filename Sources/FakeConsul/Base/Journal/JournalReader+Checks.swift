@@ -50,7 +50,7 @@ extension JournalReader {
             if isTooFew {
                 pause = pause ?? journal.pauses.skippedAfterWakeUp
             } else {
-                warning = warning ?? journal.pauses.skippedAfterWakeUp
+                warning = warning ?? journal.pauses.skippedAfterWakeUp ?? presumedEnd(in: check.match)
             }
         }
         if let pause {
@@ -184,9 +184,14 @@ extension JournalReader {
 
     /// Describes the time that the clock has skipped without a client that could have sent matching requests.
     private func skippedPause(in match: JournalMatch, hasMatches: Bool) -> String? {
-        let anyTime = JournalMatch(match.request)
-        return journal.pauses.skippedPause(since: match.since, until: match.until, includesSoleClient: !hasMatches) {
-            anyTime.matches($0, agent: name(of: $0.agent))
+        journal.pauses.skippedPause(since: match.since, until: match.until, includesSoleClient: !hasMatches) {
+            JournalMatch(match.request).matches($0, agent: name(of: $0.agent))
+        }
+    }
+
+    private func presumedEnd(in match: JournalMatch) -> String? {
+        journal.pauses.presumedEnd(since: match.since, until: match.until) {
+            JournalMatch(match.request).matches($0, agent: name(of: $0.agent))
         }
     }
 

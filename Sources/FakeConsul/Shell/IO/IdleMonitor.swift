@@ -10,8 +10,8 @@ package final class IdleMonitor: Sendable {
     enum Outcome: Sendable {
         /// The process has been idle at some moment after this time, in microseconds of the monotonic clock.
         case idle(after: Int64)
-        /// The system doesn't report the states of threads, so the monitor has only waited for a moment.
-        case unknown
+        /// The monitor can't tell, for this reason, so it has only waited for a moment.
+        case unknown(String)
         /// The process has not been idle within the limit, for this reason.
         case busy(String)
     }
@@ -52,6 +52,9 @@ package final class IdleMonitor: Sendable {
     private let hasWaiters = ConditionVariable()
 
     private static let pauseWithoutScans = Duration.milliseconds(20)
+    private static let timeUntilSpinCheck = Duration.milliseconds(100)
+    private static let spinReason =
+        "Dispatch spins on a writable socket, as it does on Linux while URLSession waits for a slow server"
     private static let timeUntilNote = Duration.seconds(15)
 
     /// Calls `completion` once, on the monitor's thread. It must not block.
@@ -76,7 +79,7 @@ package final class IdleMonitor: Sendable {
 
         hasWaiters.broadcast()
         if !hasThread {
-            complete(with: .unknown) { _ in true }
+            complete(with: .unknown("this process can't start another thread")) { _ in true }
         }
         return number
     }
@@ -119,7 +122,13 @@ package final class IdleMonitor: Sendable {
                 complete(with: .idle(after: start)) { $0.number <= lastNumber && blocked.isSubset(of: $0.ignored) }
             } else if activity == .unknown {
                 Self.pause(for: Self.pauseWithoutScans)
-                complete(with: .unknown) { $0.number <= lastNumber }
+                complete(with: .unknown("this system doesn't report whether the test's threads sleep")) {
+                    $0.number <= lastNumber
+                }
+            } else if period.length > Self.timeUntilSpinCheck, observer.isOnlySpinning(period: &period) {
+                complete(with: .unknown(Self.spinReason)) { $0.number <= lastNumber }
+                period = BusyPeriod()
+                continue
             }
             if activity != .busy, state({ $0.waiters.allSatisfy { $0.number > lastNumber } }) {
                 period = BusyPeriod()
@@ -178,7 +187,7 @@ package final class IdleMonitor: Sendable {
         _ = write(STDERR_FILENO, line, line.utf8.count)
     }
 
-    fileprivate static func pause(for duration: Duration) {
+    static func pause(for duration: Duration) {
         guard duration > .zero else { return }
 
         var time = timespec(tv_sec: 0, tv_nsec: Int(duration.nanoseconds))
@@ -196,6 +205,8 @@ private enum ProcessActivity: Equatable {
 private struct BusyPeriod {
     /// The part of it that counts towards a waiter's limit.
     private(set) var countedTime = Duration.zero
+    /// The number of times that Dispatch was about to report each socket as writable.
+    var writableCounts: [Int32: Int] = [:]
     /// These are in microseconds of the monotonic clock.
     private var start: Int64 = 0
     private var lastScan: Int64?
@@ -241,6 +252,8 @@ private final class ProcessObserver {
     private static let maxDoubts = 20
     /// About 50 ms, which leaves a free thread the time to get a CPU.
     private static let maxAttempts = 100
+    private static let spinSamples = 20
+    private static let minSpinCount = 5
 
     init(_ mainActor: MainActorProbe) {
         self.mainActor = mainActor
@@ -275,6 +288,25 @@ private final class ProcessObserver {
             blocked.insert(.pool)
         }
         return .asleep(blocked: blocked)
+    }
+
+    /// Returns true if Dispatch keeps reporting a writable socket, and no thread does lengthy work besides.
+    ///
+    /// The process is never idle then. `SpinningClient` prevents that for our own servers, but not for the test's.
+    func isOnlySpinning(period: inout BusyPeriod) -> Bool {
+        for _ in 0..<Self.spinSamples {
+            IdleMonitor.pause(for: .microseconds(50))
+            for socket in Platform.writableSocketsOfDispatch {
+                period.writableCounts[socket, default: 0] += 1
+            }
+        }
+        guard period.writableCounts.values.contains(where: { $0 >= Self.minSpinCount }) else { return false }
+
+        if !hasPendingJobs {
+            startJobs()
+        }
+        mainActor.send()
+        return (0..<Self.spinSamples).allSatisfy { _ in scanner.findsEachThreadAsleep() } && executorsWithJobs.isEmpty
     }
 
     /// Returns true if the pool has had no free thread since the last call, as when many tests wait for their turn.

@@ -21,11 +21,6 @@ struct SpinningClient {
     /// False if it is linked statically. The default user agent still shows it then.
     private static let isCurlLoaded = dlsym(dlopen(nil, RTLD_NOW), "curl_multi_init") != nil
 
-    /// A sentence for the error about a busy thread. Only our own server can make its clients sleep.
-    static var hint: String {
-        isCurlLoaded ? ". On Linux, URLSession also spins while another server delays its first response" : ""
-    }
-
     var isPaused: Bool { paddingCount > 0 }
 
     /// The time until a pause must be renewed. All clients share these moments, so the process is idle between them.

@@ -2,7 +2,7 @@
 
 import FakeConsulLibC
 
-/// Finds a moment at which every other thread of this process sleeps.
+/// Finds a moment at which every other thread of this process sleeps, and so do the processes that it has just started.
 ///
 /// The kernel reports one thread at a time, so a thread could wake another one that has already been examined, and then
 /// fall asleep itself. A scan therefore only counts if no thread has used any CPU time between its start and its end.
@@ -19,8 +19,8 @@ final class ThreadScanner {
         /// Its CPU time when it was last found asleep.
         var timeAsleep: Int64?
 
-        init(_ id: ThreadStatus.ID) {
-            status = ThreadStatus(id)
+        init(_ status: ThreadStatus) {
+            self.status = status
         }
     }
 
@@ -36,7 +36,8 @@ final class ThreadScanner {
     var occupiedThreads: [ThreadStatus.ID] { threads.compactMap { $0.status.mayAwaitWork ? nil : $0.status.id } }
 
     func scan() -> Result {
-        if suspect?.status.isAsleep(hasRun: true) == false {
+        // Another process may stay busy, and is only awaited while it is new.
+        if let status = suspect?.status, !status.isOfOtherProcess, status.isAsleep(hasRun: true) == false {
             return .busy
         }
 
@@ -45,8 +46,9 @@ final class ThreadScanner {
             thread.timeAtStart = thread.status.cpuTime
             hasEnded = hasEnded || thread.timeAtStart == nil
         }
-        if hasEnded || ThreadStatus.count != threads.count + 1 {
-            guard let hasChanged = updateThreads() else { return .unknown }
+        let children = ThreadStatus.ofNewDescendants
+        if hasEnded || !children.isEmpty || ThreadStatus.count != threads.count + 1 {
+            guard let hasChanged = updateThreads(adding: children) else { return .unknown }
             guard !hasChanged else { return .busy }
         }
 
@@ -69,13 +71,26 @@ final class ThreadScanner {
         return .asleep
     }
 
+    /// Returns true if each thread sleeps at some time within a few milliseconds, though maybe not all at once.
+    func findsEachThreadAsleep() -> Bool {
+        _ = updateThreads(adding: ThreadStatus.ofNewDescendants)
+        var awake = threads
+        for _ in 0..<50 where !awake.isEmpty {
+            IdleMonitor.pause(for: .microseconds(100))
+            awake.removeAll { $0.status.isAsleep(hasRun: true) == true }
+        }
+        return awake.isEmpty
+    }
+
     /// Returns true if a thread has started or ended; nil if the system doesn't list them.
-    private func updateThreads() -> Bool? {
+    private func updateThreads(adding others: [ThreadStatus]) -> Bool? {
         guard let all = ThreadStatus.allIDs else { return nil }
 
-        let ids = Set(all).subtracting([ThreadStatus.currentID])
+        let own = Set(all).subtracting([ThreadStatus.currentID])
+        let ids = own.union(others.map(\.id))
         let old = Set(threads.map(\.status.id))
-        threads = threads.filter { ids.contains($0.status.id) } + ids.subtracting(old).map(Entry.init)
+        let new = own.subtracting(old).map { ThreadStatus($0) } + others.filter { !old.contains($0.id) }
+        threads = threads.filter { ids.contains($0.status.id) } + new.map(Entry.init)
         return ids != old
     }
 }

@@ -165,20 +165,20 @@ final class ClientMonitor {
         }
     }
 
-    func sleepDidBegin(at now: Instant, isRemote: Bool) {
+    func sleepDidBegin(_ number: Int, at now: Instant, isRemote: Bool) {
         presence?.recordClient()
         recordActivity()
-        pauses.recordSleep(at: now)
+        pauses.recordSleep(number, at: now)
         if isRemote {
             remote.sleepDidBegin()
         }
     }
 
-    func sleepDidEnd(since start: Instant, isRemote: Bool) {
+    func sleepDidEnd(_ number: Int, since start: Instant, isRemote: Bool) {
         recordActivity()
         repetitions = [:]
         if isAdvancing {
-            pauses.recordWakeUp(sleepingSince: start)
+            pauses.recordWakeUp(of: number, sleepingSince: start)
         }
         if isRemote {
             remote.wake(at: loop.clock.now, for: loop.timeouts.remoteClient)
@@ -248,11 +248,16 @@ final class ClientMonitor {
         timer.take().map(loop.cancel)
     }
 
-    private func startIdleWait() {
+    /// Calls `completion` on another thread, once this process is idle. Returns the number of the wait.
+    @discardableResult
+    func awaitIdleProcess(_ completion: @escaping @Sendable (IdleMonitor.Outcome) -> Void) -> Int {
         let ignored = presence?.executorsBlockedByTest ?? []
+        return IdleMonitor.shared.wait(limit: loop.timeouts.busyProcess, ignoring: ignored, completion)
+    }
+
+    private func startIdleWait() {
         waitNumber += 1
-        idleWait = IdleMonitor.shared.wait(limit: loop.timeouts.busyProcess, ignoring: ignored) {
-            [loop, waitNumber] outcome in
+        idleWait = awaitIdleProcess { [loop, waitNumber] outcome in
             loop.perform { (loop.core as? Host)?.clock.clients.endIdleWait(waitNumber, outcome) }
         }
     }
@@ -264,10 +269,10 @@ final class ClientMonitor {
         switch outcome {
         case .busy(let reason):
             return onChange(.busyProcess(reason, limit: loop.timeouts.busyProcess))
-        case .unknown where !exchange(&isApproximate, with: true):
+        case .unknown(let reason) where !exchange(&isApproximate, with: true):
             printNote(
-                "the clock is approximate, because this system doesn't report whether the test's threads sleep. "
-                    + "A client that needs more than a moment for its work may miss some virtual time"
+                "the clock is approximate, because \(reason). A client that needs more than a moment for its work may "
+                    + "miss some virtual time"
             )
         case .idle(let time) where time < lastActivity:
             // Another process or a real timer has woken a client since the scan.
@@ -339,7 +344,7 @@ extension FakeConsulError {
             .timedOut,
             "the clock only moves while all code in this process waits, but for \(GoDuration.format(limit)), \(reason). "
                 + "Look for a loop that spins or yields instead of sleeping on consul.clock. If another test computes "
-                + "for that long, run the tests with --no-parallel" + SpinningClient.hint
+                + "for that long, run the tests with --no-parallel"
         )
     }
 }

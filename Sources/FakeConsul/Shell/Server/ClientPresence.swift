@@ -13,16 +13,26 @@ package final class ClientPresence: Sendable {
             presence.state { $0.clockCount += 1 }
         }
 
+        /// Records that the test's code has read the clock, or has slept on it.
+        func recordUse() {
+            presence.state { $0.hasUsedClock = true }
+        }
+
         deinit {
             presence.state { $0.clockCount -= 1 }
         }
     }
 
-    private let state = Locked((hasClient: false, clockCount: 0, blocked: IdleMonitor.Executors()))
+    private let state = Locked((hasClient: false, clockCount: 0, hasUsedClock: false, blocked: IdleMonitor.Executors()))
 
     /// True if the test has asked for an address or keeps the clock, or a client has sent a request or slept.
     var mayHaveClients: Bool { state { $0.hasClient || $0.clockCount > 0 } }
     var isClockHeld: Bool { state { $0.clockCount > 0 } }
+
+    /// - Parameter rate: that of the clock; nil if it is paused.
+    func clockUse(atRate rate: Double?) -> ClientPauses.ClockUse {
+        state { $0.clockCount == 0 && !$0.hasUsedClock ? .none(rate: rate) : $0.hasUsedClock ? .used : .kept }
+    }
 
     /// True while a synchronous test waits for the asynchronous API.
     var isTestBlocking: Bool { state { !$0.blocked.isEmpty } }

@@ -150,7 +150,7 @@ package final class ClockController {
         let id = timers.schedule(at: deadline, Timer(wake: wake, sleep: (lastSleepNumber, now, isRemote)))
         sleepNumbers[id] = lastSleepNumber
         sleepIDs[lastSleepNumber] = id
-        clients.sleepDidBegin(at: now, isRemote: isRemote)
+        clients.sleepDidBegin(lastSleepNumber, at: now, isRemote: isRemote)
         continueLater()
         return id
     }
@@ -181,7 +181,7 @@ package final class ClockController {
 
         if let sleep = timer.sleep, let id = sleepIDs.removeValue(forKey: sleep.number) {
             sleepNumbers[id] = nil
-            clients.sleepDidEnd(since: sleep.start, isRemote: sleep.isRemote)
+            clients.sleepDidEnd(sleep.number, since: sleep.start, isRemote: sleep.isRemote)
         }
         timer.wake(true)
         return true

@@ -117,9 +117,7 @@ package final class Host {
 
     private func makeExternalTasks() -> ExternalTasks {
         let tasks = ExternalTasks(loop: loop, tls: probeTLS)
-        // A server in this process may only be waiting for a thread that other tests occupy.
-        tasks.confirmsTimeouts = { [weak self] in self?.clock.isManual == true }
-        tasks.waitsForClock = { [weak self] in self?.clock.calls.waitsForClock($0) == true }
+        tasks.confirmTimeout = { [weak self] in self?.clock.calls.confirmTimeout(of: $0, $1) }
         return tasks
     }
 

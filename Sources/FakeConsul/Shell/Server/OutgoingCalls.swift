@@ -117,8 +117,18 @@ final class OutgoingCalls {
         slowProbeTime = .zero
     }
 
-    /// Returns true if a probe's server is waiting for the clock.
-    func waitsForClock(_ id: ProbeID) -> Bool {
+    /// Decides whether a probe has timed out, now that its real time is up.
+    ///
+    /// A server in this process may only be waiting for a thread that other tests occupy, or for the manual clock.
+    func confirmTimeout(of id: ProbeID, _ decide: @escaping (_ hasExpired: Bool) -> Void) {
+        guard clock.isManual else { return decide(true) }
+
+        // It only runs on the loop.
+        nonisolated(unsafe) let finish = { [weak self] in decide(self?.waitsForClock(id) != true) }
+        clock.clients.awaitIdleProcess { [loop] _ in loop.perform { finish() } }
+    }
+
+    private func waitsForClock(_ id: ProbeID) -> Bool {
         guard let call = calls[id], case .probe = call.kind, let position = call.position else { return false }
         return clock.hasWait(after: position)
     }

@@ -32,10 +32,8 @@ package final class ExternalTasks {
     private let tls: ProbeTLSContexts
     /// Returns the value of an environment variable. Tests replace it.
     var environment: (String) -> String? = { Environment[$0] }
-    /// Returns true if a probe only times out once this process is idle.
-    var confirmsTimeouts: () -> Bool = { false }
-    /// Returns true if a probe's server waits for the virtual clock, so that real time doesn't count.
-    var waitsForClock: (ProbeID) -> Bool = { _ in false }
+    /// Called when a probe's time is up. Its closure takes true to end the probe, and false to restart the timeout.
+    var confirmTimeout: (ProbeID, _ decide: @escaping (Bool) -> Void) -> Void = { $1(true) }
     private(set) var running: [ID: any ExternalTask] = [:]
 
     package init(loop: EventLoop, tls: ProbeTLSContexts = ProbeTLSContexts()) {
@@ -65,8 +63,7 @@ package final class ExternalTasks {
         }
 
         if case .probe(let probe) = id {
-            run.confirmsTimeout = confirmsTimeouts
-            run.waitsForClock = { [waitsForClock] in waitsForClock(probe) }
+            run.confirmTimeout = { [confirmTimeout] in confirmTimeout(probe, $0) }
         }
         let task = make(run)
         running[id] = task
@@ -215,10 +212,8 @@ final class TaskRun<Result>: TaskContext {
     private var completion: ((_ result: Result, _ isLast: Bool) -> Void)?
     private var timer: EventID?
     private var onTimeout: (() -> Void)?
-    /// Returns true if the task only times out once this process is idle.
-    var confirmsTimeout: () -> Bool = { false }
-    /// Returns true if the timeout then starts again.
-    var waitsForClock: () -> Bool = { false }
+    /// See `ExternalTasks.confirmTimeout`.
+    var confirmTimeout: (_ decide: @escaping (Bool) -> Void) -> Void = { $0(true) }
 
     init(
         loop: EventLoop,
@@ -245,21 +240,9 @@ final class TaskRun<Result>: TaskContext {
     func startTimeout(_ action: @escaping () -> Void) {
         onTimeout = action
         timer = loop.schedule(after: timeout) { [self] in
-            guard confirmsTimeout() else { return expire() }
-
-            // The closure only uses the task on its loop.
-            nonisolated(unsafe) let run = self
-            _ = IdleMonitor.shared.wait(limit: loop.timeouts.busyProcess) { [loop] _ in
-                loop.perform { run.confirmTimeout() }
+            confirmTimeout { [self] hasExpired in
+                hasExpired ? expire() : onTimeout.map(startTimeout)
             }
-        }
-    }
-
-    private func confirmTimeout() {
-        if let onTimeout, waitsForClock() {
-            startTimeout(onTimeout)
-        } else {
-            expire()
         }
     }
 

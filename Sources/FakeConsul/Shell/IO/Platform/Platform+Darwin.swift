@@ -77,6 +77,9 @@ package enum Platform {
         false
     }
 
+    /// Always empty, because `URLSession` only spins on Linux.
+    static var writableSocketsOfDispatch: [Int32] { [] }
+
     /// Only Linux reports destroyed sockets.
     static func openSocketReports() -> Int32 {
         -1

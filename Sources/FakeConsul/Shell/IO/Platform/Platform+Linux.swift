@@ -100,6 +100,41 @@ package enum Platform {
         return send(descriptor, &byte, 1, Int32(MSG_MORE | MSG_DONTWAIT | MSG_NOSIGNAL)) == 1
     }
 
+    /// The descriptors that Dispatch is waiting to write to, although they are writable. It is about to report them.
+    static var writableSocketsOfDispatch: [Int32] {
+        guard let poller = dispatchPoller else { return [] }
+
+        return registrations(of: poller).compactMap { descriptor, events in
+            var request = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
+            let isWritable = { poll(&request, 1, 0) == 1 && request.revents == Int16(POLLOUT) }
+            return events & EPOLLOUT.rawValue != 0 && isWritable() ? descriptor : nil
+        }
+    }
+
+    private static let knownDispatchPoller = Locked<Int32?>(nil)
+
+    /// Dispatch's instance of epoll. It keeps that for ever, and is the only library to set the flag `EPOLLFREE`.
+    private static var dispatchPoller: Int32? {
+        knownDispatchPoller { known in
+            known =
+                known
+                ?? ((try? Files.names(in: "/proc/self/fdinfo")) ?? []).lazy.compactMap { Int32($0) }.first {
+                    registrations(of: $0).contains { $0.events & 0x4000 != 0 }
+                }
+            return known
+        }
+    }
+
+    /// Reads the lines such as `tfd: 9 events: 401d` that describe an instance of epoll.
+    private static func registrations(of poller: Int32) -> [(descriptor: Int32, events: UInt32)] {
+        let text = String(decoding: (try? Files.read("/proc/self/fdinfo/\(poller)")) ?? [], as: UTF8.self)
+        return text.split(separator: "\n").compactMap { line in
+            let words = line.split(separator: " ")
+            guard words.count > 3, words[0] == "tfd:", let descriptor = Int32(words[1]) else { return nil }
+            return UInt32(words[3], radix: 16).map { (descriptor, $0) }
+        }
+    }
+
     /// Opens a socket that reports each TCP socket of this machine that is destroyed. Returns -1 without such reports.
     static func openSocketReports() -> Int32 {
         fake_consul_socket_reports()

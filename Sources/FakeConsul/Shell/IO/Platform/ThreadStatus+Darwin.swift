@@ -33,6 +33,11 @@ final class ThreadStatus {
 
     static var count: Int { allIDs?.count ?? 0 }
 
+    /// Always empty, because the threads of another process can only be read with a debugger's entitlement.
+    static var ofNewDescendants: [ThreadStatus] { [] }
+
+    var isOfOtherProcess: Bool { false }
+
     var cpuTime: Int64? {
         info.map { info in
             let seconds = Int64(info.user_time.seconds) + Int64(info.system_time.seconds)

@@ -16,6 +16,8 @@ package final class ThreadStatus {
 
     private static let futexPrefix = Array("\(SYS_futex) ".utf8).withUnsafeBytes { $0.loadUnaligned(as: UInt32.self) }
 
+    /// Its process, if that is another one than ours.
+    private var otherProcess: pid_t?
     private let callFile: Int32
     private let stateFile: Int32
 
@@ -86,9 +88,42 @@ extension ThreadStatus {
         return stat("/proc/self/task", &status) == 0 ? Int(status.st_nlink) - 2 : 0
     }
 
-    /// The CPU time in nanoseconds; nil if the thread is gone.
+    /// The threads of the processes that this one has started within the last five seconds, and of their descendants.
+    ///
+    /// An older process is probably a server, which need never be idle.
+    static var ofNewDescendants: [ThreadStatus] {
+        fake_consul_has_children() ? newDescendants(of: getpid(), threads: allIDs ?? []) : []
+    }
+
+    private static func newDescendants(of parent: pid_t, threads: [ID]) -> [ThreadStatus] {
+        threads.flatMap { words(in: "/proc/\(parent)/task/\($0)/children").compactMap { pid_t($0) } }
+            .filter(isNew)
+            .flatMap { process in
+                let ids = ((try? Files.names(in: "/proc/\(process)/task")) ?? []).compactMap { ID($0) }
+                let statuses = ids.map { ThreadStatus($0) }.filter { $0.error == nil }
+                statuses.forEach { $0.otherProcess = process }
+                return statuses + newDescendants(of: process, threads: ids)
+            }
+    }
+
+    private static func isNew(_ process: pid_t) -> Bool {
+        // The start time is the 20th field after the name, in clock ticks since the system has booted.
+        let fields = words(in: "/proc/\(process)/stat").reversed().prefix { !$0.hasSuffix(")") }.reversed()
+        guard let start = fields.dropFirst(19).first.flatMap({ Double($0) }),
+            let now = words(in: "/proc/uptime").first.flatMap({ Double($0) })
+        else { return false }
+        return now - start / Double(sysconf(Int32(_SC_CLK_TCK))) < 5
+    }
+
+    private static func words(in path: String) -> [String] {
+        ((try? Files.read(path)) ?? []).split(separator: UInt8(ascii: " ")).map { String(decoding: $0, as: UTF8.self) }
+    }
+
+    var isOfOtherProcess: Bool { otherProcess != nil }
+
+    /// The CPU time in nanoseconds; nil if the thread is gone. In another process, it is that of all its threads.
     var cpuTime: Int64? {
-        let time = fake_consul_thread_time(id)
+        let time = fake_consul_cpu_time(otherProcess ?? id, otherProcess == nil)
         return time < 0 ? nil : Int64(time)
     }
 
