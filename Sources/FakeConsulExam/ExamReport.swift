@@ -20,6 +20,8 @@ package struct ExamReport: Sendable {
         var steps: [ScheduleEvidence.Entry] = []
         var measurements: [Measurement] = []
         var hasRun = false
+        /// True if one of its runs had a fault, and not only changes of the data.
+        var hasFaults = false
         /// The shell command that reproduces its first inconclusive run.
         var inconclusiveRun: String?
         var duration = Duration.zero
@@ -59,6 +61,7 @@ package struct ExamReport: Sendable {
             }
             measurements = Measurement.worst(of: measurements + run.measurements)
             hasRun = true
+            hasFaults = hasFaults || outcome.faults.schedule.faults?.isEmpty != true
             if !outcome.gaps.isEmpty, inconclusiveRun == nil {
                 inconclusiveRun = outcome.faults.schedule.assignment + " " + command
             }
@@ -240,7 +243,7 @@ package struct ExamReport: Sendable {
     }
 
     private var lackOfEffect: String? {
-        let withFaults = testCases.filter { $0.hasRun && $0.name != TestCase.noFaultsName }
+        let withFaults = testCases.filter(\.hasFaults)
         guard !withFaults.isEmpty, withFaults.allSatisfy({ $0.verdict == nil && !$0.evidence.isPass }) else {
             return nil
         }

@@ -53,6 +53,12 @@ extension ExamEvidenceTests {
         try expectOutcome(script.run(), "passed", saying: "2 passed, 1 skipped")
     }
 
+    @Test func changeOfTheData_isNoFault() throws {
+        var script = ScriptedExam(["key-lifecycle", "quorum-loss"]) { $0.poll("GET /v1/kv/color?stale") }
+        script.datacenters = "dc1=5+1"
+        try expectOutcome(script.run(), "inconclusive", saying: "no fault has reached the program")
+    }
+
     @Test(arguments: [true, false])
     func freeze_reachesAProgramThatSendsOnlyAtItsStart(hasTimeout: Bool) throws {
         let report = try examine("frozen") { program in
