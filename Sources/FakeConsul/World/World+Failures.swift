@@ -298,7 +298,7 @@ extension World {
     // MARK: Internal requests
 
     /// The agent that clients use: the first client agent, or the first server if there is none.
-    private var defaultAgent: Int { cluster.agents.firstIndex { !$0.identity.isServer } ?? 0 }
+    private var defaultAgent: Int { cluster.defaultAgent }
 
     /// Sends a request that bypasses wire rules, the journal and ACLs.
     ///

@@ -18,13 +18,23 @@ package struct WorldPlan {
     package var recording: RecordingTarget?
 }
 
+extension Array {
+    /// Returns the position of the agent for clients that name none. That is the first datacenter's first client agent,
+    /// because it survives the loss of any server, or else the first server.
+    func defaultAgent(_ describe: (Element) -> (datacenter: String, isServer: Bool)) -> Int {
+        let home = first.map(describe)?.datacenter
+        return firstIndex { describe($0).datacenter == home && !describe($0).isServer } ?? 0
+    }
+}
+
+extension Cluster {
+    var defaultAgent: Int { agents.defaultAgent { ($0.identity.datacenter, $0.identity.isServer) } }
+}
+
 extension WorldPlan {
     package var hasInstances: Bool { copy != nil || agents.first?.configuration.simulation.instances.isEmpty == false }
 
-    /// The agent for clients that name none. A client agent is preferred, because it survives the loss of any server.
-    var defaultAgent: Int {
-        agents.firstIndex { !$0.identity.isServer && $0.identity.datacenter == agents[0].identity.datacenter } ?? 0
-    }
+    var defaultAgent: Int { agents.defaultAgent { ($0.identity.datacenter, $0.identity.isServer) } }
 
     /// The real datacenter that the world copies; nil if there is none.
     package var copy: DatacenterCopy? { agents.first?.configuration.simulation.copy }
@@ -323,9 +333,8 @@ package struct ClusterPlan {
         at member: Member
     ) {
         let (services, checks) = (common.simulation.seedServiceCount, common.simulation.seedCheckCount)
-        guard services > 0 || checks > 0, common.simulation.roles.isEmpty,
-            let host = members.first(where: { !$0.isServer && $0.datacenter == members[0].datacenter })
-        else { return }
+        let host = members[members.defaultAgent { ($0.datacenter, $0.isServer) }]
+        guard services > 0 || checks > 0, common.simulation.roles.isEmpty, !host.isServer else { return }
 
         if member.number == 0 {
             own.services = Array(own.services.dropFirst(services))

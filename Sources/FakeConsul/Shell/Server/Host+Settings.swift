@@ -78,15 +78,13 @@ extension Host {
 
     /// This process's environment, with Consul's client variables pointing to the simulation.
     package var environmentForPrograms: [String] {
-        // Prefer a client agent: it survives the loss of any server, so the command keeps working without the leader.
-        let agent = plan.agents.firstIndex { !$0.identity.isServer } ?? 0
         let configuration = plan.agents[0].configuration
         var settings: [(name: String, value: String?)] = [
             ("CONSUL_SIM_ADDR", listeners.controlAddress),
             ("CONSUL_SIM_TOKEN", configuration.simulation.token),
             (Self.enclosingVariable, listeners.controlAddress),
         ]
-        settings += addressVariables(of: agent, suffix: "")
+        settings += addressVariables(of: plan.defaultAgent, suffix: "")
         for (number, member) in plan.agents.enumerated().prefix(Self.maxExportedAgents) {
             // A single agent has the host's name.
             let name = plan.agents.count == 1 ? "s1" : member.name

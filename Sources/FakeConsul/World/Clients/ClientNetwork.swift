@@ -69,7 +69,7 @@ package final class ClientNetwork {
     /// The declared host names in lowercase, and their targets.
     var hosts: [String: String] = [:]
     /// The agent that the test itself reaches at `localhost`.
-    private(set) lazy var defaultAgent = cluster.agents.first { !$0.identity.isServer }?.number ?? 0
+    private(set) lazy var defaultAgent = cluster.defaultAgent
 
     /// Returns the server at a TCP port of an agent's machine at which the user's code doesn't listen.
     var defaultListener: ((_ port: Int, _ agent: Int) -> Listener?)?
