@@ -58,7 +58,9 @@ package enum Redaction {
     }
 
     /// Returns the query with the values of `token` redacted. A semicolon also counts as a separator here.
-    package static func query(_ query: String) -> String {
+    ///
+    /// - Parameter showsEmpty: true to leave an empty token as it is. Consul's log hides that too.
+    package static func query(_ query: String, showsEmpty: Bool = false) -> String {
         guard query.utf8.contains(where: { $0 | 0x20 == UInt8(ascii: "t") || $0 == escape }) else {
             return query
         }
@@ -70,7 +72,8 @@ package enum Redaction {
             let part = rest.prefix { !isSeparator($0) }
             let name = part.prefix { $0 != UInt8(ascii: "=") }
             let isToken = PercentEncoding.decodeQueryPart(Array(name))?.lowercased() == "token"
-            shown += isToken ? name + Array("=\(hidden)".utf8) : part
+            let isShown = showsEmpty && part.count <= name.count + 1
+            shown += isToken && !isShown ? name + Array("=\(hidden)".utf8) : part
             guard part.endIndex < rest.endIndex else { return String(decoding: shown, as: UTF8.self) }
 
             shown.append(rest[part.endIndex])

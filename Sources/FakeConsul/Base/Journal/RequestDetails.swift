@@ -89,9 +89,13 @@ final class RequestDetails {
     }
 
     private func quote(_ bytes: [UInt8]) -> String {
-        guard showsValues else { return "(\(counted(bytes.count, "byte")))" }
+        // Encrypted or compressed data would garble a terminal.
+        let start = bytes.prefix(8 * Self.maxValueLength)
+        guard showsValues, !start.contains(where: { $0 < 9 || (14..<27).contains($0) }) else {
+            return "(\(counted(bytes.count, "byte")))"
+        }
 
-        let text = String(decoding: bytes.prefix(8 * Self.maxValueLength), as: UTF8.self).withShortIDs
+        let text = String(decoding: start, as: UTF8.self).withShortIDs
         let mark = text.contains("\"") ? "'" : "\""
         return mark + text.shortened(to: Self.maxValueLength) + mark
     }

@@ -83,7 +83,9 @@ struct RequestRows {
         let previous = series[key]
         let parameters = QueryParameters.parse(record.query).pairs.filter { !Self.readOptions.contains($0.name) }
         let data = "\(key) \(cluster.datacenter(of: record)) \(QueryParameters(pairs: parameters).encoded)"
-        let lastIndex = record.responseIndex > 0 ? indexes.updateValue(record.responseIndex, forKey: data) : nil
+        // The index of an error says nothing about the data.
+        let hasIndex = record.responseIndex > 0 && (record.status < 400 || record.status == 404)
+        let lastIndex = hasIndex ? indexes.updateValue(record.responseIndex, forKey: data) : nil
 
         faultTimes = faultTimes.drop { $0 <= time }
         let outcome = outcome(of: record)
@@ -92,7 +94,7 @@ struct RequestRows {
         let relevance = remarks.map(\.relevance).reduce(violatedRule == nil ? outcome.relevance : .anomaly, max)
         let kind = "\(record.method.name) \(record.status) \(outcome.relevance) \(remarks.map(\.kind))"
 
-        let query = record.query.isEmpty ? "" : "?" + Self.limited(Redaction.query(record.query))
+        let query = record.query.isEmpty ? "" : "?" + Self.limited(Redaction.query(record.query, showsEmpty: true))
         let request = [record.method.name, path + query, record.details?.value ?? ""].filter { !$0.isEmpty }
         let subject = record.method == .tcp ? "TCP " + receiver : request.joined(separator: " ")
         let text = subject + " -> " + outcome.text
