@@ -31,7 +31,10 @@ package final class ClientPresence: Sendable {
 
     /// - Parameter rate: that of the clock; nil if it is paused.
     func clockUse(atRate rate: Double?) -> ClientPauses.ClockUse {
-        state { $0.clockCount == 0 && !$0.hasUsedClock ? .none(rate: rate) : $0.hasUsedClock ? .used : .kept }
+        state { state in
+            guard !state.hasUsedClock else { return .used }
+            return state.clockCount > 0 ? .kept : .none(rate: rate)
+        }
     }
 
     /// True while a synchronous test waits for the asynchronous API.
