@@ -305,7 +305,7 @@ final class ExamRun: ReplicaObserver {
             $0.firstRequest == nil && ($0.lastExit != nil || replicas.requests.isEmpty)
         }) {
             let advice =
-                "if copies of the program conflict over a port or a file, use $EXAM_PORT and $TMPDIR, or -jobs 1"
+                "if copies of the program conflict over a port or a file, use $PORT and $TMPDIR, or -jobs 1"
             return replicas.stop(
                 because: "\(idle.name) \(idle.lastExit?.summary ?? "runs"), but sends no request: \(advice)"
             )

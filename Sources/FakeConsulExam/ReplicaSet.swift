@@ -56,12 +56,13 @@ final class ReplicaSet {
         self.host = host
         testbed = host.testbed
         all = variables.enumerated().map { index, variables in
-            Replica(
-                "replica-\(index + 1)",
+            let (name, agent) = ("replica-\(index + 1)", host.testbed.agents(for: nil)[index])
+            return Replica(
+                name,
                 command: exam.command,
-                variables: variables + ["EXAM_PORT=\(ProgramLauncher.freePorts(10))", "EXAM_REPLICA=\(index + 1)"],
+                variables: variables + ProgramLaunch.variables(ofReplica: name, at: host.address(ofReplicaAt: agent)),
                 tokenRules: exam.tokenRules,
-                agent: host.testbed.agents(for: nil)[index],
+                agent: agent,
                 on: host
             )
         }

@@ -45,12 +45,11 @@ enum SeccompFilter {
 
     /// These would change or reveal the real machine. They fail with EPERM, as without privileges in a container.
     static let privileged: [Int32] = [
-        SYS_syslog, SYS_vhangup, SYS_pivot_root, SYS_adjtimex, SYS_clock_adjtime, SYS_acct, SYS_mount, SYS_umount2,
-        SYS_swapon, SYS_swapoff, SYS_reboot, SYS_sethostname, SYS_setdomainname, SYS_iopl, SYS_ioperm, SYS_init_module,
-        SYS_finit_module, SYS_delete_module, SYS_quotactl, SYS_kexec_load, SYS_kexec_file_load, SYS_unshare,
-        SYS_perf_event_open, SYS_fanotify_init, SYS_fanotify_mark, SYS_open_by_handle_at, SYS_bpf, SYS_userfaultfd,
-        // Mounts and quotas
-        428, 429, 430, 431, 432, 433, 442, 443, 467,
+        SYS_syslog, SYS_vhangup, SYS_adjtimex, SYS_clock_adjtime, SYS_acct, SYS_swapon, SYS_swapoff, SYS_reboot,
+        SYS_setdomainname, SYS_iopl, SYS_ioperm, SYS_delete_module, SYS_quotactl, SYS_kexec_load, SYS_kexec_file_load,
+        SYS_perf_event_open, SYS_fanotify_mark, SYS_open_by_handle_at, SYS_userfaultfd,
+        // These follow a call that `SystemCall` has refused, or are about quotas.
+        429, 431, 432, 433, 442, 443, 467,
     ]
 
     /// These are obsolete or optional. Like any newer call, they fail with ENOSYS, as on a kernel that lacks them.

@@ -26,8 +26,10 @@ struct SystemCall: Sendable {
         case wait(TimedWait)
         /// The call may set the modification time of a file, and of its folder.
         case changesFile(FileArgument)
-        /// The call fails, and makes the run inconclusive.
+        /// The call fails with ENOSYS, and the run notices that.
         case unsupported
+        /// The call would change the real machine. It fails with EPERM, and the run notices that.
+        case privileged
     }
 
     /// The indexes of the arguments that identify a file.
@@ -173,6 +175,18 @@ struct SystemCall: Sendable {
         Self("settimeofday", SYS_settimeofday, .unsupported),
         Self("ptrace", SYS_ptrace, .unsupported),
         Self("setns", SYS_setns, .unsupported),
+
+        Self("mount", SYS_mount, .privileged),
+        Self("umount2", SYS_umount2, .privileged),
+        Self("open_tree", 428, .privileged),
+        Self("fsopen", 430, .privileged),
+        Self("pivot_root", SYS_pivot_root, .privileged),
+        Self("unshare", SYS_unshare, .privileged),
+        Self("sethostname", SYS_sethostname, .privileged),
+        Self("init_module", SYS_init_module, .privileged),
+        Self("finit_module", SYS_finit_module, .privileged),
+        Self("fanotify_init", SYS_fanotify_init, .privileged),
+        Self("bpf", SYS_bpf, .privileged),
     ]
 
     private static let byNumber = Dictionary(uniqueKeysWithValues: all.map { ($0.number, $0) })
@@ -190,6 +204,7 @@ struct SystemCall: Sendable {
         case .wait(let wait): return try wait.begin(in: tracee)
         case .changesFile(let file): return try tracee.change(file)
         case .unsupported: throw tracee.unsupported("the system call \(call.name)")
+        case .privileged: throw tracee.deny("the system call \(call.name)", with: EPERM)
         }
     }
 }

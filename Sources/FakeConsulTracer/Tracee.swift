@@ -105,12 +105,20 @@ final class Tracee {
         Int32(truncatingIfNeeded: self[index])
     }
 
-    /// Makes the run inconclusive, and returns the error for the program.
+    /// Records a feature without which an exam is inconclusive, and returns the error for the program.
     func unsupported(_ feature: String) -> SystemError {
-        tracer.recordGap(
-            "\(name) uses \(feature), which virtual time doesn't support: turn that off, or pass -real-time"
-        )
+        let text = "\(name) uses \(feature), which virtual time doesn't support: turn that off, or pass -real-time"
+        tracer.recordGap(text)
+        tracer.record(.refusedCall, text)
         return SystemError(ENOSYS)
+    }
+
+    /// Records a feature that many programs can do without, and returns the error for the program.
+    func deny(_ feature: String, with error: Int32) -> SystemError {
+        let text = "\(name) was denied \(feature), which virtual time doesn't permit: if it needs that, pass -real-time"
+        tracer.recordNote(text)
+        tracer.record(.refusedCall, text)
+        return SystemError(error)
     }
 
     // MARK: Stops

@@ -48,14 +48,20 @@ final class Tracer: ProgramHost {
     private var zombies: [pid_t] = []
     private var hasNewZombie = false
     private var result = RunRemarks()
+    private var ownEncounters: [LimitEncounter] = []
     private let logFile: Int32?
     private var isStopped = false
     /// The CPU time since the programs have last slept, and the real time and the CPU clocks at its last update.
     private var busy: (time: Duration, checkedAt: Duration, clocks: Duration?)?
+    /// The program that was last found running in that time.
+    private var busyLaunch: ProgramLaunch?
     private lazy var inherited = simulation.environmentForPrograms
 
     private static let maxThreads = 4_000
     private static let maxRemarks = 5
+    private static let maxEncounters = 100
+    /// The CPU time within one instant from which a run takes it into account.
+    private static let longComputation = Duration.seconds(1)
     private static let slowStart = Duration.seconds(3)
     /// `__WALL` and `__WNOTHREAD`: all threads that this one traces, but not those of other runs.
     private static let ownThreads: Int32 = 0x6000_0000
@@ -82,6 +88,8 @@ final class Tracer: ProgramHost {
 
     var testbed: Testbed { simulation }
     var hasGaps: Bool { !(result.gaps + network.gaps + testbed.healthCheckGaps + testbed.watchGaps).isEmpty }
+
+    var encounters: [LimitEncounter] { ownEncounters + network.encounters }
 
     func log(_ event: @autoclosure () -> String) {
         guard let logFile else { return }
@@ -151,9 +159,37 @@ final class Tracer: ProgramHost {
         result.notes = Array((result.notes + [note]).unique.prefix(Self.maxRemarks))
     }
 
+    /// Records that a program has met a limit now. If it has before, that prolongs the earlier encounter.
+    func record(_ limit: Limit, _ detail: String, lostTime: Duration? = nil) {
+        if let index = ownEncounters.firstIndex(where: { $0.detail == detail }) {
+            ownEncounters[index].period = ownEncounters[index].period.map { $0.lowerBound...testbed.now }
+        } else if ownEncounters.count < Self.maxEncounters {
+            ownEncounters.append(LimitEncounter(limit, detail, at: testbed.now))
+            ownEncounters[ownEncounters.count - 1].lostTime = lostTime
+        }
+    }
+
+    func recordMissingServer(_ gap: String) {
+        recordGap(gap, voiding: ClientRule.needingOtherServers)
+        record(.outsideServer, gap)
+    }
+
+    /// Records a long computation, now that the clock is about to move.
+    private func recordComputation(of time: Duration) {
+        guard let launch = busyLaunch.take(), launch.role == .program, time >= Self.longComputation else { return }
+
+        let name = launch["REPLICA"] ?? "a program"
+        let text = "\(name) computed for \(time.roughText) of CPU time within one virtual instant"
+        if testbed.state.hasPassingService(at: launch.agent) {
+            record(.computingInService, text + ", while its service was passing: check that with -real-time")
+        }
+        record(.computing, text + ": to take that time into account, let its command sleep first", lostTime: time)
+    }
+
     /// Ends a run that can't continue.
     func abort(_ reason: String) {
         if !isStopped {
+            result.abortReason = reason
             recordGap(reason)
         }
         stop()
@@ -256,7 +292,7 @@ final class Tracer: ProgramHost {
             guard next < .latest, !settings.isCancelled() else { return abort(ScenarioRunner.interruption) }
 
             if next > now, busy != nil, !threads.contains(where: { $0.pending?.isSpinning == true }) {
-                busy = nil
+                recordComputation(of: busy.take()?.time ?? .zero)
             }
             log("the clock moves by \(GoDuration.format(next - now))")
             clock.advance(to: next)
@@ -275,6 +311,7 @@ final class Tracer: ProgramHost {
 
         let clocks = IdleDetector.cpuTime(of: threads) + IdleDetector.time(of: CLOCK_THREAD_CPUTIME_ID)
         busy = (time + max(.zero, clocks - (earlierClocks ?? clocks)), now, clocks)
+        busyLaunch = idleDetector.suspect?.program.launch ?? busyLaunch
         if time.milliseconds / 100 != (busy?.time ?? time).milliseconds / 100 {
             releaseClockReaders()
         }

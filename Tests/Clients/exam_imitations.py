@@ -241,7 +241,7 @@ def shows_half_a_claim():
 @program
 def locks_own_key():
     """Announces itself with a lock for which no other replica contends."""
-    for is_member, _ in contend(OSError, lock="kv/members/" + os.environ["EXAM_REPLICA"]):
+    for is_member, _ in contend(OSError, lock="kv/members/" + os.environ["REPLICA"]):
         show(registered=is_member)
 
 

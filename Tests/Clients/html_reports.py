@@ -119,6 +119,9 @@ def check_programs(browser, folder):
         check("the diagram shows '%s'" % text, text in texts["diagram"], texts["diagram"])
     order = re.search(r"-7s .*up.* 3s .*oops.*unexpected exit", texts["output"], re.DOTALL)
     check("the output leads up to the violation", order, texts["output"])
+    check("the events show the violation", "unexpected exit" in texts["events"], texts["events"])
+    timeline = texts["timeline"]
+    check("the timeline shows the exit", "app-1 exits with status 1" in timeline, timeline)
 
 
 def check_command(browser, folder):

@@ -42,7 +42,7 @@ GO_VERSION = "1.26.3"
 
 SETUP = ["-setup", f"{shlex.quote(BINARY)} kv put app/limit 10"]
 # This runs often, and Bash starts faster than curl.
-STATE = ["-state", "exec bash -c 'read -r line < /dev/tcp/127.0.0.1/$EXAM_PORT && echo $line'"]
+STATE = ["-state", "exec bash -c 'read -r line < /dev/tcp/127.0.0.1/$PORT && echo $line'"]
 FLAGS = {"go": STATE, "python": SETUP, "swift": SETUP}
 
 # The language, the program's arguments, the exam's flags, and the rule that the program violates.

@@ -56,12 +56,24 @@ struct ScriptedExam: @unchecked Sendable {
         return try script.run()
     }
 
+    /// Runs a scenario whose programs are this script.
+    func run(_ scenario: Scenario) throws -> ScenarioRun {
+        let driver = try makeDriver(for: scenario.settings)
+        let engine = ScenarioRunner.Engine(isVirtual: true, jobs: 1, variables: []) { _ in driver }
+        return try ScenarioRunner(engine).run(scenario, RunSettings(seed: 1))
+    }
+
     private func makeSearch() throws -> ExamSearch {
+        let driver = try makeDriver(for: configuration)
+        return ExamSearch(exam, output: output, isInterrupted: { isInterrupted { $0 } }, driver: driver)
+    }
+
+    private func makeDriver(for configuration: String) throws -> ProgramDriver {
         let shape = datacenters ?? "dc1=1+\(exam.replicas)"
         var settings = try EmbeddedTestbed.configuration(configuration, simulation: ["datacenters": .string(shape)])
         settings.vacateLocalhost()
 
-        return ExamSearch(exam, output: output, isInterrupted: { isInterrupted { $0 } }) { [settings] _, seed, begin in
+        return { [settings] _, seed, begin in
             // Unlike a real program, no script reads the agents' logs and metrics.
             let testbed = EmbeddedTestbed(settings, seed: seed, isObserved: false)
             defer { testbed.cancelTimers() }
@@ -85,6 +97,7 @@ struct ScriptedExam: @unchecked Sendable {
 private final class ScriptedHost: ProgramHost {
     let testbed: Testbed
     var hasGaps: Bool { script.hasGaps }
+    let encounters: [LimitEncounter] = []
 
     private let script: ScriptedExam
     private let network: ClientNetwork

@@ -391,8 +391,10 @@ static void open_udp(void) {
 
 PROBE(socket) {
     CHECK(fcntl(socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0), F_GETFD) == FD_CLOEXEC);
-    CHECK(FAILS(socket(AF_PACKET, SOCK_RAW, 0), EAFNOSUPPORT));
+    CHECK(FAILS(socket(AF_VSOCK, SOCK_STREAM, 0), EAFNOSUPPORT));
 }
+
+PROBE(packet_socket) { CHECK(FAILS(socket(AF_PACKET, SOCK_RAW, 0), EAFNOSUPPORT)); }
 
 PROBE(bind) {
     int first = listening();
@@ -719,7 +721,7 @@ PROBE(sched_yield) {
     }
 }
 
-PROBE(denied_calls) { CHECK(FAILS(syscall(425, 1, text), ENOSYS) && FAILS(CALL(unshare, 0), EPERM)); }
+PROBE(denied_calls) { CHECK(FAILS(syscall(425, 1, text), ENOSYS) && FAILS(CALL(acct, 8L), EPERM)); }
 
 // Their arguments are invalid, so they would have no effect without the tracer either.
 PROBE(io_setup) { CHECK(FAILS(CALL(io_setup, 0, NULL), ENOSYS)); }
@@ -728,6 +730,17 @@ PROBE(clock_settime) { CHECK(FAILS(CALL(clock_settime, CLOCK_MONOTONIC, NULL), E
 PROBE(settimeofday) { CHECK(FAILS(CALL(settimeofday, 8L, NULL), ENOSYS)); }
 PROBE(ptrace) { CHECK(FAILS(CALL(ptrace, -1L, 0L), ENOSYS)); }
 PROBE(setns) { CHECK(FAILS(CALL(setns, -1, 0), ENOSYS)); }
+PROBE(mount) { CHECK(FAILS(CALL(mount, NULL, NULL, NULL, 0L, NULL), EPERM)); }
+PROBE(umount2) { CHECK(FAILS(CALL(umount2, NULL, 0), EPERM)); }
+PROBE(open_tree) { CHECK(FAILS(syscall(428, -1, NULL, 0), EPERM)); }
+PROBE(fsopen) { CHECK(FAILS(syscall(430, NULL, 0), EPERM)); }
+PROBE(pivot_root) { CHECK(FAILS(CALL(pivot_root, NULL, NULL), EPERM)); }
+PROBE(unshare) { CHECK(FAILS(CALL(unshare, 0), EPERM)); }
+PROBE(sethostname) { CHECK(FAILS(CALL(sethostname, NULL, -1), EPERM)); }
+PROBE(init_module) { CHECK(FAILS(CALL(init_module, NULL, 0L, NULL), EPERM)); }
+PROBE(finit_module) { CHECK(FAILS(CALL(finit_module, -1, NULL, 0), EPERM)); }
+PROBE(fanotify_init) { CHECK(FAILS(CALL(fanotify_init, -1, 0), EPERM)); }
+PROBE(bpf) { CHECK(FAILS(CALL(bpf, -1, NULL, 0), EPERM)); }
 
 // MARK: Idle detection
 

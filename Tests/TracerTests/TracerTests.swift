@@ -22,6 +22,9 @@ struct TracerTests {
         if case .unsupported? = SystemCall.all.first(where: { $0.name == name })?.handling {
             expected +=
                 "\nTracerProbe uses the system call \(name), which virtual time doesn't support: turn that off, or pass -real-time"
+        } else if case .privileged? = SystemCall.all.first(where: { $0.name == name })?.handling {
+            expected +=
+                "\nTracerProbe was denied the system call \(name), which virtual time doesn't permit: if it needs that, pass -real-time"
         }
         expectEqual(TracedRun.runScript("cd $TMPDIR; \(probe) \(name)", variables: ["TMPDIR=" + folder.path]), expected)
     }
@@ -46,7 +49,7 @@ struct TracerTests {
         expect(TracedRun.runScript("\(probe) busy_wait"), contains: "ok\nthe program checks a socket in a loop")
     }
 
-    @Test(arguments: ["raw_socket", "unknown_option"])
+    @Test(arguments: ["raw_socket", "packet_socket", "unknown_option"])
     func deniedFeature_getsANote(name: String) {
         expect(TracedRun.runScript("\(probe) \(name)"), contains: "ok\nTracerProbe was denied")
     }

@@ -41,3 +41,16 @@ public class DispatchSemaphore: @unchecked Sendable {
     @available(*, noasync) public func wait() {}
     @available(*, noasync) public func wait(timeout: DispatchTime) -> DispatchTimeoutResult {}
 }
+
+public protocol DispatchSourceWrite {}
+
+extension DispatchSourceWrite {
+    public func setEventHandler(handler: (() -> Void)?) {}
+    public func setCancelHandler(handler: (() -> Void)?) {}
+    public func activate() {}
+    public func cancel() {}
+}
+
+public class DispatchSource {
+    public class func makeWriteSource(fileDescriptor: Int32, queue: DispatchQueue? = nil) -> any DispatchSourceWrite {}
+}

@@ -15,9 +15,7 @@ extension FakeConsul {
         guard let host = try? runningHost() else { return nil }
 
         return await withCheckedContinuation { continuation in
-            let testbed = Testbed(host)
-            host.onApplicationChange =
-                host.onApplicationChange ?? { [weak testbed] in testbed?.onApplicationChange?($0) }
+            let testbed = host.makeTestbedForPrograms()
             host.after(.zero) {
                 body(testbed, host.loop, { host.environmentForPrograms }) { continuation.resume(returning: $0) }
             }
@@ -74,5 +72,14 @@ extension FakeConsul {
             }
             return close
         }
+    }
+}
+
+extension Host {
+    /// Returns a testbed that is told when an application process must start or stop.
+    package func makeTestbedForPrograms() -> Testbed {
+        let testbed = Testbed(self)
+        onApplicationChange = onApplicationChange ?? { [weak testbed] in testbed?.onApplicationChange?($0) }
+        return testbed
     }
 }

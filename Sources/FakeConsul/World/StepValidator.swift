@@ -39,6 +39,38 @@ package final class StepValidator {
         }
     }
 
+    /// Returns two of these agents whose programs a fault would keep from talking to each other as usual.
+    package func link(among agents: [Int], affectedBy fault: Fault) -> (Int, Int)? {
+        switch fault {
+        case .partition(_, .some, _), .oneWay(_, _, .some, _): return nil
+        default: break
+        }
+
+        var resolver = makeResolver()
+        guard let links = (try? fault.target(&resolver))?.links else { return nil }
+        return agents.lazy.flatMap { a in agents.map { (a, $0) } }.first {
+            links.contains(MachineID($0), MachineID($1))
+        }
+    }
+
+    /// Returns the agents whose links a fault changes.
+    package func machines(withLinksAffectedBy fault: Fault) -> [Int] {
+        var resolver = makeResolver()
+        guard let target = try? fault.target(&resolver), target.links != nil else { return [] }
+        return target.agents
+    }
+
+    /// Returns the agents that a fault of the clock or the disk selects together with their machines.
+    package func machines(withClockOrDiskOf fault: Fault) -> [Int] {
+        switch fault {
+        case .skewClock(let agents, _, _), .fillDisk(let agents), .slowDisk(let agents, _):
+            var resolver = makeResolver()
+            return (try? resolver.agents(agents.wholeMachines)) ?? []
+        default:
+            return []
+        }
+    }
+
     /// Lets later validations accept a process that has not started yet.
     package func plan(process name: String, at agent: Int) {
         _ = plannedProcesses.add(name, at: agent, restart: .never)

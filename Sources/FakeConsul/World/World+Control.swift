@@ -65,7 +65,6 @@ extension World {
             let result = try execute(operation)
             beforeEvents(result)
             if let request {
-                recordUndoneFaults(of: operation, result)
                 cluster.effects.append(.respond(request, SimAPI.response(to: operation, result)))
             }
             return result
@@ -74,17 +73,6 @@ extension World {
                 cluster.effects.append(.respond(request, SimAPI.response { throw error }))
             }
             throw error
-        }
-    }
-
-    private func recordUndoneFaults(of operation: ControlOperation, _ result: ControlResult) {
-        switch operation {
-        case .undo, .heal:
-            for fault in result.faults where cluster.faults.undoneByClients.count < FaultTable.maxActiveFaults {
-                cluster.faults.undoneByClients[fault.id] = cluster.journal.exposure.total.requests
-            }
-        default:
-            break
         }
     }
 

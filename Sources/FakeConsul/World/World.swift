@@ -60,6 +60,10 @@ package final class World {
 
     /// The application process that sends an agent's requests over real sockets, which don't show their sender.
     var socketClients: [Int: String] = [:]
+    /// See `Testbed.guardControl`.
+    var rejectControl: ((_ isReset: Bool) -> String?)?
+    /// See `Testbed.isolatedCall`.
+    private(set) var isolatedCall: (text: String, at: Instant)?
     /// The receivers of watches' HTTP handlers that are part of the simulation, by lowercase host name.
     var webhooks: [String: (Request) -> Response] = [:]
 
@@ -530,6 +534,10 @@ package final class World {
         }
     }
 
+    private func recordIsolatedCall(_ text: String) {
+        isolatedCall = isolatedCall ?? (text, cluster.now)
+    }
+
     /// Performs an effect as if nothing existed outside the simulation. Health checks keep their status, and watches
     /// keep waiting for their handlers.
     ///
@@ -541,12 +549,15 @@ package final class World {
         case .queryResolver(let call):
             report(.resolverAnswer(call.number, nil))
         case .relay(let id, _):
+            recordIsolatedCall("an agent could not reach its metrics provider")
             report(.relay(id, nil))
         case .fetch(let agent, let request):
+            recordIsolatedCall("an agent could not fetch the keys of an auth method, or another outside document")
             report(.fetched(agent: agent, request, .connectionRefused(request)))
         case .connectToProcess(let number, _, _, _):
             report(.effectCompleted(number, "there are no other processes"))
         case .command(let id, .run):
+            recordIsolatedCall("an agent could not run a command, as for consul exec")
             report(.command(id, .failed("commands need real time")))
         case .respond, .begin, .send, .end, .hangUp, .drop, .respondDNS, .persist, .file, .wipe, .cancelProbe, .command,
             .refuseConnections, .acceptConnections, .closePort, .openPort, .reload, .control, .stop, .adjustConnections,

@@ -393,7 +393,7 @@ package struct LinkSet: Equatable, Sendable {
         LinkSet(bundles: a.bundles + b.bundles)
     }
 
-    func contains(_ source: MachineID, _ target: MachineID) -> Bool {
+    package func contains(_ source: MachineID, _ target: MachineID) -> Bool {
         source != target
             && bundles.contains { bundle in
                 switch bundle {

@@ -158,7 +158,7 @@ final class DatagramSocket: InternetSocket {
         let destination = network.destination(for: address)
         aliases[destination] = destination == address ? nil : address
         if [53, network.simulated.dnsPort].contains(address.port), let host = network.simulated.outsideHost(in: bytes) {
-            tracer.recordGap(ProgramNetwork.gap(forServer: host), voiding: ClientRule.needingOtherServers)
+            tracer.recordMissingServer(ProgramNetwork.gap(forServer: host))
         } else if !network.simulated.isInside(destination, isUDP: true) {
             tracer.recordNote("the datagrams to \(address.text) were lost, because that is outside the simulation")
         }

@@ -3,6 +3,7 @@
 #if os(Linux) && arch(x86_64)
 import CFakeConsulTracer
 import FakeConsul
+import Scenarios
 import FakeConsulLibC
 
 /// The ports of the programs' machines, and their way into the simulated network.
@@ -12,8 +13,8 @@ final class ProgramNetwork {
     private unowned let tracer: Tracer
     private var portCount = 0
     private var listenerCount = 0
-    /// The addresses that have refused a program. A server may still start there.
-    private var refusedAddresses: Set<VirtualAddress> = []
+    /// The addresses that have refused a program, with the first time. A server may still start there.
+    private var refusedAddresses: [VirtualAddress: Instant] = [:]
     /// For each agent, the time until which its requests so far would last at the sustained rate.
     private var backlogs: [String: Instant] = [:]
     private lazy var tls = Result { try TLSContext.server(presenting: tracer.settings.tls) }
@@ -35,7 +36,11 @@ final class ProgramNetwork {
     private func countRequest(to agent: String) {
         let now = tracer.testbed.now
         let limit = now + Self.sustainedInterval * Self.maxBurst + .seconds(1)
-        backlogs[agent] = min(limit, max(now, backlogs[agent] ?? now) + Self.sustainedInterval)
+        let backlog = min(limit, max(now, backlogs[agent] ?? now) + Self.sustainedInterval)
+        backlogs[agent] = backlog
+        if backlog > limit - .seconds(1) {
+            tracer.record(.flood, "the programs at \(agent) sent so many requests that the simulation slowed them down")
+        }
     }
 
     private func isFlooding(_ agent: Int) -> Bool {
@@ -106,7 +111,7 @@ final class ProgramNetwork {
 
         // The address of an instance can change again before the run ends.
         if refusedAddresses.count < 1_000, !simulated.isInside(address) {
-            refusedAddresses.insert(address)
+            refusedAddresses[address] = refusedAddresses[address] ?? tracer.testbed.now
         }
     }
 
@@ -122,10 +127,21 @@ final class ProgramNetwork {
     }
 
     private var missingServers: [VirtualAddress] {
-        refusedAddresses.filter { !simulated.isInside($0) }.sorted { $0.text < $1.text }
+        refusedAddresses.keys.filter { !simulated.isInside($0) }.sorted { $0.text < $1.text }
     }
 
     var gaps: [String] { missingServers.filter { !Self.mayBeClosed($0) }.map(gap).unique }
+
+    /// The servers that may exist for the program on a real machine.
+    var encounters: [LimitEncounter] {
+        missingServers.compactMap { address in
+            let isOfConsul = [8_502, 8_503].contains(address.port)
+            guard isOfConsul || !Self.mayBeClosed(address) else { return nil }
+
+            let text = isOfConsul ? "the program needs Consul's gRPC port, which is not simulated" : gap(for: address)
+            return LimitEncounter(.outsideServer, text, at: refusedAddresses[address])
+        }
+    }
 
     private func gap(for address: VirtualAddress) -> String {
         guard let service = simulated.service(at: address.host) else { return Self.gap(forServer: address.text) }

@@ -28,6 +28,8 @@ final class StreamSocket: InternetSocket {
     private var tls: TLSSession?
     /// The bytes sent since the last pause. The simulated network has no flow control.
     private var sentCount = 0
+    /// When the socket began to wait for its peer. It is nil if the peer has responded since.
+    private var waitingSince: Instant?
 
     private static let window = 4 << 20
 
@@ -97,6 +99,7 @@ final class StreamSocket: InternetSocket {
             receive(event)
         }
         applyKeepAlive()
+        awaitPeer()
     }
 
     private func localListener(at destination: VirtualAddress) -> StreamSocket? {
@@ -117,9 +120,36 @@ final class StreamSocket: InternetSocket {
         simulated?.keepAlive = keepAlive == 0 ? nil : settings
     }
 
+    /// The timeout that the program has set, and after which Linux would give up on a peer that has been cut off.
+    private var ignoredTimeout: (name: String, duration: Duration)? {
+        if let milliseconds = option(IPPROTO_TCP, TCP_USER_TIMEOUT), milliseconds > 0 {
+            return ("TCP_USER_TIMEOUT", .milliseconds(milliseconds))
+        }
+        guard state == .connecting, let retries = option(IPPROTO_TCP, TCP_SYNCNT), retries > 0 else { return nil }
+
+        // Each attempt takes a second or more.
+        return ("TCP_SYNCNT", .seconds(retries + 1))
+    }
+
+    /// Records a limit if a peer on another machine stays silent for longer than the ignored timeout.
+    private func awaitPeer() {
+        guard waitingSince == nil, let timeout = ignoredTimeout, let host = peer?.host,
+            ![VirtualAddress.localhost, network.simulated.machine(of: agent).address].contains(host)
+        else { return }
+
+        let start = tracer.testbed.now
+        waitingSince = start
+        tracer.testbed.after(timeout.duration) { [self] in
+            if waitingSince == start, !isClosed {
+                tracer.record(.socketTimeouts, "the socket option \(timeout.name) could have closed a connection")
+            }
+        }
+    }
+
     // MARK: To the program
 
     private func receive(_ event: VirtualSocket.Event) {
+        waitingSince = nil
         program.whenRunning { [self] in
             if !isClosed {
                 handle(event)
@@ -193,6 +223,7 @@ final class StreamSocket: InternetSocket {
         guard let simulated else { return receive(.failed(.reset)) }
 
         simulated.send(.data(bytes))
+        awaitPeer()
         sentCount += bytes.count
         if sentCount >= Self.window {
             tracer.testbed.after(.milliseconds(40)) { [self] in program.whenRunning { self.sentCount = 0 } }

@@ -30,7 +30,9 @@ extension Tracee {
         let (type, transport) = (int(1), int(2))
         let family = int(0)
         guard ![AF_UNIX, AF_NETLINK, AF_ALG].contains(family) else { return .proceed }
-        guard family == AF_INET || family == AF_INET6 else { throw SystemError(EAFNOSUPPORT) }
+        guard family == AF_INET || family == AF_INET6 else {
+            throw family == AF_PACKET ? deny("a packet socket", with: EAFNOSUPPORT) : SystemError(EAFNOSUPPORT)
+        }
 
         let flags = type & (O_NONBLOCK | O_CLOEXEC)
         let socket: InternetSocket
@@ -40,8 +42,7 @@ extension Tracee {
         case (SOCK_DGRAM, 0), (SOCK_DGRAM, IPPROTO_UDP):
             socket = DatagramSocket(family: family, of: program)
         case (SOCK_RAW, _), (SOCK_DGRAM, IPPROTO_ICMP), (SOCK_DGRAM, IPPROTO_ICMPV6):
-            tracer.recordNote("\(name) was denied a raw or ICMP socket, like a user without privileges")
-            throw SystemError(EPERM)
+            throw deny("a raw or ICMP socket", with: EPERM)
         default:
             // Runtimes try Multipath TCP and SCTP.
             throw SystemError(EPROTONOSUPPORT)
@@ -223,9 +224,8 @@ extension Tracee {
             // A datagram socket, as for syslog, has no peer.
             guard user != .max, tracer.agentsByProcess[server] != program.launch.agent else { return 0 }
 
-            tracer.recordGap(
-                "the server at \(path) is not on the program's simulated machine: start it in the same command, with its socket in $TMPDIR",
-                voiding: ClientRule.needingOtherServers
+            tracer.recordMissingServer(
+                "the server at \(path) is not on the program's simulated machine: start it in the same command, with its socket in $TMPDIR"
             )
             try inject(SYS_shutdown, Int(descriptor), SHUT_RDWR)
             throw SystemError(ECONNREFUSED)
@@ -256,10 +256,7 @@ extension Tracee {
         guard let socket = tracer.channels[file] as? InternetSocket else { return .proceed }
 
         guard option.isSupported || option.ignoredTimeout != nil else {
-            tracer.recordNote(
-                "\(name) was denied the socket option \(option.name) at level \(option.level), which is not simulated"
-            )
-            throw SystemError(ENOPROTOOPT)
+            throw deny("the socket option \(option.name) at level \(option.level)", with: ENOPROTOOPT)
         }
 
         socket.options[option] = try bytes(Int(min(length, 256)), at: value)

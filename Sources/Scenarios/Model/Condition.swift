@@ -45,7 +45,7 @@ package struct Condition: Sendable {
             return kinds[rawValue].map { $0 + ["like"] }
         }
 
-        fileprivate var units: [Value.Unit] {
+        fileprivate var units: [Threshold.Unit] {
             switch self {
             case .errors: [.count, .percent]
             case .requests: [.count, .perSecond]
@@ -66,7 +66,7 @@ package struct Condition: Sendable {
     }
 
     /// The part of the scenario that the subject names, by its index.
-    enum Source: Sendable {
+    enum Origin: Sendable {
         /// None: the condition is about Consul, or about all loads.
         case cluster
         case load(Int)
@@ -94,31 +94,16 @@ package struct Condition: Sendable {
         }
     }
 
-    enum Value: Sendable {
-        enum Unit: String {
-            case count = "a number"
-            case percent = "a percentage such as 5%"
-            case perSecond = "a rate such as 10/s"
-            case duration = "a duration such as 200ms"
-            case text
-        }
-
-        /// Durations are in nanoseconds.
-        case number(Double, Unit)
-        case text(String)
-    }
-
     let text: String
     let measure: Measure
     /// A load, probe, program, path, service, key, receiver or selector of alerts; empty for all.
     let subject: String
     let datacenter: String?
-    let comparison: Comparison
-    let bound: Value
+    let threshold: Threshold
     /// The texts that a call must all contain to count.
     private(set) var requiredTexts: [String] = []
     private(set) var percentile = 100.0
-    private(set) var source = Source.cluster
+    private(set) var origin = Origin.cluster
     /// True if the measure accumulates over time, rather than describing the state at one moment.
     private(set) var isCumulative = false
 
@@ -150,8 +135,10 @@ package struct Condition: Sendable {
         if right == nil, words == ["leader", "elected"] || words == ["no", "leader"] {
             measure = .leaders
             subject = ""
-            bound = .number(words[0] == "no" ? 0 : 1, .count)
-            comparison = words[0] == "no" ? .equal : .atLeast
+            threshold =
+                words[0] == "no"
+                ? Threshold(comparison: .equal, bound: .number(0, .count))
+                : Threshold(comparison: .atLeast, bound: .number(1, .count))
             return
         }
 
@@ -194,10 +181,8 @@ package struct Condition: Sendable {
             throw FakeConsulError("expected a value after \(sign.rawValue)")
         }
 
-        comparison = sign
-        bound = try Self.value(right, for: measure)
-
-        if subject.hasPrefix("/"), case .number(_, .perSecond) = bound {
+        threshold = Threshold(comparison: sign, bound: try Self.value(right, for: measure))
+        if subject.hasPrefix("/"), threshold.unit == .perSecond {
             throw FakeConsulError("a rate needs a load, not a path; for paths, use journal { at_most_per_second }")
         }
     }
@@ -269,7 +254,7 @@ package struct Condition: Sendable {
         )
     }
 
-    private static func value(_ text: String, for measure: Measure) throws(FakeConsulError) -> Value {
+    private static func value(_ text: String, for measure: Measure) throws(FakeConsulError) -> Threshold.Value {
         for unit in measure.units {
             switch unit {
             case .text:
@@ -315,67 +300,32 @@ package struct Condition: Sendable {
         let isOfRequests = Measure.ofRequests.contains(measure)
         if isOfRequests || measure.subject == .load, let load = scenario.loads.firstIndex(where: { $0.name == subject })
         {
-            source = .load(load)
+            origin = .load(load)
         } else if isOfRequests || [.probe, .key].contains(measure.subject),
             let probe = scenario.probes.firstIndex(where: { $0.name == subject })
         {
-            source = .probe(probe)
+            origin = .probe(probe)
             isCumulative = isCumulative || measure == .lines && scenario.probes[probe].readsOutput
         } else if isOfRequests, let replicas = scenario.replicas(named: subject) {
-            source = .replicas(replicas)
+            origin = .replicas(replicas)
         }
     }
 
     /// The index of its load; nil if it refers to none or to all.
-    var load: Int? { if case .load(let index) = source { index } else { nil } }
-    var unit: Value.Unit { if case .number(_, let unit) = bound { unit } else { .text } }
+    var load: Int? { if case .load(let index) = origin { index } else { nil } }
+    var probe: Int? { if case .probe(let index) = origin { index } else { nil } }
+    var unit: Threshold.Unit { threshold.unit }
+    /// True for `leader elected`, which needs an election if it is a trigger.
+    var needsLeader: Bool { measure == .leaders && threshold.holds(for: 1) }
     var isAboutPath: Bool { measure == .requests && subject.hasPrefix("/") }
     var isAboutLatency: Bool { measure == .slowest || measure == .percentile }
     /// True if it is computed from `RequestStats`.
     var countsRequests: Bool { Measure.ofRequests.contains(measure) && !isAboutPath }
 
     var isAboutPrograms: Bool {
-        switch source {
+        switch origin {
         case .probe, .replicas: true
         case .cluster, .load: false
-        }
-    }
-
-    func holds(for number: Double) -> Bool {
-        if case .number(let bound, _) = bound { comparison.holds(number, bound) } else { false }
-    }
-
-    /// `=` and `!=` compare texts, because the versions 1.1 and 1.10 differ. An order with a number needs a number.
-    func holds(forText value: String) -> Bool {
-        guard case .text(let bound) = bound else { return false }
-        guard comparison != .equal, comparison != .unequal, let limit = Double(bound) else {
-            return comparison.holds(value, bound)
-        }
-        return Double(value.filter { $0 != " " }).map { comparison.holds($0, limit) } ?? false
-    }
-
-    /// Returns true if the condition always has the expected result, whatever happens: `errors >= 0`.
-    func isTrivial(toHold isExpected: Bool, in scenario: Scenario) -> Bool {
-        guard case .number(let bound, let unit) = bound, measure != .leaders else { return false }
-
-        var maxCount = Double.infinity
-        if let load, [.holders, .outdated, .missing].contains(measure) {
-            maxCount = Double(scenario.loads[load].clients.count)
-        } else if measure == .passing, case .probe(let probe) = source {
-            maxCount = Double(scenario.replicas(named: scenario.probes[probe].target)?.count ?? 0)
-        }
-        let maximum = unit == .percent ? 100 : maxCount
-        let atLeast = bound <= 0
-        let above = bound < 0
-        let atMost = bound >= maximum
-        let below = bound > maximum
-        return switch comparison {
-        case .less: isExpected ? below : atLeast
-        case .atMost: isExpected ? atMost : above
-        case .equal: isExpected ? false : below
-        case .unequal: isExpected ? below : false
-        case .atLeast: isExpected ? atLeast : below
-        case .greater: isExpected ? above : atMost
         }
     }
 }

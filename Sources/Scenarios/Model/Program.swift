@@ -19,8 +19,13 @@ package struct Program: Sendable {
     let readiness: String
     let restart: RestartPolicy.Condition
     let isJob: Bool
+    /// The words after `--`, if the program stands for those. It then has no `command`.
+    var arguments: [String]?
+    /// False if it may outlast the steps by more than the scenario's `convergence_timeout`.
+    var hasTimeLimit = true
 
     static let maxReplicas = 100
+    package static let commandName = "command"
 
     var replicaNames: [String] { (1...replicas).map { "\(name)-\($0)" } }
 }
@@ -104,7 +109,50 @@ extension Scenario {
     var replicaNames: [String] { programs.flatMap(\.replicaNames) }
 
     /// The number of client agents, including those that the replicas need.
-    var clientCount: Int { max(clients, replicaNames.count) }
+    var clientCount: Int { max(clients, declaresPrograms ? replicaNames.count : 0) }
+
+    /// The program that stands for the command after `--`.
+    var command: Program? { programs.last.flatMap { $0.arguments == nil ? nil : $0 } }
+    /// True if it has other programs than that.
+    package var declaresPrograms: Bool { programs.contains { $0.arguments == nil } }
+    /// The replicas that steps can hit. A command is none of them, because it is the test itself.
+    var declaredReplicaNames: [String] { programs.filter { $0.arguments == nil }.flatMap(\.replicaNames) }
+
+    /// True if a probe or an expectation needs the output of the programs.
+    package var readsOutput: Bool { probes.contains(where: \.readsOutput) || readsHistory }
+    var readsHistory: Bool { expectations.contains { if case .command = $0.assertion { true } else { false } } }
+
+    /// Resolves its names, also if it refers to a command that only the command line will add.
+    func resolvedForAnyRun() throws(FakeConsulError) -> ResolvedScenario {
+        do {
+            return try ResolvedScenario(self)
+        } catch {
+            guard command == nil, let withCommand = try? ResolvedScenario(adding(command: [])) else { throw error }
+            return withCommand
+        }
+    }
+
+    /// Returns the scenario with one more program: a job named `command`, which starts when the others are ready.
+    package func adding(command arguments: [String], hasTimeLimit: Bool = true) -> Scenario {
+        var scenario = self
+        scenario.programs.append(
+            Program(
+                name: Program.commandName,
+                command: "",
+                replicas: 1,
+                variables: [],
+                agents: nil,
+                token: nil,
+                dependencies: [],
+                readiness: "",
+                restart: .never,
+                isJob: true,
+                arguments: arguments,
+                hasTimeLimit: hasTimeLimit
+            )
+        )
+        return scenario
+    }
 
     /// True if the scenario starts processes, and therefore needs a `ProgramHost`.
     package var startsProcesses: Bool {

@@ -47,7 +47,7 @@ extension PrometheusSettings: CodecRepresentable {
 
 extension Scenario {
     /// True if a condition is about alerts.
-    package var usesAlerts: Bool { (try? ResolvedScenario(self))?.alertConditions.isEmpty == false }
+    package var usesAlerts: Bool { (try? resolvedForAnyRun())?.alertConditions.isEmpty == false }
 
     /// Returns the location of a file that the scenario names.
     package func path(of file: String) -> String {

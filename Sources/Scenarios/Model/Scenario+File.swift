@@ -84,7 +84,8 @@ extension Scenario {
         }
 
         self.source = source
-        _ = try withErrorLocations { () throws(FakeConsulError) in try ResolvedScenario(self) }
+        _ = try withErrorLocations { () throws(FakeConsulError) in try resolvedForAnyRun() }
+        try withErrorLocations(checkSecuritySettings)
         if !seedData.isEmpty, !seedData.hasPrefix("/") {
             seedData = (Files.realPath(of: folderOfFile) ?? folderOfFile) + "/" + seedData
         }

@@ -23,6 +23,8 @@ package struct RunRemarks: Sendable {
     package var needsRepetition = false
     /// The description of a thread that ended the run by never sleeping.
     package var busyThread: String?
+    /// The gap that has ended the run early, if any.
+    package var abortReason: String?
 
     package init(gaps: [String] = []) {
         self.gaps = gaps

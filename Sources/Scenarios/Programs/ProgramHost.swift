@@ -7,6 +7,8 @@ package protocol ProgramHost: AnyObject {
     var testbed: Testbed { get }
     /// True if the driver will report a gap.
     var hasGaps: Bool { get }
+    /// The limits that the programs have met so far.
+    var encounters: [LimitEncounter] { get }
 
     /// Returns the variables that a command on an agent's machine inherits, as `NAME=value`.
     func environment(at agent: Int) -> [String]
@@ -17,6 +19,16 @@ package protocol ProgramHost: AnyObject {
     /// Starts an HTTP server outside the cluster, and returns its address. It has the host name only in virtual time.
     func serve(at host: String, _ handler: @escaping RequestHandler) throws -> String
     func terminateAll(_ done: @escaping () -> Void)
+}
+
+extension ProgramHost {
+    /// Returns the `HOST` and the `PORT` of a replica.
+    ///
+    /// - Parameter position: the number of earlier replicas on the same machine.
+    package func address(ofReplicaAt agent: Int, position: Int = 0) -> (host: String, port: Int) {
+        guard let network = (testbed as? EmbeddedTestbed)?.socketNetwork else { return ProgramLaunch.localAddress }
+        return (network.machine(of: agent).address, 8_080 + ProgramLaunch.portCount * position)
+    }
 }
 
 /// A command that has been started, with its children.
@@ -56,6 +68,18 @@ package struct ProgramLaunch {
         self.role = role
         self.agent = agent
         self.onExit = onExit
+    }
+
+    /// The number of ports that each replica can use, starting at its `PORT`.
+    fileprivate static let portCount = 10
+
+    /// A new `HOST` and `PORT` for a program in real time.
+    package static var localAddress: (host: String, port: Int) { ("127.0.0.1", ProgramLauncher.freePorts(portCount)) }
+
+    /// Returns the variables that every program gets: in `run`, in a scenario and in the exam.
+    package static func variables(ofReplica name: String, at address: (host: String, port: Int)) -> [String] {
+        // Python would keep its output in a buffer, so that lines had wrong times, or were lost.
+        ["REPLICA=\(name)", "HOST=\(address.host)", "PORT=\(address.port)", "PYTHONUNBUFFERED=1"]
     }
 
     /// The value of one of its own variables.
@@ -117,10 +141,13 @@ package struct ProgramOutput {
 }
 
 /// Runs commands in real time. They share the real machine, but each gets the ports of its own agent.
-final class RealTimeHost: ProgramHost {
-    let launcher: ProgramLauncher
-    let testbed: Testbed
-    let hasGaps = false
+package final class RealTimeHost: ProgramHost {
+    package let launcher: ProgramLauncher
+    package let testbed: Testbed
+    package let hasGaps = false
+    package var encounters: [LimitEncounter] = []
+    /// Starts the command after `--`, which gets our terminal.
+    package var startCommand: ((ProgramLaunch, _ environment: [String]) -> any ProgramHandle)?
 
     private let loop: EventLoop
     private var servers: [HandlerServer] = []
@@ -128,7 +155,7 @@ final class RealTimeHost: ProgramHost {
     private var fetchCount: UInt64 = 0
     private let inherited: () -> [String]
 
-    init(on testbed: Testbed, _ loop: EventLoop, environment: @escaping () -> [String]) {
+    package init(on testbed: Testbed, _ loop: EventLoop, environment: @escaping () -> [String]) {
         launcher = ProgramLauncher(on: loop, environment: environment)
         tasks = ExternalTasks(loop: loop)
         self.testbed = testbed
@@ -136,7 +163,7 @@ final class RealTimeHost: ProgramHost {
         inherited = environment
     }
 
-    func environment(at agent: Int) -> [String] {
+    package func environment(at agent: Int) -> [String] {
         let all = inherited()
         let addresses = ["CONSUL_HTTP_ADDR", "CONSUL_DNS_ADDR"].compactMap { name in
             let prefix = name + Host.variableSuffix(ofAgent: testbed.agents[agent].name) + "="
@@ -145,28 +172,33 @@ final class RealTimeHost: ProgramHost {
         return ProgramLaunch.merge(addresses, over: all)
     }
 
-    func start(_ launch: ProgramLaunch) -> any ProgramHandle {
-        launcher.start(
+    package func start(_ launch: ProgramLaunch) -> any ProgramHandle {
+        let variables = launch.environment(inheriting: environment(at: launch.agent))
+        if launch.role == .program, launch.sender == nil, let startCommand {
+            return startCommand(launch, variables)
+        }
+
+        return launcher.start(
             launch.command,
-            with: launch.environment(inheriting: environment(at: launch.agent)),
+            with: variables,
             limit: launch.limit,
             onLine: launch.onLine,
             onExit: launch.onExit
         )
     }
 
-    func fetch(_ request: ProbeRequest, at agent: Int, completion: @escaping (ProbeResult) -> Void) {
+    package func fetch(_ request: ProbeRequest, at agent: Int, completion: @escaping (ProbeResult) -> Void) {
         fetchCount += 1
         tasks.start(request, as: ProbeID(fetchCount), completion)
     }
 
-    func serve(at host: String, _ handler: @escaping RequestHandler) throws -> String {
+    package func serve(at host: String, _ handler: @escaping RequestHandler) throws -> String {
         let server = try HandlerServer(on: loop, handler: handler)
         servers.append(server)
         return "\(VirtualAddress.localhost):\(server.port)"
     }
 
-    func terminateAll(_ done: @escaping () -> Void) {
+    package func terminateAll(_ done: @escaping () -> Void) {
         for server in servers.takeAll() {
             server.close()
         }

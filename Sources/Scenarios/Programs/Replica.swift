@@ -120,6 +120,7 @@ package final class Replica {
     /// Ignores all further events of its process.
     package func detach() {
         process = nil
+        onExit = nil
     }
 
     /// Sends SIGTERM, without telling the cluster.
@@ -128,17 +129,29 @@ package final class Replica {
         handle?.terminate()
     }
 
-    private func launch(_ new: ApplicationProcess) {
-        guard process == new, new.state == .running, handle == nil else { return }
+    /// Starts it without a process in the cluster, so that no fault hits it.
+    func startUnsupervised() {
+        launch(as: nil)
+    }
 
+    /// True once it has been started for the first time.
+    var hasStarted: Bool { process != nil || handle != nil }
+
+    private func launch(_ new: ApplicationProcess) {
+        if process == new, new.state == .running, handle == nil {
+            launch(as: new.sender)
+        }
+    }
+
+    private func launch(as sender: Request.Sender?) {
         var launch = ProgramLaunch(command, as: .program, agent: agent) { [weak self] status, _ in
-            if self?.process?.sender == new.sender {
+            if self?.process?.sender == sender {
                 self?.exited(with: status)
             }
         }
         launch.variables =
             variables + (tokenRules.map { ["CONSUL_HTTP_TOKEN=" + testbed.state.token(for: $0)] } ?? [])
-        launch.sender = new.sender
+        launch.sender = sender
         launch.onLine = { [weak self] in self?.record(line: $0) }
         lines = []
         firstSuccess = nil
@@ -172,9 +185,13 @@ package final class Replica {
         quickExits = testbed.now - (runningSince ?? testbed.now) < Self.minUptime ? quickExits + 1 : 0
         hasLeftChildren = handle?.hasChildren == true
         let wasTerminated = process?.isTerminating == true
-        _ = try? testbed.perform(
-            .exitApplication(name, status: Int(status), reason: wasTerminated && status == 0 ? "" : reason)
-        )
+        if process == nil {
+            runningSince = nil
+        } else {
+            _ = try? testbed.perform(
+                .exitApplication(name, status: Int(status), reason: wasTerminated && status == 0 ? "" : reason)
+            )
+        }
         onExit?(wasTerminated)
     }
 

@@ -20,9 +20,8 @@ final class AgentProcess {
     let log: ProcessLog
     var notifier = ServiceNotifier(socket: Environment["NOTIFY_SOCKET"])
     var isReady = false
-    /// The scenario of `-sim-random-faults`.
-    var randomFaults: Scenario?
-    private var runningScenario: RunningScenario?
+    /// The faults of `-sim-random-faults`.
+    var randomFaults: (fault: Fault, duration: Duration)?
 
     /// Starts the agents and opens their listeners. They serve requests once `run` is called.
     ///
@@ -238,14 +237,23 @@ final class AgentProcess {
         return "\(path) also has the data of \(owner), which is not loaded. To move it, use snapshot save and restore"
     }
 
-    /// Starts the random faults of `agent`, whose clients are like a command that never exits.
+    /// Starts the random faults of `agent` at the first request.
     func startRandomFaults() {
-        do {
-            runningScenario = try randomFaults?.start(on: Testbed(host), for: CommandUnderTest([])) { _ in }
-            host.resetDelegate = runningScenario
-        } catch {
-            Terminal.printError("-sim-random-faults: \(error)")
-            stop(with: 1)
+        guard let (fault, duration) = randomFaults else { return }
+
+        // A reset would remove the faults, so that the remaining tests passed without them.
+        let testbed = Testbed(host)
+        testbed.guardControl { isReset in
+            isReset ? "-sim-random-faults can't be combined with a reset; use `sim random-faults` after each one" : nil
+        }
+        testbed.journal.afterNextRequest { [weak self] in
+            do {
+                try testbed.perform(.inject(Injection(fault, lifetime: duration)))
+                testbed.after(duration) { testbed.guardControl(nil) }
+            } catch {
+                Terminal.printError("-sim-random-faults: \(error)")
+                self?.stop(with: 1)
+            }
         }
     }
 

@@ -12,10 +12,10 @@ final class UserCommandRun {
     /// The run up to the command's failure; empty with a scenario, which has its own report.
     private(set) var timeline: [String] = []
     private(set) var scenarioRun: ScenarioRun?
-    /// The real time for which the command may outlast the scenario before it is terminated; nil for no limit.
-    var exitTimeout: Duration?
     /// True to copy the command's output into the scenario's report. It then writes to pipes, and not to a terminal.
     var keepsOutput = false
+    /// True to stop the command if it outlasts the scenario by its `convergence_timeout`.
+    var hasTimeLimit = false
 
     private let command: [String]
     private let process: AgentProcess
@@ -24,6 +24,9 @@ final class UserCommandRun {
     private var overload: OverloadMonitor?
     private var isRunning = false
     private var isEnding = false
+    /// True until the scenario's other programs have exited.
+    private var hasPrograms = false
+    private var hasStoppedCommand = false
     private var error: (any Error)?
 
     init(_ command: [String], in process: AgentProcess) {
@@ -55,8 +58,9 @@ final class UserCommandRun {
 
         process.whenReady { [self] process in
             process.writeReadyFile()
-            guard let scenario else { return launch() }
-            start(scenario, settings)
+            guard !isEnding, process.exitStatus == 0 else { return }
+            guard let scenario else { return launchAlone() }
+            start(scenario.adding(command: command, hasTimeLimit: hasTimeLimit), settings)
         }
 
         _ = process.run(until: signals)
@@ -84,43 +88,60 @@ final class UserCommandRun {
     }
 
     private func start(_ plan: Scenario, _ settings: RunSettings?) {
-        let subject = CommandUnderTest(command)
-        subject.launch = launch
-        subject.onWait = { [weak self] in self?.limitRemainingTime() }
-        subject.runScript = { [launcher, host = process.host] script, done in
-            launcher.start(["/bin/sh", "-c", script]) { status, _ in host.after(.zero) { done(status) } }
+        let host = RealTimeHost(on: process.host.makeTestbedForPrograms(), process.loop) { [process] in
+            process.host.environmentForPrograms
         }
-        subject.onHealing = { faults in
-            let names = faults.joined(separator: "; ")
-            Terminal.printError(
-                "The scenario heals its remaining faults: \(names). To keep them for longer, set duration."
-            )
+        host.startCommand = { [unowned self, unowned host] command, environment in
+            let readsOutput = keepsOutput || plan.readsOutput
+            return launch(with: environment, onLine: readsOutput ? command.onLine : nil) { [self] status in
+                if wasOverloaded {
+                    host.encounters.append(LimitEncounter(.overload, "the machine was overloaded; run it again"))
+                }
+                command.onExit(status, "")
+            }
         }
 
         do {
-            scenario = try plan.start(on: Testbed(process.host), settings, for: subject) { [self] in
+            hasPrograms = true
+            scenario = try plan.start(settings, on: host, notify: Terminal.printError) { [self] in
                 scenarioRun = $0
                 end()
+            } done: { [self] in
+                hasPrograms = false
+                stopIfDone()
             }
         } catch {
-            return end(with: error)
+            hasPrograms = false
+            end(with: error)
         }
-
-        process.host.resetDelegate = scenario
     }
 
-    private func launch() {
-        guard !isEnding, process.exitStatus == 0 else { return }
+    /// Starts the command without a scenario.
+    private func launchAlone() {
+        let recorder = process.host.world.recordTimeline(listsInProcessClients: false)
+        let own = ProgramLaunch.variables(ofReplica: Program.commandName + "-1", at: ProgramLaunch.localAddress)
+        launch(with: own + (Environment["TMPDIR"] == nil ? ["TMPDIR=/tmp"] : []), onLine: nil) { [self] status in
+            timeline = status == 0 ? [] : recorder.timeline.lines
+            end()
+        }
+    }
 
+    @discardableResult
+    private func launch(
+        with variables: [String],
+        onLine: ((String) -> Void)?,
+        onExit: @escaping (Int32) -> Void
+    ) -> any ProgramHandle {
         let host = process.host
-        let recorder = scenario == nil ? host.world.recordTimeline(listsInProcessClients: false) : nil
         if Environment["FAKE_CONSUL_IGNORE_OVERLOAD"] == nil {
             overload = OverloadMonitor(of: launcher, on: process.loop) { host.exposure.requests > 0 }
         }
 
+        // There is only one copy of a command, so it can keep the user's own address. Compilers also read HOST.
+        let inherited = ["HOST", "PORT"].compactMap { name in Environment[name].map { "\(name)=\($0)" } }
         isRunning = true
-        let record: (String) -> Void = { [weak self] in self?.scenario?.recordOutputOfCommand($0) }
-        launcher.start(command, onLine: keepsOutput ? record : nil) { [self] status, startError in
+        return launcher.start(command, with: ProgramLaunch.merge(inherited, over: variables), onLine: onLine) {
+            [self] status, startError in
             isRunning = false
             self.status = status
             wasOverloaded = overload.take()?.measure() ?? false
@@ -128,25 +149,7 @@ final class UserCommandRun {
             guard error == nil, !isEnding else { return end() }
 
             host.world.endRecording(afterExitWith: status)
-            timeline = status == 0 ? [] : recorder?.timeline.lines ?? []
-            guard let scenario else { return end() }
-            scenario.commandExited(with: status, wasOverloaded: wasOverloaded)
-        }
-    }
-
-    private func limitRemainingTime() {
-        guard let exitTimeout else { return }
-
-        Terminal.printError(
-            "The scenario has run all its steps, and waits for the command to exit. "
-                + "It sends SIGTERM in \(GoDuration.format(exitTimeout)) (convergence_timeout). "
-                + "A service in a program block needs no such wait."
-        )
-        process.loop.schedule(after: exitTimeout, owner: self) { run in
-            if run.isRunning {
-                run.scenario?.willStopCommand()
-                run.launcher.terminateAll {}
-            }
+            onExit(status)
         }
     }
 
@@ -168,7 +171,16 @@ final class UserCommandRun {
 
         isEnding = true
         scenario?.abort(because: error.map { "\($0)" } ?? ScenarioRunner.interruption)
-        launcher.stopAll(with: signal) { [process] in process.stop(with: 0) }
+        launcher.stopAll(with: signal) { [self] in
+            hasStoppedCommand = true
+            stopIfDone()
+        }
+    }
+
+    private func stopIfDone() {
+        if hasStoppedCommand, !hasPrograms {
+            process.stop(with: 0)
+        }
     }
 
     static func printNotice(_ message: String) {

@@ -64,8 +64,12 @@ final class RuleEvaluator: AlertEvaluator {
         let settlingTime = isHealthy ? AlertTest.settlingTime : .zero
         firstScrape = testbed.now + settlingTime
         testbed.after(settlingTime) { [weak log] in log?.start() }
-        testbed.after(settlingTime + healthyPeriod) { [weak log] in log?.recordHealthyState() }
-        testbed.after(isHealthy ? settlingTime + healthyPeriod : .zero, resume)
+        guard isHealthy else { return testbed.after(.zero, resume) }
+
+        testbed.after(settlingTime + healthyPeriod) { [weak log] in
+            log?.recordHealthyState()
+            resume()
+        }
     }
 
     // MARK: Evaluating
@@ -107,6 +111,14 @@ final class RuleEvaluator: AlertEvaluator {
         )
     }
 
+    func evaluationTimes(after time: Instant?) -> [Instant] {
+        let origin = firstScrape + evaluationDelay
+        return groups.flatMap { group in
+            let first = time.map { Int(($0 - origin).nanoseconds / group.interval.nanoseconds) + 1 } ?? 0
+            return group.evaluations.indices.dropFirst(first).map { origin + group.interval * $0 }
+        }.sorted()
+    }
+
     func alerts(_ text: String, firing: Bool, at time: Instant) -> [String] {
         let elapsed = time - firstScrape - evaluationDelay
         guard elapsed >= .zero, let selector = selector(text) else { return [] }
@@ -146,7 +158,7 @@ final class RuleEvaluator: AlertEvaluator {
 
     private func gap(in alert: AlertTest.Alert) -> String? {
         let inputs = alert.inputs
-        let ofJobs = inputs.jobs.compactMap { log.coverage.gaps[$0.name] }
+        let ofJobs = inputs.jobs.compactMap { log.gap(inJob: $0.name) }
         // A definite lint finding does not depend on the simulated targets.
         let ofSimulation = alert.warning?.isCertain == true ? [] : inputs.simulationGaps + ofJobs
         return inputs.configurationGaps.first ?? ofSimulation.first
@@ -177,6 +189,10 @@ final class RuleEvaluator: AlertEvaluator {
         }
         if alert.inputs.jobs.contains(where: \.isExporter), Set(log.exporterStates.values) == [[false]] {
             return "\(name): all queries of the exporter have failed; check its token"
+        }
+        if !alert.inputs.jobs.isEmpty, alert.inputs.jobs.allSatisfy({ log.coverage.scrapes[$0.name, default: 0] == 0 })
+        {
+            return "\(name): no scrape has succeeded; check the token, or inject the fault in a step"
         }
         if let mismatch = alert.inputs.mismatch(in: log.labelSets, test.options.scraping, test.catalog) {
             return "\(name): \(mismatch.reason)"

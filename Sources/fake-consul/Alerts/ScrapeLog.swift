@@ -224,6 +224,13 @@ final class ScrapeLog {
         }
     }
 
+    /// Returns the reason why a job's samples may not be the real ones. If the cluster was not healthy at the start,
+    /// the latest scrapes decide that.
+    func gap(inJob name: String) -> String? {
+        guard coverage.gaps[name] == nil, coverage.mapping.isEmpty else { return coverage.gaps[name] }
+        return pools.first { $0.job.name == name }.flatMap(gap).map { "job \(name): \($0)" }
+    }
+
     private func describe(_ agent: Int) -> String {
         "\(testbed.agents[agent].isServer ? "server" : "client agent") \(testbed.agents[agent].name)"
     }

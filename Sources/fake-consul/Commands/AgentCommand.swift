@@ -80,14 +80,7 @@ enum AgentCommand {
             configurationPaths: flags.configurationPaths
         ) { try ConfigurationLoader.load(flags, copy: configuration.simulation.copy).configuration }
 
-        process.randomFaults = flags.randomFaultsDuration.map { duration in
-            var scenario = Scenario("") {
-                Step(at: .zero, .fault(.randomFaults(kinds, seed: process.seed)), for: duration)
-            }
-            scenario.source.name = "random faults"
-            scenario.source.reproduction = "-sim-seed \(process.seed)"
-            return scenario
-        }
+        process.randomFaults = flags.randomFaultsDuration.map { (.randomFaults(kinds, seed: process.seed), $0) }
         return process
     }
 

@@ -61,7 +61,7 @@ final class ProgramRuntime: Sendable {
 
             var abort: ((String?) -> Void)?
             let remarks = run.perform(on: try cluster.makeTestbedForPrograms(seed: seed)) { abort = begin($0, $1) }
-            abort?(remarks.gaps.first)
+            abort?(remarks.abortReason ?? remarks.gaps.first)
             return remarks
         }
     }

@@ -94,7 +94,7 @@ enum RunCommand {
         let simulation = process.configuration.simulation
         simulation.copy?.summary.forEach(Terminal.printError)
         let run = UserCommandRun(command, in: process)
-        try run.run(process.randomFaults)
+        try run.run(randomFaults(of: process))
 
         run.scenarioRun.map { Terminal.printError("\($0)") }
         guard let status = run.status, status != 0 else { return run }
@@ -110,6 +110,16 @@ enum RunCommand {
             UserCommandRun.printNotice((["the command exited with status \(status)"] + lines).joined(separator: "\n"))
         }
         return run
+    }
+
+    /// Returns the scenario of `-sim-random-faults`.
+    private static func randomFaults(of process: AgentProcess) -> Scenario? {
+        guard let (fault, duration) = process.randomFaults else { return nil }
+
+        var scenario = Scenario("") { Step(at: .zero, .fault(fault), for: duration) }
+        scenario.source.name = "random faults"
+        scenario.source.reproduction = "-sim-seed \(process.seed)"
+        return scenario
     }
 
     private static func start(_ flags: AgentFlags) throws -> AgentProcess {

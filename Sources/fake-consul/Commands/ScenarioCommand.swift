@@ -85,7 +85,8 @@ struct ScenarioCommand: Sendable {
 
         if call.command != nil {
             try reject(["shard"], with: "a command")
-        } else if scenarios.contains(where: \.startsProcesses) {
+        }
+        if scenarios.contains(where: { call.command == nil ? $0.startsProcesses : $0.declaresPrograms }) {
             try reject(["record"], with: "programs or run steps")
         } else if scenarios.contains(where: \.usesAlerts) {
             try reject(["record"], with: "conditions on alerts")
@@ -370,7 +371,7 @@ struct ScenarioCommand: Sendable {
         onError: (ScenarioRun) throws -> Void
     ) throws -> ScenarioRun {
         var arguments = ["-dev", "-http-port=0", "-sim-seed=\(settings.schedule.seed)", "-hcl=" + scenario.settings]
-        for (name, value) in scenario.simulationSettings.members {
+        for (name, value) in scenario.adding(command: command).simulationSettings.members {
             arguments.append("-sim-\(String(name.map { $0 == "_" ? "-" : $0 }))=\(value.text)")
         }
 
@@ -381,10 +382,10 @@ struct ScenarioCommand: Sendable {
         var flags = try AgentFlags(parsing: arguments)
         flags.detectsJSON = true
         let run = UserCommandRun(command, in: try AgentCommand.start(flags))
-        run.exitTimeout = scenario.convergenceTimeout
+        run.hasTimeLimit = true
         run.keepsOutput = call.values["report"] != nil
         do {
-            try run.run(scenario, settings)
+            try run.run(Subcommand.loadingRules(of: scenario, nil, call, ClusterOptions(call)), settings)
         } catch {
             try run.scenarioRun.map(onError)
             throw error

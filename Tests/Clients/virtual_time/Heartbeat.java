@@ -21,7 +21,7 @@ public class Heartbeat {
 
     public static void main(String[] arguments) throws IOException, InterruptedException {
         var registersOnce = List.of(arguments).contains("registers-once");
-        var id = "orders-" + System.getenv().getOrDefault("EXAM_REPLICA", "1");
+        var id = "orders-" + System.getenv().getOrDefault("REPLICA", "1").replace("replica-", "");
         var service = """
             {"ID": "%s", "Name": "orders", "Check": {"TTL": "15s"}}""".formatted(id);
 

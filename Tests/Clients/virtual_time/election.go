@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-// Election competes for a lock. Each connection to EXAM_PORT receives leader=true or leader=false.
+// Election competes for a lock. Each connection to PORT receives leader=true or leader=false.
 //
 // usage: election [no-lease]
 //
@@ -112,7 +112,7 @@ func must[T any](value T, err error) T {
 
 func main() {
 	var c candidate
-	listener := must(net.Listen("tcp", "127.0.0.1:"+os.Getenv("EXAM_PORT")))
+	listener := must(net.Listen("tcp", "127.0.0.1:"+os.Getenv("PORT")))
 	go func() {
 		for {
 			connection := must(listener.Accept())

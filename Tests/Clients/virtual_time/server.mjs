@@ -9,7 +9,7 @@ import { appendFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 
-const { CONSUL_HTTP_ADDR, EXAM_PORT, EXAM_REPLICA = "1", REQUEST_LOGS } = process.env;
+const { CONSUL_HTTP_ADDR, PORT, REPLICA = "1", REQUEST_LOGS } = process.env;
 
 function log(method, path, outcome) {
   if (REQUEST_LOGS) {
@@ -35,10 +35,10 @@ async function send(method, path, body) {
 }
 
 const service = {
-  ID: `web-${EXAM_REPLICA}`,
+  ID: `web-${REPLICA.replace("replica-", "")}`,
   Name: "web",
-  Port: Number(EXAM_PORT),
-  Check: { HTTP: `http://127.0.0.1:${EXAM_PORT}/health`, Interval: "5s" },
+  Port: Number(PORT),
+  Check: { HTTP: `http://127.0.0.1:${PORT}/health`, Interval: "5s" },
 };
 
 const server = createServer((request, response) => response.end("ok\n"));

@@ -66,6 +66,51 @@ struct AlertConditionTests {
         expect("\(outcome)", contains: message)
     }
 
+    @Test func faultInTheSetup_doesNotHideAGap() async throws {
+        let config = """
+            scrape_configs:
+            - job_name: consul
+              metrics_path: /v1/agent/metrics
+              params: {format: [prometheus]}
+              static_configs:
+              - {targets: ['a:8500'], labels: {datacenter: east}}
+              - {targets: ['b:8500'], labels: {datacenter: west}}
+            """
+        folder.write(Array(config.utf8), to: "p.yml")
+        let scenario = """
+            prometheus { rules = ["a.yml"]  config = "p.yml" }
+            clients = 1
+            duration = "30s"
+            given { crash = "c1" }
+            expect { never = "alerts > 0" }
+            """
+        write(scenario, "{alert: Down, expr: consul_raft_peers < 1 or up == 0, for: 5m}")
+        let outcome = try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl"])
+        expectEqual(outcome.status, 3, "\(outcome)")
+        expect(outcome.output, contains: "the targets are in several datacenters")
+    }
+
+    @Test func faultInTheSetup_doesNotHideDeniedScrapes() async throws {
+        let scenario = """
+            prometheus { rules = ["a.yml"]  token = "unknown" }
+            config { acl { enabled = true  default_policy = "deny" } }
+            duration = "30s"
+            given { crash = "s2,s3" }
+            expect { never = "alerts > 0" }
+            """
+        write(scenario, "{alert: NoLeader, expr: 'max_over_time(consul_server_isLeader[10m]) < 1 or up > 1'}")
+        let outcome = try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl"])
+        expectEqual(outcome.status, 3, "\(outcome)")
+        expect(outcome.output, contains: "no scrape has succeeded")
+    }
+
+    @Test func conditionOnAlerts_doesNotChangeTheEvidenceOfOthers() async throws {
+        let outcome = try await run(
+            #"duration = "40s"  step { put = "a" } expect { always = "index >= 1" } expect { never = "alerts > 0" }"#
+        )
+        expect(outcome.output, contains: "always index >= 1  40 seconds")
+    }
+
     @Test func missingPromtool_isAnError() async throws {
         let outcome = try await run(#"expect { never = "alerts > 0" }"#, environment: ["PATH": folder.path])
         expectEqual(outcome.status, 1)

@@ -185,6 +185,18 @@ struct CommandLineTests {
         expect(outcome.errors.isEmpty)
     }
 
+    @Test(arguments: ["dc1=3,dc2=3+2", "dc1=1+1,dc2=1+1"])
+    func run_givesItsCommandAnAgentWithTheSeedData(datacenters: String) async throws {
+        let isFirst = #""$0" catalog nodes -detailed | grep -q ' dc1 '"#
+        let outcome = try await script(isFirst, "-sim-datacenters=" + datacenters)
+        expectEqual(outcome.status, 0, "\(outcome)")
+    }
+
+    @Test func run_givesItsCommandTheVariablesOfAProgram() async throws {
+        let outcome = try await script(#"echo "$REPLICA ${HOST:+host} ${PORT:+port} ${TMPDIR:+folder}""#)
+        expectEqual(outcome.output, "command-1 host port folder\n")
+    }
+
     @Test func run_hasItselfOnThePathOfItsCommand_once() async throws {
         let nested = #""$0" run -- fake-consul sim seed && "$0" run -- printenv PATH && echo "$PATH""#
         let outcome = try await script(nested)

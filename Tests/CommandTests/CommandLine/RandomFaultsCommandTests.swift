@@ -53,29 +53,30 @@ struct RandomFaultsCommandTests {
         expect(early.errors, contains: "it sent no request")
     }
 
-    @Test func scenario_isInconclusive_whenItsCommandHealsIt() async throws {
+    @Test(arguments: ["heal", "reset", "crash s1"])
+    func command_getsAnError_ifItChangesTheFaultsOrResetsTheCluster(_ operation: String) async throws {
         let text = #"servers = 1  duration = "24h"  given { fail = "index-zero" }"#
-        let script = "fake-consul catalog nodes && fake-consul sim heal"
-        let outcome = try await runScenario(text, "--", "sh", "-c", script)
-        expectEqual(outcome.status, 3, "\(outcome)")
-        expect(outcome.errors, contains: "it ended a fault of the scenario")
+        let outcome = try await runScenario(
+            text,
+            "--",
+            "sh",
+            "-c",
+            "fake-consul catalog nodes; fake-consul sim " + operation
+        )
+        expectEqual(outcome.status, 1, "\(outcome)")
+        expect(outcome.errors, contains: "only the scenario may do that: run such a test suite with `fake-consul run`")
     }
 
-    @Test func reset_keepsTheDataAndFaultsOfAScenario() async throws {
+    @Test func command_reachesAReceiver_andIsProbed() async throws {
         let text = """
             servers = 1
-            given { put = "color"  value = "blue" }
-            given { wire = { match = { path = "/v1/kv/broken" }  action = "reset" } }
-            load "shop" { watchers = 1  service = "web" }
-            step { at = "0s"  register = "web"  instances = 1 }
-            expect { that = "outdated of shop = 0"  within = "5s" }
-            duration = "24h"
+            receiver "pager" {}
+            probe "done" { of = "command"  output = "done" }
+            expect { that = "calls of pager containing /v1/kv/a = 1" }
+            expect { that = "lines of done = 1" }
             """
-        let script = """
-            "$0" kv put own 1 && "$0" sim reset && "$0" kv get color && ! "$0" kv get own && ! "$0" kv put broken 1
-            """
+        let script = #""$0" members && CONSUL_HTTP_ADDR=$PAGER_ADDR "$0" kv put a b; echo done"#
         let outcome = try await runScenario(text, "--", "sh", "-c", script, BuiltCommand.path)
         expectEqual(outcome.status, 0, "\(outcome)")
-        expect(outcome.output + outcome.errors, contains: "it reset the cluster, so these are not checked: outdated")
     }
 }

@@ -77,7 +77,7 @@ struct ScenarioProgramTests {
         for report in [outcome.output, read("r.xml")] {
             expect(report, contains: "failed at 3.0s: unexpected exit of app")
             expect(report, contains: "3.000s  cluster   app-1 exits with status 3")
-            expect(report, contains: "3.0s  oops")
+            expect(report, contains: "3.000s  app-1     prints: oops")
         }
         expectEqual(read("r.xml").components(separatedBy: "<failure").count - 1, 1)
 

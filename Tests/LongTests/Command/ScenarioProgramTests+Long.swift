@@ -30,6 +30,17 @@ extension ScenarioProgramTests {
 
         """
 
+    /// It panics long after the end, while the run waits for another expectation.
+    private static let latePanic = """
+        program "app" { command = "sleep 50; echo panic; exit 1" }
+        program "late" { command = "sleep 60; echo done; sleep 999" }
+        probe "panics" { of = "app"  output = "panic" }
+        probe "done" { of = "late"  output = "done" }
+        duration = "5s"
+        expect { that = "lines of done = 1"  within = "2m" }
+
+        """
+
     private static func probe(_ source: String, _ expectation: String) -> String {
         #"probe "p" { of = "app"  rate = "6/m"  \#(source) } expect { \#(expectation) }"#
     }
@@ -37,7 +48,7 @@ extension ScenarioProgramTests {
     private static let verdicts: [(String, Int32, String)] = [
         // Exits
         (#"program "app" { command = "./missing"  restart = "always" }"#, 1, "not found"),
-        (#"program "app" { command = "echo bad flag; exit 2" }"#, 1, "Output of app-1:\n    0.0s  bad flag"),
+        (#"program "app" { command = "echo bad flag; exit 2" }"#, 1, "prints: bad flag"),
         (#"program "app" { command = "exit 2"  restart = "always" }"#, 1, "app-1 could not start"),
         (#"program "app" { command = "exit 2" } given { crash = "servers" }"#, 2, "unexpected exit"),
         (#"program "app" { command = "sleep 9" }"#, 2, "set job = true"),
@@ -82,6 +93,25 @@ extension ScenarioProgramTests {
         (daemon + probe(#"command = "echo $REPLICA""#, #"never = "value of p = app-2""#), 2, "from app-2"),
         (idle + probe(#"command = "sleep 2""#, #"that = "p50 of p < 1s""#), 2, "got 2s"),
         (poller + #"step { crash = "c1"  for = "25s" } expect { that = "errors of app = 0" }"#, 2, "refused"),
+        // The end
+        (
+            #"program "j" { command = "for i in 1 2 3 4 5 6 7 8; do curl -s localhost:8500/v1/kv/a; sleep 1; done; true"  job = true } "#
+                + #"step { at = "2s"  fail = "acl-not-found"  for = "20s" } expect { that = "outage of j < 10s" }"#, 0,
+            "PASS"
+        ),
+        (
+            #"program "app" { command = "sleep 20"  job = true } probe "p" { of = "app"  get = ":8500/v1/status/leader" } "#
+                + #"step { at = "20s"  crash = "c1"  for = "5s" } step { at = "1s"  put = "a" } expect { that = "errors of p = 0" }"#,
+            0, "PASS"
+        ),
+        (
+            latePanic + #"expect { that = "lines of panics = 0" }"#, 0,
+            "Warning: after the end of the scenario, app-1 exits"
+        ),
+        (
+            daemon + #"step { crash = "app-1" } expect { command = "test $(grep -c '\"output\":\"up\"') = 2" }"#, 0,
+            "lines and samples"
+        ),
         // Rules and commands
         (flood, 0, #"Warning: the rule "no back-off""#),
         (flood + "expect { rules = true }", 2, "no back-off"),
@@ -91,6 +121,11 @@ extension ScenarioProgramTests {
         (daemon + #"expect { command = "./missing" }"#, 3, "not found"),
         (#"duration = "5s"  step { run = "sleep 30; exit 1" }"#, 2, "status 1"),
         (semaphore + "expect { rules = true }", 0, "PASS"),
+        (
+            #"program "app" { command = "while curl -s localhost:8500/v1/kv/a; do sleep 2; done; sleep 9999" } "#
+                + #"step { at = "30s"  crash = "agent:app-1"  for = "9s" } expect { rules = true }"#, 2,
+            "recovers slowly"
+        ),
         (#"step { run = "sleep 300; test -f a.hcl" }"#, 0, "320.0s simulated"),
         (#"step { at = "2s"  run = "curl -fsS localhost:8500/v1/kv/a" }"#, 2, "failed at 2.0s: run ="),
     ]
@@ -100,6 +135,143 @@ extension ScenarioProgramTests {
         let outcome = try await run(text)
         expectEqual(outcome.status, status, "\(outcome)")
         expect(outcome.output + outcome.errors, contains: message)
+    }
+
+    private static func refused(then rest: String) -> String {
+        #"program "app" { command = "sleep 8; unshare -m true \#(rest)" } "#
+    }
+
+    private static func server(check: String) -> String {
+        let body = #"{\"Name\": \"web\", \"Check\": {\#(check), \"Interval\": \"1s\"}}"#
+        return
+            #"program "app" { command = "curl -sXPUT -d '\#(body)' localhost:8500/v1/agent/service/register; sleep 999" } "#
+    }
+
+    private static let limits: [(String, Int32, String)] = [
+        (refused(then: "&& exec sleep 999"), 3, "(limit: refused system call)"),
+        (
+            refused(then: "; exec sleep 999") + #"expect { always = "leader elected" }"#, 0,
+            "Warning: unshare was denied"
+        ),
+        (
+            refused(then: "; sleep 20; exit 1") + #"step { at = "10s"  crash = "s3"  for = "20s" }"#, 2,
+            "unexpected exit"
+        ),
+        (
+            #"program "app" { command = "sleep 8; curl -s db.example.com" }"#, 3,
+            "(limit: server outside the simulation)"
+        ),
+        (#"program "app" { command = "sleep 8; curl -s localhost:8502" }"#, 3, "gRPC port"),
+        (#"program "app" { command = "sleep 8; curl -s localhost:5432" }"#, 2, "unexpected exit"),
+        (#"program "app" { command = "sleep 8; echo certificate is not yet valid; exit 1" }"#, 3, "(limit: date)"),
+        (
+            #"config { disable_remote_exec = false } program "app" { command = "sleep 8; \#(BuiltCommand.path) exec true" }"#,
+            3, "(limit: outside calls of an agent)"
+        ),
+        (
+            server(check: #"\"GRPC\": \"127.0.0.1:8500\""#) + #"step { pause = "app"  for = "9s" } "#
+                + #"expect { always = "instances of web = 1" }"#,
+            3, "(limit: gRPC checks)"
+        ),
+        (
+            #"program "app" { command = "curl -s 'localhost:8500/v1/kv/a#[1-1800]' >/dev/null; sleep 999" } "#
+                + #"expect { at = "5s"  that = "requests of app <= 50/s" }"#,
+            3, "(limit: flood of requests)"
+        ),
+    ]
+
+    /// The limit on its CPU time ends the loop after two seconds, however busy the machine is.
+    @Test(arguments: [("2s", 3), ("1m", 0)] as [(String, Int32)])
+    func slowStart_onlyWithdrawsATimeLimit_thatItCouldExceed(limit: String, status: Int32) async throws {
+        let text = """
+            program "app" { command = "test -e $TMPDIR/a && (ulimit -t 2; while :; do :; done); touch $TMPDIR/a; exec sleep 999" }
+            probe "p" { of = "app"  command = "true"  rate = "2/s" }
+            step { at = "2s"  restart = "app"  down = "1s" }
+            expect { that = "passing of p = 1"  within = "\(limit)" }
+            """
+        try await file_getsItsVerdict(text: text, status: status, message: "(limit: computing takes no time)")
+    }
+
+    @Test(
+        .enabled(if: FileManager.default.isExecutableFile(atPath: "/usr/bin/python3"), "needs Python"),
+        arguments: [(5, 3, "(limit: socket timeouts)"), (500, 2, "failed at 42.0s")] as [(Int, Int32, String)]
+    )
+    func socketTimeout_onlyWithdrawsAFailure_ifItCouldExpire(seconds: Int, status: Int32, message: String) async throws
+    {
+        let client = """
+            import socket, time
+            connection = socket.create_connection(("web", 8080))
+            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, \(seconds * 1000))
+            time.sleep(15)
+            connection.send(b"GET / HTTP/1.0\\r\\n\\r\\n")
+            print(connection.recv(1), flush=True)
+            time.sleep(999)
+            """
+        write(client, to: "client.py")
+
+        let text = """
+            program "web" { command = "/usr/bin/python3 -m http.server $PORT" }
+            program "app" { command = "/usr/bin/python3 client.py"  after = "web" }
+            probe "p" { of = "app"  output = "H" }
+            step "cut" { at = "2s"  partition = "web-1"  for = "40s" }
+            expect { during = "cut"  that = "lines of p >= 1" }
+            """
+        try await file_getsItsVerdict(text: text, status: status, message: message)
+    }
+
+    @Test func realTime_doesNotPassALimitOnRequests_thatItCannotCount() async throws {
+        let text = """
+            program "app" { command = "while \(BuiltCommand.path) members; do sleep 0.2; done"  replicas = 2  agent = "c1" }
+            duration = "1s"
+            expect { that = "requests of app < 1000" }
+            """
+        let outcome = try await run(text, "-real-time")
+        expectEqual(outcome.status, 3, "\(outcome)")
+        expect(outcome.output, contains: "(limit: requests in real time)")
+    }
+
+    @Test func rules_reportEachViolation() async throws {
+        let text = """
+            program "app" { command = "while curl -s localhost:8500/v1/kv/a; do curl -s localhost:8500/v1/agent/check/pass/a; sleep 2; done" }
+            step { at = "30s"  pause = "c1"  for = "16m" }
+            expect { rules = true }
+            """
+        let outcome = try await run(text)
+        for rule in ["sends failing requests", "no timeout"] {
+            expect(outcome.output, contains: "the rule \"\(rule)\" was violated")
+        }
+    }
+
+    @Test(arguments: limits)
+    func limit_onlyWithdrawsAVerdict_thatItCanHaveDecided(text: String, status: Int32, message: String) async throws {
+        try await file_getsItsVerdict(text: text, status: status, message: message)
+    }
+
+    @Test(arguments: [
+        (#"step { partition = "app-1" }"#, "would not apply between app-1 and app-2"),
+        (#"step { slow = "c1"  latency = "1s" }"#, #"only = "consul""#),
+        (#"program "b" { command = "curl web.service.consul" }"#, "does not lead to the simulation"),
+        (#"probe "p" { of = "app"  get = ":8080/" }"#, "can't share a port"),
+    ])
+    func realTime_rejectsWhatOnlyVirtualTimeCanDo(text: String, message: String) async throws {
+        let outcome = try await run(Self.daemon + text, "-real-time")
+        expectEqual(outcome.status, 1, "\(outcome)")
+        expect(outcome.errors, contains: message)
+    }
+
+    @Test func inconclusiveRun_showsTheOutput_andTheMissingPermission() async throws {
+        let text = """
+            token = "root"
+            config { acl { enabled = true  default_policy = "deny"  tokens { initial_management = "root" } } }
+            program "app" { command = "curl -s localhost:8500/v1/kv/a?token=; echo ' no routes'; sleep 999" }
+            probe "p" { of = "app"  get = "/" }
+            expect { that = "errors of p = 0" }
+            """
+        let outcome = try await run(text)
+        expectEqual(outcome.status, 3, "\(outcome)")
+        for part in ["GET /v1/kv/a?token= -> 403", "no routes", "key:read"] {
+            expect(outcome.output, contains: part)
+        }
     }
 
     @Test func program_waitsForAJob_andGetsItsSettings() async throws {
@@ -163,6 +335,14 @@ extension ScenarioProgramTests {
         ).wait()
         expectEqual(outcome.output, "130\n")
         expect(read("r.xml"), contains: "the run was interrupted")
+    }
+
+    @Test func command_runsBesideADeclaredProgram() async throws {
+        let text =
+            #"program "app" { command = "curl -sX PUT -d 1 $CONSUL_HTTP_ADDR/v1/kv/a; sleep 999" } "#
+            + #"convergence_timeout = "1h"  expect { that = "requests of command = 1" }"#
+        let outcome = try await run(text, "--", "sh", "-c", "curl -fs $CONSUL_HTTP_ADDR/v1/kv/a")
+        expectEqual(outcome.status, 0, "\(outcome)")
     }
 
     @Test func command_runsWithSeveralInstancesBlocks() async throws {

@@ -64,7 +64,9 @@ extension VirtualExamTests {
         expectEqual(report.compact.contains("lacks 'key:read'"), key == "b")
     }
 
-    @Test(arguments: [("echo leader=true", 2), ("[ $EXAM_REPLICA = 1 ] && echo leader=true || echo leader=false", 0)])
+    @Test(arguments: [
+        ("echo leader=true", 2), ("[ $REPLICA = replica-1 ] && echo leader=true || echo leader=false", 0),
+    ])
     func exam_allowsOneLeader(state: String, status: Int) async throws {
         let result = try await exam("-only no-faults -replicas 2 -claim leader=true", state: state, Self.poller)
         expectEqual(Int(result.status), status, reasons(in: result.report))
@@ -73,7 +75,8 @@ extension VirtualExamTests {
 
     @Test func restartedReplica_thatClaimsTheLeadership_isCounted() async throws {
         let script = """
-            [ $EXAM_REPLICA = 1 ] || [ -e $TMPDIR/s ] && role=leader; echo ${role:-standby} > $TMPDIR/s; \(Self.poller)
+            [ $REPLICA = replica-1 ] || [ -e $TMPDIR/s ] && role=leader
+            echo ${role:-standby} > $TMPDIR/s; \(Self.poller)
             """
         let schedule = #"{"seed":1,"faults":[{"at":"5s","kind":"crash","selector":"replica-2","for":"5s"}]}"#
         let outcome = try await BuiltCommand.run(
@@ -134,7 +137,7 @@ extension VirtualExamTests {
     }
 
     @Test func leaderWhoseStateCommandFails_isNotChecked() async throws {
-        let state = "case $EXAM_REPLICA$(ls $TMPDIR) in 1|2late) echo leader;; 2) echo standby;; *) exit 1; esac"
+        let state = "case ${REPLICA#replica-}$(ls $TMPDIR) in 1|2late) echo leader;; 2) echo standby;; *) exit 1; esac"
         let (_, report) = try await exam(
             "-only search -seeds 2 -replicas 2 -claim leader",
             state: state,
@@ -151,7 +154,7 @@ extension VirtualExamTests {
     /// The search starts a second replica only for a program that writes.
     @Test(arguments: [("no-faults", "GET"), ("search -seeds 2", "PUT")])
     func replicaThatFinishesEarly_isNamed(testCase: String, method: String) async throws {
-        let script = "[ $EXAM_REPLICA = 2 ] && exit; curl -sX \(method) localhost:8500/v1/kv/own; " + Self.poller
+        let script = "[ $REPLICA = replica-2 ] && exit; curl -sX \(method) localhost:8500/v1/kv/own; " + Self.poller
         let (_, report) = try await exam("-only \(testCase) -replicas 2", script)
         expect(report.compact, contains: "replica-2 exits with status 0, but sends no request")
     }
@@ -195,7 +198,7 @@ extension VirtualExamTests {
 
     @Test(arguments: ["-state", "-traffic"])
     func urlThatNeverResponds_endsTheExam(flag: String) async throws {
-        let (status, report) = try await exam(flag + " http://localhost:$EXAM_PORT/", Self.poller)
+        let (status, report) = try await exam(flag + " http://localhost:$PORT/", Self.poller)
         expectEqual(status, 1)
         expect(report.text("reason"), contains: "connection refused")
     }
@@ -221,7 +224,7 @@ extension VirtualExamTests {
         let result = try await exam(
             "-only no-faults -replicas 2 -claim number-1",
             state: "cat \(file)",
-            "echo number-$EXAM_REPLICA > \(file); " + Self.poller
+            "echo number-${REPLICA#replica-} > \(file); " + Self.poller
         )
         expectEqual(Int(result.status), status, reasons(in: result.report))
     }

@@ -99,7 +99,7 @@ extension ExamLockTests {
                 program.work(key: "members/{session}")
             }
             // The second replica wins the second election.
-            for (key, delay) in [("a", 0.0), ("b", program.launch["EXAM_REPLICA"] == "1" ? 8 : 0)] {
+            for (key, delay) in [("a", 0.0), ("b", program.launch["REPLICA"] == "replica-1" ? 8 : 0)] {
                 program.after(delay) {
                     program.work(key: key) { isLeader, _ in shown.contains(key) ? "\(key)=\(isLeader)" : "" }
                     states.append(program.state)
@@ -117,7 +117,7 @@ extension ExamLockTests {
     @Test func candidateWithItsOwnLock_mayWaitForAnOlderOne() throws {
         var script = ScriptedExam(["session-gone"], showsState: true) { program in
             var oldest: String?
-            program.work(key: "queue/" + (program.launch["EXAM_REPLICA"] ?? "")) { "leader=\($0 && $1 == oldest)" }
+            program.work(key: "queue/" + (program.launch["REPLICA"] ?? "")) { "leader=\($0 && $1 == oldest)" }
             program.watch("/v1/kv/queue/?recurse") { response in
                 let held = response.json.elements.filter { $0["Session"] != nil }
                 oldest = held.min { $0.text("LockIndex") < $1.text("LockIndex") }?.text("Session")
@@ -199,7 +199,7 @@ extension ExamLockTests {
     func formerLeader_keepsItsLockDelay_whenTheServersLoseTheirData(lease: Int, outcome: String) throws {
         var script = ScriptedExam(["starts-empty"], showsState: true) { program in
             var leaseEnd = program.now
-            let isFirst = program.launch["EXAM_REPLICA"] == "1" && program.launch["EXAM_CASE"] != "calibration"
+            let isFirst = program.launch["REPLICA"] == "replica-1" && program.launch["EXAM_CASE"] != "calibration"
             program.watch("/v1/kv/lock?stale")
             program.work(lockDelay: 30, bug: isFirst ? .givesUp : nil) { hasLock, _ in
                 leaseEnd = hasLock && isFirst ? program.now + .seconds(lease) : leaseEnd
@@ -215,7 +215,7 @@ extension ExamLockTests {
     @Test func standby_getsTheFaultToo() throws {
         var script = ScriptedExam(["rpc-limit"]) { program in
             program.work()
-            let isStandby = program.launch["EXAM_REPLICA"] == "2"
+            let isStandby = program.launch["REPLICA"] == "replica-2"
             func read() {
                 program.send("GET /v1/kv/color") { program.after($0.status != 200 && isStandby ? 0.01 : 5, read) }
             }

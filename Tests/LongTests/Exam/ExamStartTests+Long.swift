@@ -91,11 +91,11 @@ extension ExamStartTests {
         try expect(require(report.findings.first?.cause?.command), contains: "acl_not_found")
     }
 
-    @Test(arguments: [("GET", ["1"]), ("PUT", ["1", "2"])])
+    @Test(arguments: [("GET", ["replica-1"]), ("PUT", ["replica-1", "replica-2"])])
     func secondReplica_startsOnlyIfItCanMatter(method: String, expected: [String]) throws {
         var replicas: Set<String> = []
         var script = ScriptedExam(["one-reset"]) { program in
-            replicas.insert(program.launch["EXAM_REPLICA"] ?? "")
+            replicas.insert(program.launch["REPLICA"] ?? "")
             program.poll(method + " /v1/kv/color")
         }
         script.exam.replicas = 2

@@ -269,6 +269,55 @@ struct RuleMatrixTests {
         }
     }
 
+    /// The rule `exits` is left out, because a scenario's file says which exits are acceptable.
+    @Test(arguments: ReferenceClient.Flaw.allCases.indices)
+    func flaw_violatesTheSameRule_inAScenario_underTheFaultsOfTheExam(number: Int) throws {
+        let flaw = ReferenceClient.Flaw.allCases[number]
+        guard case (let role, let rule, let testCase, _?) = expectation(of: flaw), rule != .exits else { return }
+
+        var switches = try require(combinations(of: role, flaw, sample: number).first)
+        switches.endpoint = .plain
+        let finding = try require(examineFlaw(switches, in: testCase).findings.first { $0.rule == rule })
+        let schedule = finding.cause?.command.split(separator: "'").dropFirst().first
+        // A warning has no schedule.
+        let faults =
+            try schedule.map { try RunSchedule(parsing: String($0), at: "").faults ?? [] }
+            ?? [ScheduledFault(.fail(.noLeader), at: .zero, for: .seconds(60))]
+
+        var scenario = try Scenario(
+            parsing: """
+                instances "web" { count = 3 }
+                program "replica" {
+                  command = "x"  restart = "always"  replicas = \(Self.flawsOfReplicas.contains(flaw) ? 2 : 1)
+                  agent = "clients"
+                }
+                step { advance = "10m" }
+                expect { rules = true }
+                """
+        )
+        // The exam's times count from another phase of the program, so a fault that has to win a race is repeated.
+        let rounds = testCase == TestCase.searchName ? 0..<12 : 0..<1
+        scenario.steps += rounds.flatMap { round in
+            faults.map { fault in
+                let time = fault.at + .seconds(180) + .milliseconds(41_300 * round)
+                return Step(
+                    at: time,
+                    .fault(fault.injection.fault),
+                    for: fault.injection.lifetime,
+                    isOptional: round > 0
+                )
+            }
+        }
+
+        let run = try exam(of: switches, in: []).run(scenario)
+        let reported = severity(of: rule) == .violation ? run.failures : run.warnings
+        expect(reported.contains { $0.contains(GoQuote.quote(rule.name)) }, "\(switches)\n\(run)")
+
+        switches.flaw = nil
+        let correct = try exam(of: switches, in: []).run(scenario)
+        expectEqual(correct.failures, [], "\(switches)\n\(correct)")
+    }
+
     /// Stands for a schedule that restarts a replica several times, for a flaw that has to win a race.
     private static let crashes = "crashes"
 

@@ -8,6 +8,7 @@ import Testing
 @testable import FakeConsulHarness
 @testable import FakeConsulTests
 @testable import Scenarios
+@testable import ScenariosTests
 
 /// Every tool that chooses the faults for the user's code passes only the correct subject. For the exam, see
 /// `ExamEvidenceTests`.
@@ -38,6 +39,8 @@ struct EvidenceTableTests {
             switch subject {
             case .correct: ("passed", "")
             case .idle: ("inconclusive", "sent no request")
+            // A fault has closed a real port, which can't see the connections that it refuses.
+            case .onlyBefore where tool == .run, .onlyAfter where tool == .run: ("inconclusive", "no effect of a fault")
             case .onlyBefore, .onlyAfter: ("inconclusive", "no fault affected any")
             case .alwaysDenied: ("inconclusive", "none succeeded: PUT /v1/kv/a got 403")
             case .misspelledPath: ("inconclusive", "none succeeded: PUT /v1/v1/kv/a got 404")
@@ -135,15 +138,7 @@ struct EvidenceTableTests {
 
     private func scenario(_ subject: Subject) throws -> Outcome {
         let testbed = try EmbeddedTestbed(simulation: .null, configuration: subject.settings, seed: 1)
-        defer { testbed.cancelTimers() }
-
-        var result: ScenarioRun?
-        let scenario = try Self.scenario(at: Worker.outage.lowerBound)
-        let running = try scenario.start(
-            on: testbed,
-            for: CommandUnderTest(["tests"]),
-            timing: .init(warmUpTime: .zero)
-        ) { result = $0 }
+        let command = try ScriptedCommand(in: Self.scenario(at: Worker.outage.lowerBound), on: testbed)
         let request = try require(Request(method: "PUT", target: subject.path, headers: [], body: []))
         let worker = Worker(subject)
         for second in Worker.seconds {
@@ -153,13 +148,10 @@ struct EvidenceTableTests {
             testbed.advance(by: .seconds(1))
         }
 
-        running.commandExited(with: worker.hasGivenUp ? 1 : 0)
-        _ = withExtendedLifetime(running) { testbed.advance(within: .seconds(600)) { result != nil } }
-        let verdict = try require(result).verdict
+        let verdict = try command.finish(with: worker.hasGivenUp ? 1 : 0).verdict
         return (verdict.name, verdict.reason)
     }
 
-    /// Resets the cluster before each request, as a suite does before each test.
     private func run(_ subject: Subject) async throws -> Outcome {
         let (seed, time) = try Self.seedWithImmediateErrors(subject.settings)
         let prefix = subject == .misspelledPath ? "/v1" : ""
@@ -167,7 +159,7 @@ struct EvidenceTableTests {
         { second, wait in
             let write = #""$0" kv put -http-addr "http://$CONSUL_HTTP_ADDR\#(prefix)" a b || has_failed=1;"#
             return
-                #""$0" sim reset; \#(Worker(subject).sendsAsCommand(at: second) ? write : "") "$0" sim advance \#(GoDuration.format(wait));"#
+                #"\#(Worker(subject).sendsAsCommand(at: second) ? write : "") "$0" sim advance \#(GoDuration.format(wait));"#
         }
 
         let script = steps.joined() + (subject == .neverRecovering ? #"[ -z "$has_failed" ]"# : "true")

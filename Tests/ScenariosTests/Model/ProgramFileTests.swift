@@ -49,7 +49,7 @@ struct ProgramFileTests {
     @Test func callers_cannotReachAForwardedProgram() {
         let text = #"instances "a" { forward = "127.0.0.1:8080" } load "b" { callers = 1  service = "a" }"#
         let error = #expect(throws: FakeConsulError.self) { try Scenario(parsing: text).check() }
-        expect(error?.description ?? "", contains: "use a program with a probe")
+        expect(error?.description ?? "", contains: "call it with a probe")
     }
 
     @Test func text_isTheSameScenario_inAnyFolder() throws {

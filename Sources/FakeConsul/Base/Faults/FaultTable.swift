@@ -12,8 +12,6 @@ final class FaultTable {
     /// True in a simulation test, which judges the random faults of all its seeds together.
     var isPartOfRun = false
     var fixtures = Fixtures()
-    /// The first faults that were undone through the control API, with the number of requests under test until then.
-    var undoneByClients: [FaultID: Int] = [:]
     /// The rules of the `wire` faults, with their counters.
     var rules = WireRuleTable()
     /// The pending restarts of agents and service instances, by number.

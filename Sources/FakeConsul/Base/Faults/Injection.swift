@@ -10,18 +10,6 @@ package struct Injection: Hashable, Sendable {
         self.fault = fault
         self.lifetime = lifetime
     }
-
-    /// Returns what is left of the lifetime or the downtime after some time; nil if the fault has ended by then.
-    package func remainder(after elapsed: Duration) -> Injection? {
-        if case .restart(let agents, let wipes, let moves, _, let down?, let replay) = fault, down > elapsed {
-            return Injection(
-                .restart(agents, wipingData: wipes, atNewAddress: moves, down: down - elapsed, replay: replay)
-            )
-        }
-
-        guard let lifetime else { return fault.takesLifetime ? self : nil }
-        return lifetime > elapsed ? Injection(fault, lifetime: lifetime - elapsed) : nil
-    }
 }
 
 /// The JSON form: `{"kind":"crash","selector":"leader","for":"30s"}`.

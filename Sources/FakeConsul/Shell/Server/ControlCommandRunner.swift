@@ -73,12 +73,8 @@ final class ControlCommandRunner {
             host.clock.resume(rate: rate)
             complete(.success(()))
         case .reset:
-            host.resetDelegate?.worldWillReset()
             host.reset()
-            guard let delegate = host.resetDelegate else { return complete(.success(())) }
-
-            delegate.worldDidReset { complete(.success(())) }
-            host.loop.later {}
+            complete(.success(()))
         case .export(let target):
             ExporterScrape.run(target, on: host) { [weak host] in host?.respond(id, $0) }
             // Wakes the host to complete the scrape's requests. With a paused clock, nothing else does.
@@ -193,14 +189,6 @@ final class ControlCommandRunner {
             }
         }
     }
-}
-
-/// Restores the faults and the data that an enclosing command has set up, when its client resets the world.
-package protocol ResetDelegate: AnyObject {
-    func worldWillReset()
-
-    /// - Parameter completion: responds to the client that has requested the reset.
-    func worldDidReset(completion: @escaping () -> Void)
 }
 
 /// The scenarios that the web UI offers. They are defined in a module that depends on this one.

@@ -11,6 +11,7 @@ package final class EmbeddedTestbed: Testbed {
     private var exporters: [Int: VirtualHandlerServer] = [:]
 
     package override var healthCheckGaps: [String] { probes.gaps }
+    package override var skippedHealthCheck: String? { probes.skippedCheck ?? super.skippedHealthCheck }
     package override var watchGaps: [String] { probes.watchGaps }
     package var healthCheckNotes: [String] { probes.notes }
 
@@ -38,7 +39,8 @@ package final class EmbeddedTestbed: Testbed {
     package static func configuration(
         _ configuration: String,
         simulation: JSONValue,
-        readDatacenter: DatacenterCopy.Reader? = nil
+        readDatacenter: DatacenterCopy.Reader? = nil,
+        onNoEffect: @escaping (_ warning: String) -> Void = { _ in }
     ) throws(FakeConsulError) -> AgentConfiguration {
         var settings: [String: ConfigurationTree.Value] = [:]
         if case .object(let members) = simulation {
@@ -52,7 +54,13 @@ package final class EmbeddedTestbed: Testbed {
         func load(_ text: String) throws(FormatError) -> AgentConfiguration {
             // A caller that may not read a copy's source may read no files at all.
             let reader = readDatacenter == nil ? nil : ConfigurationLoader.seedData
-            return try .development(text, simulation: settings, readDatacenter: readDatacenter, readSeedData: reader)
+            return try .development(
+                text,
+                simulation: settings,
+                readDatacenter: readDatacenter,
+                readSeedData: reader,
+                onNoEffect: onNoEffect
+            )
         }
 
         do throws(FormatError) {

@@ -58,8 +58,6 @@ package final class Host {
     var completesRequestsEarly = true
     private(set) var resetCount = 0
     private var exposureBeforeReset = Exposure()
-    /// Lets the command that has started the simulation keep its setup when a client resets the world.
-    package weak var resetDelegate: (any ResetDelegate)?
 
     /// Starts a world. Clients can reach it after `listen`, once the loop runs.
     ///

@@ -24,7 +24,7 @@ final class VirtualProbes {
     private var skippedHandler: String?
     private var isClosed = false
 
-    private static let limits = "only HTTP and TCP checks without TLS are simulated: use fake-consul exam -real-time"
+    private static let limits = "only HTTP and TCP checks without TLS are simulated: run your program with -real-time"
     private static let handlerLimits =
         "scripts and HTTPS need real time: use an HTTP handler, or fake-consul run"
 
@@ -86,10 +86,12 @@ final class VirtualProbes {
         task?.cancel()
     }
 
+    var skippedCheck: String? { skipped.map { "a health check did not run (\($0)), because \(Self.limits)" } }
+
     /// The reasons why the status of some check may not be the real one.
     var gaps: [String] {
         let unknown = refusedTargets.filter { !network.hasHadServer(at: $0) }.map(\.text).sorted()
-        return (skipped.map { ["a health check did not run (\($0)), because \(Self.limits)"] } ?? [])
+        return (skippedCheck.map { [$0] } ?? [])
             + unknown.map {
                 "a health check failed because nothing in the simulation ever listened at \($0): \(advice)"
             }

@@ -53,6 +53,8 @@ package struct RunTimeline: Sendable {
 
     /// The number of rows in a test's output.
     static let maxRows = 32
+    /// The number of rows for each failure of a scenario, besides the output of its programs.
+    private static let maxChainRows = 14
     /// The number of requests to keep after an unusual request, to show how its sender reacted.
     private static let reactionLength = 3
     /// With more rows of faults than this, as in a run that was not shrunk, they would displace their effects.
@@ -87,17 +89,55 @@ package struct RunTimeline: Sendable {
     package var lines: [String] {
         guard !rows.isEmpty else { return [] }
 
-        let shown = selection(limit: Self.maxRows, minimum: .change)
+        let dropped = droppedCount > 0 ? ["  (\(droppedCount) earlier requests and events were not kept)"] : []
+        return ["Timeline:"] + dropped + table(of: selection(limit: Self.maxRows, minimum: .change), showsGaps: true)
+    }
+
+    /// All rows, for a report in JSON.
+    package var allRows: [(time: Duration, source: String, text: String)] {
+        rows.map { ($0.time, $0.source, summary(of: $0)) }
+    }
+
+    /// Returns the few rows that best explain how the run has got to its end, as a table.
+    ///
+    /// - Parameters:
+    ///   - start: the time of an earlier failure, whose rows have been shown. Only faults are repeated.
+    ///   - output: the last lines of programs, which are all shown.
+    ///   - omitsHealing: true to leave out the end of the faults at the last instant, and what follows it.
+    package func chain(
+        after start: Duration?,
+        output: [(time: Duration, source: String, text: String)],
+        omitsHealing: Bool
+    ) -> [String] {
+        var chain = self
+        let healing = rows.firstIndex {
+            $0.time == rows.last?.time && $0.source == "fault" && $0.text.hasPrefix("ends:")
+        }
+        chain.rows = rows[..<(omitsHealing ? healing ?? rows.count : rows.count)].filter { row in
+            row.time > start ?? .zero - .nanoseconds(1) || row.source == "fault"
+        }
+        // The start of the programs only matters if little has happened since.
+        if start == nil, chain.rows.count < Self.maxChainRows / 2 {
+            chain.rows = Array(rows[..<(omitsHealing ? healing ?? rows.count : rows.count)])
+        }
+
+        let printed = output.map { Row(time: $0, source: $1, text: "prints: " + $2, kind: "", relevance: .change) }
+        let selected = chain.selection(limit: Self.maxChainRows, minimum: .change).map { chain.rows[$0] }
+        chain.rows = (selected + printed).enumerated().sorted { ($0.1.time, $0.0) < ($1.1.time, $1.0) }.map(\.1)
+        return chain.rows.isEmpty ? [] : chain.table(of: Array(chain.rows.indices), showsGaps: false)
+    }
+
+    private func table(of shown: [Int], showsGaps: Bool) -> [String] {
         let timeWidth = max(Self.format(duration).count, Self.format(rows[0].time).count)
         let sources = shown.map { rows[$0].source.shortened(to: 24) }
         let sourceWidth = sources.map(\.count).max() ?? 0
-        let gap = "  " + Self.padding("...", to: timeWidth) + "..."
+        let gap = showsGaps ? ["  " + Self.padding("...", to: timeWidth) + "..."] : []
 
-        var lines = droppedCount > 0 ? ["  (\(droppedCount) earlier requests and events were not kept)"] : []
+        var lines: [String] = []
         var next = 0
         for (position, source) in zip(shown, sources) {
             if position > next {
-                lines.append(gap)
+                lines += gap
             }
 
             let time = Self.format(rows[position].time)
@@ -106,8 +146,7 @@ package struct RunTimeline: Sendable {
             lines.append(mark + (columns + [summary(of: rows[position])]).joined(separator: "  "))
             next = position + 1
         }
-
-        return ["Timeline:"] + lines + (next < rows.count ? [gap] : [])
+        return lines + (next < rows.count ? gap : [])
     }
 
     /// Returns the positions of the most relevant rows, in order. Among equals, those closest to a fault or to the end

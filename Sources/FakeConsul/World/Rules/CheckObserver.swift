@@ -55,7 +55,7 @@ final class CheckObserver {
     var unmet: [Obligation] {
         let checker = client.checker
         guard client.isProcess, !client.keepsContending, !checker.hasHadFaults, !checker.scheduleFaults.hitInstances,
-            checker.randomFaultsEnd != nil
+            checker.randomFaultsEnd != nil || checker.options.hasConstantLoad
         else { return [] }
 
         return checks.filter { $0.lastPass == nil && client.registrations.hasService(named: $0.service) }.map { check in

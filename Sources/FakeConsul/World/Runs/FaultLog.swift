@@ -115,9 +115,7 @@ package final class FaultLog {
         self.init(on: testbed.driver, settings)
     }
 
-    /// Must be called again after a reset.
-    package func observeWorld() {
-        armed = [:]
+    private func observeWorld() {
         driver.world.onTrigger = { [weak self] in self?.recordTrigger($0, firedBy: $1, at: $2) }
         if profiler != nil {
             driver.world.recordAccesses()

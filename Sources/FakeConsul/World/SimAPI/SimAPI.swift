@@ -43,7 +43,18 @@ enum SimAPI {
 
             let tail = String(path.dropFirst(operation.path.count))
             let call = SimCall(request: request, tail: tail, world: world)
-            switch try operation.handle(call) {
+            let result = try operation.handle(call)
+            if request.remoteAddress != Request.inProcessAddress, let reject = world.rejectControl {
+                let reason: String? =
+                    switch result {
+                    case .command(.reset): reject(true)
+                    case .operation(.inject), .operation(.undo), .operation(.heal), .operation(.elect): reject(false)
+                    default: nil
+                    }
+                try reason.map { throw ConsulError(.conflict, $0) }
+            }
+
+            switch result {
             case .reply(let reply):
                 cluster.effects.append(.respond(id, respond { reply }))
             case .operation(let operation):

@@ -29,8 +29,7 @@ package final class ChangeObserver {
         observeCluster()
     }
 
-    /// Starts to observe the driver's current cluster. Call it again after a reset.
-    package func observeCluster() {
+    private func observeCluster() {
         cluster.addObserver { [weak self] _, observation in
             switch observation {
             case .process(let agent, _):

@@ -82,6 +82,13 @@ extension ClusterInspector {
         }
     }
 
+    /// Returns true if the catalog lists one of an agent's services as passing.
+    package func hasPassingService(at agent: Int) -> Bool {
+        localServices(of: agent).contains { id, name in
+            health(of: name, in: cluster.agents[agent].identity.datacenter).contains { $0.id == id && $0.isPassing }
+        }
+    }
+
     /// Returns true if the catalog has an instance of the service, whatever its health.
     package func isInCatalog(_ service: String, in datacenter: String) -> Bool {
         cluster.newestStore(of: datacenter)?.catalog.hasInstances(of: service) ?? false

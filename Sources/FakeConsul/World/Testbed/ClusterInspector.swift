@@ -193,11 +193,6 @@ package struct ClusterInspector {
         return instances.contains { $0.port != instances[0].port }
     }
 
-    /// Returns the number of requests under test since a client of the control API undid a fault; nil if none did.
-    package func requestsSinceUndo(of fault: FaultID) -> Int? {
-        cluster.faults.undoneByClients[fault].map { cluster.journal.exposure.total.requests - $0 }
-    }
-
     /// The number of faults that anyone has injected since the last reset.
     package var injectionCount: Int { cluster.faults.lastNumber }
 

@@ -3,8 +3,6 @@
 /// Reads the journal of a testbed.
 package final class JournalInspector {
     private let driver: any WorldDriver
-    /// The number of requests to each path, and the record of the journal up to which they were counted.
-    private var counts: [String: (upTo: UInt64, count: Int)] = [:]
 
     private var cluster: Cluster { driver.world.cluster }
     private var reader: JournalReader { driver.world.journalReader }
@@ -90,11 +88,20 @@ package final class JournalInspector {
         cluster.journal.after(number).filter { $0.agent < Instance.first && $0.isUnderTest }.map { ($0.at, $0.process) }
     }
 
-    /// Returns true if one of these processes waits for an earlier request that is no blocking query.
-    package func hasOpenRequest(of processes: [String], before time: Instant) -> Bool {
-        cluster.journal.openRecords.contains {
-            $0.at < time && $0.parkedAt == nil && $0.endedAt == nil && $0.process.map(processes.contains) == true
-        }
+    /// Returns the times of the matching requests of the code under test after this number.
+    package func arrivals(matching request: RequestMatch, after number: UInt64) -> [Instant] {
+        let match = JournalMatch(request)
+        return cluster.journal.after(number).filter { !$0.isRefused && $0.isUnderTest && match.matches($0, agent: "") }
+            .map(\.at)
+    }
+
+    /// Returns the time of the first request of these processes that has no response, and is no blocking query.
+    ///
+    /// - Parameter processes: nil stands for any other code under test.
+    package func oldestOpenRequest(of processes: [String?]) -> Instant? {
+        cluster.journal.openRecords.lazy.filter {
+            $0.parkedAt == nil && $0.endedAt == nil && $0.isUnderTest && processes.contains($0.process)
+        }.map(\.at).min()
     }
 
     /// Returns the calls to service instances after this number that the journal still has.
@@ -107,17 +114,6 @@ package final class JournalInspector {
         return cluster.journal.after(number).filter(isIncluded).map {
             JournalEntry($0, agent: reader.name(of: $0.agent))
         }
-    }
-
-    /// The number of clients' requests to a path that agents have received; `*` matches anything.
-    package func requests(to path: String) -> Int {
-        var seen = counts[path] ?? (upTo: 0, count: 0)
-        let match = JournalMatch(RequestMatch(path: PathPattern(path)))
-        let matching = cluster.journal.after(seen.upTo).filter { !$0.isRefused && match.matches($0, agent: "") }
-        seen.count += matching.count { $0.isUnderTest }
-        seen.upTo = cluster.journal.total
-        counts[path] = seen
-        return seen.count
     }
 
     package func verify(_ check: JournalCheck) -> JournalVerdict {

@@ -19,7 +19,7 @@ package class Testbed {
     package let agents: [Agent]
     /// The names of the datacenters, sorted.
     package let datacenters: [String]
-    /// The client agents, or the servers if there are none.
+    /// The default agent and the client agents, or the servers if there are none.
     private let defaultAgents: [Int]
     /// Called when an application process must start, freeze, resume, terminate or die.
     package var onApplicationChange: ((ApplicationProcess) -> Void)?
@@ -45,8 +45,10 @@ package class Testbed {
         }
         datacenters = Set(agents.map(\.datacenter)).sorted()
         let usable = driver.world.cluster.agents.filter { !driver.world.cluster.isDownAsInSource($0) }
-        let clients = usable.filter { !$0.identity.isServer }
-        defaultAgents = (clients.isEmpty ? usable : clients).map(\.number)
+        let clients = usable.filter { !$0.identity.isServer }.map(\.number)
+        let first = driver.world.cluster.defaultAgent
+        let all = clients.isEmpty ? usable.map(\.number) : clients
+        defaultAgents = all.contains(first) || !usable.contains { $0.number == first } ? all : [first] + all
     }
 
     /// The time of the cluster's current event. On a busy machine, a running clock is ahead of it.
@@ -76,6 +78,24 @@ package class Testbed {
         cluster.journal.expectSocketClient(of: agent)
         try perform(.addApplication(name, agent: agent, restart: restart))
     }
+
+    /// Lets a closure reject the control API's requests from other processes that would change the faults, or reset the
+    /// world. It returns the error message, or nil to permit the request.
+    package func guardControl(_ reject: ((_ isReset: Bool) -> String?)?) {
+        driver.world.rejectControl = reject
+    }
+
+    /// The first health check that exists but can't run, with the reason; nil if there is none.
+    package var skippedHealthCheck: String? {
+        cluster.agents.lazy.compactMap { agent in
+            agent.local.state.allChecks.first { $0.type == "docker" }.map {
+                "a health check did not run (\($0.id) on \(agent.name)), because Docker is not simulated"
+            }
+        }.first
+    }
+
+    /// The first call of an agent that has failed because nothing outside the simulation exists.
+    package var isolatedCall: (text: String, at: Instant)? { driver.world.isolatedCall }
 
     /// Adds an event of a program to the timeline, if there is one.
     ///

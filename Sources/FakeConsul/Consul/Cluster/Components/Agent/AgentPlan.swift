@@ -135,13 +135,15 @@ extension AgentConfiguration {
     ///   - simulation: settings for the `simulation` stanza, which override those in `text`.
     ///   - readDatacenter: reads the source of a copy; nil if there can't be one.
     ///   - onSite: called if `text` is the file of a production agent. If nil, such a file is used as it is.
+    ///   - onNoEffect: called with a warning that lists the settings which are not simulated, if there are any.
     static func development(
         _ text: String,
         defaults: [String] = [],
         simulation: [String: ConfigurationTree.Value] = [:],
         readDatacenter: DatacenterCopy.Reader? = nil,
         readSeedData: SeedData.Reader? = nil,
-        onSite: ((Site) -> Void)? = nil
+        onSite: ((Site) -> Void)? = nil,
+        onNoEffect: (_ warning: String) -> Void = { _ in }
     ) throws(FormatError) -> AgentConfiguration {
         func source(_ name: String, _ text: String) -> ConfigurationSource {
             ConfigurationSource(name: name, format: ConfigurationFormat(guessing: text), text: Array(text.utf8))
@@ -157,6 +159,8 @@ extension AgentConfiguration {
             onSite(site)
         }
 
-        return try load(inputs).configuration
+        let (configuration, warnings) = try load(inputs)
+        warnings.filter { $0.hasPrefix(ConfigurationReport.noEffect) }.forEach(onNoEffect)
+        return configuration
     }
 }

@@ -1,0 +1,297 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// Something that a run leaves out, or does differently from real machines.
+///
+/// This is the only list of them. `docs/reference/limits.md` is generated from it.
+package struct Limit: Sendable, Equatable {
+    /// The parts of a run that a limit can falsify. Each series says which of them it depends on.
+    struct Inputs: OptionSet {
+        let rawValue: Int
+
+        /// Anything that the programs do.
+        static let programs = Inputs(rawValue: 1)
+        static let healthChecks = Inputs(rawValue: 2)
+        static let watches = Inputs(rawValue: 4)
+        /// The number of the programs' requests to Consul.
+        static let requests = Inputs(rawValue: 8)
+        /// The responses of the programs to their own clients.
+        static let responses = Inputs(rawValue: 16)
+    }
+
+    enum Answer {
+        /// The file is rejected before it runs, with this cure.
+        case rejected(cure: String)
+        /// The run notices it. These results of the series with these inputs are then inconclusive.
+        case noticed(String, Inputs = [], Gap.Results = [])
+        /// It can only make a program fail. A failure is inconclusive, unless the series had worked at a later step.
+        case obstacle
+        /// It can't make a verdict wrong, for this reason.
+        case harmless(String)
+    }
+
+    let name: String
+    let difference: String
+    let answer: Answer
+
+    private init(_ name: String, _ difference: String, _ answer: Answer) {
+        self.name = name
+        self.difference = difference
+        self.answer = answer
+    }
+
+    package static func == (a: Limit, b: Limit) -> Bool {
+        a.name == b.name
+    }
+
+    /// Returns the error for a file that would meet the limit.
+    func error(_ problem: String, field: String) -> FakeConsulError {
+        guard case .rejected(let cure) = answer else { return FakeConsulError(problem, field: field) }
+        return FakeConsulError("\(problem). \(cure)", field: field)
+    }
+}
+
+/// A limit that a run has met.
+package struct LimitEncounter: Sendable {
+    package let limit: Limit
+    /// A description of the event, with the cure.
+    package let detail: String
+    /// The first and the last time; nil if it concerns the whole run.
+    package var period: ClosedRange<Instant>?
+    /// The CPU time that has taken no virtual time.
+    package var lostTime: Duration?
+
+    package init(_ limit: Limit, _ detail: String, at time: Instant? = nil) {
+        self.limit = limit
+        self.detail = detail
+        period = time.map { $0...$0 }
+    }
+
+    var text: String { "\(detail) (limit: \(limit.name))" }
+}
+
+// MARK: Rejected
+
+extension Limit {
+    static let linksInRealTime = Limit(
+        "network faults in real time",
+        "In real time, programs talk to each other over the real loopback interface, which no fault affects.",
+        .rejected(
+            cure:
+                #"Use virtual time, or limit the fault to Consul's traffic, with `only = "consul"` or `to = "servers"`"#
+        )
+    )
+    static let namesInRealTime = Limit(
+        "names and ports in real time",
+        "In real time, Consul's names and port 8500 don't lead to the simulation, and all replicas share the ports of "
+            + "your machine.",
+        .rejected(
+            cure: "Use virtual time, or the variables such as `$CONSUL_HTTP_ADDR`, `$CONSUL_DNS_ADDR` and `$PORT`"
+        )
+    )
+    static let clocksAndDisks = Limit(
+        "clocks and disks of programs",
+        "`skew_clock`, `fill_disk` and `slow_disk` only affect an agent, and not the programs on its machine.",
+        .rejected(cure: "Select only the agent, with `agent:NAME`")
+    )
+    static let sharedMachines = Limit(
+        "instances on a program's machine",
+        "Simulated instances run on the machines of client agents, so a network fault may not separate them from a "
+            + "program.",
+        .rejected(cure: "Raise `clients`, and set the program's `agent` to a client agent without instances")
+    )
+    static let servicesInConfig = Limit(
+        "services in config",
+        "A service or a check in `config` is only registered on the first server, and not on a program's agent.",
+        .rejected(cure: "Let the program's command register it, for example with `consul services register`")
+    )
+    static let agentSecurity = Limit(
+        "security between agents",
+        "Agents have no TLS, no gossip encryption and no limit on connections between them, so a `config` block can't test "
+            + "these settings.",
+        .rejected(cure: "Remove that setting")
+    )
+    static let forwarding = Limit(
+        "forwarded instances",
+        "Instances with `forward` lead to a real server, which programs and simulated callers can't reach.",
+        .rejected(cure: "Declare that server as a program that registers itself, and call it with a probe")
+    )
+}
+
+// MARK: Noticed
+
+extension Limit {
+    package static let refusedCall = Limit(
+        "refused system call",
+        "In virtual time, a program can't mount, create namespaces, set the clock, trace another process, or use raw "
+            + "sockets, Linux AIO and some socket options.",
+        .obstacle
+    )
+    package static let outsideServer = Limit(
+        "server outside the simulation",
+        "In virtual time, a program can only reach the simulated machines. Those have no server that the file doesn't "
+            + "start, and Consul's gRPC ports are closed.",
+        .obstacle
+    )
+    static let outsideCall = Limit(
+        "outside calls of an agent",
+        "In virtual time, an agent can't run commands, fetch the keys of an auth method or query a metrics provider.",
+        .obstacle
+    )
+    static let date = Limit(
+        "date",
+        "In virtual time, a run starts on 2026-01-05, so newer certificates are not yet valid. The run notices a "
+            + "program or a probe that says so.",
+        .obstacle
+    )
+    package static let socketTimeouts = Limit(
+        "socket timeouts",
+        "In virtual time, `TCP_USER_TIMEOUT` and `TCP_SYNCNT` have no effect. The run notices when another machine "
+            + "stays silent for longer than such a timeout.",
+        .noticed("After a network fault, a failure that depends on programs is inconclusive", .programs, .failure)
+    )
+    package static let computing = Limit(
+        "computing takes no time",
+        "In virtual time, the clock stands still while a program computes. The run notices a second of CPU time or more.",
+        .noticed("A time limit that was met with less than that time to spare is inconclusive", .programs, .pass)
+    )
+    package static let computingInService = Limit(
+        "computing while registered",
+        "A program that computes for that long while its service passes would fail the requests of that time.",
+        .noticed(
+            "An upper limit on the errors or the latency of a probe is inconclusive",
+            .responses,
+            .passOfUpperLimit
+        )
+    )
+    package static let flood = Limit(
+        "flood of requests",
+        "In virtual time, an agent slows its machine down to 25 requests per second, after a burst of 1,000 more.",
+        .noticed("An upper limit on the programs' requests is inconclusive", .requests, .passOfUpperLimit)
+    )
+    static let skippedCheck = Limit(
+        "health checks that don't run",
+        "In virtual time, script, UDP and TLS checks keep their status. Docker checks always fail.",
+        .noticed("Every expectation that depends on health checks is inconclusive", .healthChecks, .all)
+    )
+    static let unknownTarget = Limit(
+        "targets of health checks",
+        "In virtual time, a check fails if its target is outside the simulation.",
+        .noticed(
+            "Every expectation that depends on health checks is inconclusive. If the file has programs, which could "
+                + "have listened there, a failure counts",
+            .healthChecks,
+            .pass
+        )
+    )
+    static let grpcChecks = Limit(
+        "gRPC checks",
+        "In virtual time, a gRPC or HTTP/2 check passes if its port accepts a connection.",
+        .noticed(
+            "If a program was frozen, expectations that depend on health checks are inconclusive",
+            .healthChecks,
+            .all
+        )
+    )
+    static let watchHandlers = Limit(
+        "handlers of watches",
+        "In virtual time, a watch can't run a script, use HTTPS or call a server outside the simulation.",
+        .noticed("A result that more calls of a receiver could have changed is inconclusive", .watches, .tooLow)
+    )
+    static let uncountedRequests = Limit(
+        "requests in real time",
+        "In real time, refused connections can't be counted. DNS queries, and the requests of replicas that share an "
+            + "agent, have no known sender.",
+        .noticed("An expectation on a program's requests, or on the rule `no back-off`, doesn't pass")
+    )
+    package static let overload = Limit(
+        "overloaded machine",
+        "In real time, a busy machine delays the programs.",
+        .noticed("The run is repeated. With a command after `--`, a failure is inconclusive", .programs, .failure)
+    )
+    static let capacity = Limit(
+        "capacity",
+        "A run keeps 200,000 requests in its journal, a million requests of programs, and 64 KiB of a probe's output.",
+        .noticed("An expectation that needs the rest doesn't pass. A series with two million samples ends the run")
+    )
+    static let busyProgram = Limit(
+        "programs that never sleep",
+        "In virtual time, the clock can't move beside a thread that spins, 32-bit code, or more than 4,000 threads.",
+        .noticed("The run ends without a verdict")
+    )
+    static let metrics = Limit(
+        "metrics that are not simulated",
+        "Some of Consul's metrics have no simulated events, and some scrape targets don't exist.",
+        .noticed("A result that such an alert could have changed is inconclusive")
+    )
+    static let sharedFiles = Limit(
+        "shared files",
+        "All replicas share your file system, like machines with shared storage.",
+        .noticed("In virtual time, a warning names a file that one replica changes and another one opens")
+    )
+}
+
+// MARK: Harmless
+
+extension Limit {
+    static let settings = Limit(
+        "other settings without effect",
+        "[Some settings](compatibility.md#settings-without-effect) configure a feature that is not simulated, such as the "
+            + "charts of the web UI.",
+        .harmless("No condition measures those features. A warning names the settings")
+    )
+
+    private static let harmless = [
+        Limit(
+            "optional system calls",
+            "In virtual time, io_uring, `openat2` and Multipath TCP don't exist, and UDP to the outside is lost.",
+            .harmless("An older kernel, a container or a real network does the same, so programs must cope")
+        ),
+        Limit(
+            "order of threads",
+            "In virtual time, a program has one CPU, and the kernel orders its threads.",
+            .harmless("Each such order is possible on a real machine. Two runs with one seed can differ")
+        ),
+        Limit(
+            "random network faults in real time",
+            "In real time, the network faults of `random_faults` only affect Consul's traffic.",
+            .harmless("A firewall can cause such a fault too, and the file has not asked for a certain one")
+        ),
+        Limit(
+            "crashes lose no files",
+            "The files of a crashed machine keep the writes that were not synced.",
+            .harmless("That is one of the outcomes of a real crash")
+        ),
+        Limit(
+            "bandwidth",
+            "Links have latency and loss, but no limit on their bandwidth, and Consul's own work takes no time.",
+            .harmless(
+                "The verdict is that of a network and of servers with capacity to spare. `slow` and `slow_disk` add delays"
+            )
+        ),
+        Limit(
+            "timing of the cluster",
+            "Elections and failure detection follow a model, whose [timings differ a little](cluster-behaviour.md#timings-that-differ).",
+            .harmless("The report shows the measured times, and `-seeds` varies them as real clusters do")
+        ),
+        Limit(
+            "probes take samples",
+            "A probe misses a state that is shorter than its interval.",
+            .harmless(
+                "The file states the rate, and the evidence is the number of samples. A limit that ends between two is inconclusive"
+            )
+        ),
+        Limit(
+            "copies",
+            "In a copy of a datacenter, checks keep their status, and there are no sessions or peerings.",
+            .harmless("That is the setup that the file has asked for, and the run lists it at its start")
+        ),
+    ]
+
+    static let all =
+        [linksInRealTime, namesInRealTime, clocksAndDisks, sharedMachines, servicesInConfig, agentSecurity, forwarding]
+        + [refusedCall, outsideServer, outsideCall, date, socketTimeouts, computing, computingInService, flood]
+        + [skippedCheck, unknownTarget, grpcChecks, watchHandlers, uncountedRequests, overload, capacity, busyProgram]
+        + [metrics, sharedFiles, settings] + harmless
+}

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// Rejects the files with programs that would meet a limit of the simulation.
+extension ResolvedScenario {
+    func checkLimits(
+        of actions: [(path: String, action: Action)],
+        on testbed: Testbed,
+        with validator: StepValidator
+    ) throws(FakeConsulError) {
+        guard scenario.declaresPrograms else { return }
+
+        let isVirtual = testbed is EmbeddedTestbed
+        if !isVirtual {
+            try checkAddressesInRealTime()
+        }
+        try checkServicesInConfig()
+
+        let names = scenario.replicaNames
+        let agents = scenario.placeReplicas(on: testbed)
+        let placesItself = scenario.programs.flatMap { repeatElement($0.agents != nil, count: $0.replicas) }
+        let hosts = testbed.state.instances(since: testbed.now).map(\.agent)
+        func name(at agent: Int) -> String {
+            names[agents.firstIndex(of: agent) ?? 0]
+        }
+
+        for case (let path, .fault(let fault)) in actions {
+            let field = "\(path).\(fault.kind)"
+            if !isVirtual, let (a, b) = validator.link(among: agents, affectedBy: fault) {
+                let problem = "in real time, this fault would not apply between \(name(at: a)) and \(name(at: b))"
+                throw Limit.linksInRealTime.error(problem, field: field)
+            }
+            if let agent = validator.machines(withClockOrDiskOf: fault).first(where: agents.contains) {
+                throw Limit.clocksAndDisks.error("this fault would not affect \(name(at: agent))", field: field)
+            }
+
+            let affected = validator.machines(withLinksAffectedBy: fault)
+            for (replica, agent) in agents.enumerated()
+            where affected.contains(agent) && !placesItself[replica] && hosts.contains(testbed.agents[agent].name) {
+                let problem =
+                    "\(names[replica]) shares its machine with instances, so this fault would not separate them"
+                throw Limit.sharedMachines.error(problem, field: field)
+            }
+        }
+    }
+
+    private func checkServicesInConfig() throws(FakeConsulError) {
+        let keys = (JSONValue.reading(Array(scenario.configuration.utf8))?.members ?? []).map(\.name)
+        if let key = keys.first(where: ["service", "services", "check", "checks"].contains) {
+            throw Limit.servicesInConfig.error("\(key) would only apply to the first server", field: "config")
+        }
+    }
+
+    private func checkAddressesInRealTime() throws(FakeConsulError) {
+        for (index, program) in scenario.programs.enumerated() where program.arguments == nil {
+            let text = ([program.command] + program.variables).joined(separator: " ")
+            let names = text.contains("CONSUL_DNS_ADDR") ? [] : [".service.consul", ".node.consul", ".query.consul"]
+            // A default, as in ${CONSUL_HTTP_ADDR:-localhost:8500}, is never used.
+            let ports = text.contains("CONSUL_HTTP_ADDR:-") ? [] : ["localhost:8500", "127.0.0.1:8500"]
+            if let address = (names + ports).first(where: text.contains) {
+                let problem = "in real time, \(address) does not lead to the simulation"
+                throw Limit.namesInRealTime.error(problem, field: "program[\(index)]")
+            }
+        }
+
+        for (index, probe) in scenario.probes.enumerated() {
+            if case .url(let url) = probe.source, !url.hasPrefix("/"), !url.contains("$"),
+                scenario.replicas(named: probe.target)?.count != 1
+            {
+                let problem = "in real time, replicas can't share a port, so give only the path"
+                throw Limit.namesInRealTime.error(problem, field: "probe[\(index)].get")
+            }
+        }
+    }
+}
+
+extension Scenario {
+    /// The warning about the settings in `config` that are not simulated; nil if there are none.
+    var settingsWithoutEffect: String? {
+        guard !configuration.isEmpty, copyOf.isEmpty else { return nil }
+
+        var warning: String?
+        _ = try? EmbeddedTestbed.configuration(configuration, simulation: .null, onNoEffect: { warning = $0 })
+        return warning
+    }
+
+    /// Rejects the settings of a file that could make a real cluster fail, but not this one.
+    func checkSecuritySettings() throws(FakeConsulError) {
+        let names = settingsWithoutEffect?.split { $0 == " " || $0 == "," } ?? []
+        let parts = ["verify_", "rpc_max_conns", "auto_config"]
+        if let name = names.first(where: { name in parts.contains { name.contains($0) } }) {
+            throw Limit.agentSecurity.error("\(name) has no effect on a simulated agent", field: "config")
+        }
+    }
+}

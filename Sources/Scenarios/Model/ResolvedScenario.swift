@@ -1,0 +1,344 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// A scenario whose names and conditions are resolved.
+struct ResolvedScenario {
+    /// The trigger that starts a step or a load, or activates an expectation.
+    enum Trigger {
+        case at(Duration)
+        case afterStep(Int)
+        case when(Condition)
+        /// Only for expectations, which also end with that step.
+        case during(Int)
+    }
+
+    struct ExpectedCondition {
+        let mode: Expectation.Mode
+        let condition: Condition
+
+        var expectation: Expectation { Expectation(mode: mode, threshold: condition.threshold) }
+    }
+
+    let scenario: Scenario
+    let triggers: [Trigger]
+    /// The start trigger of each load; nil if its clients start before the run.
+    let starts: [Trigger?]
+    /// The expectations; nil for assertions without a condition.
+    let expectations: [ExpectedCondition?]
+    /// The trigger that activates each expectation.
+    let expectationStarts: [Trigger]
+    /// The `ready` condition of each program.
+    let readiness: [Condition?]
+
+    /// The conditions of all triggers, expectations and programs, with their fields.
+    var conditions: [(path: String, condition: Condition)] {
+        var all = triggers.enumerated().map { ("step[\($0)].after", $1.condition) }
+        all += starts.enumerated().map { ("load[\($0)].after", $1?.condition) }
+        all += expectations.enumerated().map { ("expect[\($0)]", $1?.condition) }
+        all += expectationStarts.enumerated().map { ("expect[\($0)].after", $1.condition) }
+        all += readiness.enumerated().map { ("program[\($0)].ready", $1) }
+        return all.compactMap { path, condition in condition.map { (path, $0) } }
+    }
+
+    var alertConditions: [(path: String, condition: Condition)] { conditions.filter { $1.measure == .alerts } }
+
+    /// The conditions that start a step or a load, or activate an expectation.
+    var startConditions: [Condition] {
+        (triggers + expectationStarts + starts.compactMap { $0 }).compactMap(\.condition)
+    }
+
+    /// The measures that are recorded during the run.
+    private var watched: Set<Condition.Measure> { Set(conditions.map(\.condition.measure)) }
+
+    /// True if any request can meet a trigger, or change the state of a program.
+    var watchesRequests: Bool {
+        startConditions.contains { Condition.Measure.ofRequests.contains($0.measure) } || !scenario.programs.isEmpty
+    }
+
+    /// The data whose changes can affect a condition.
+    var watchedData: ChangeObserver.WatchedData {
+        // Reports show the locks of programs.
+        guard scenario.programs.isEmpty else { return .all }
+
+        let watchesKeys = scenario.loads.contains {
+            if case .keyWatchers = $0.clients {
+                true
+            } else {
+                false
+            }
+        }
+
+        if !watched.isDisjoint(with: [.index, .value]) || watchesKeys && watched.contains(.outdated) {
+            return .all
+        }
+
+        return watched.isDisjoint(with: [.instances, .missing, .outdated]) ? .none : .catalog
+    }
+
+    /// - Throws: `FakeConsulError` with the path of the field that is wrong, such as `step[2].after`.
+    init(_ scenario: Scenario) throws(FakeConsulError) {
+        self.scenario = scenario
+        try scenario.checkRandomFaults()
+        let names = NameResolver(scenario)
+        try names.checkPrograms()
+        readiness = try scenario.programs.enumerated().map { index, program throws(FakeConsulError) in
+            program.readiness.isEmpty ? nil : try names.condition(program.readiness, at: "program[\(index)].ready")
+        }
+
+        if let index = readiness.firstIndex(where: { $0?.measure == .alerts }) {
+            throw FakeConsulError("alerts start only after all programs are ready", field: "program[\(index)].ready")
+        }
+
+        var triggers: [Trigger] = []
+        for (index, step) in scenario.steps.enumerated() {
+            let path = "step[\(index)]"
+            try names.check(step.action, before: index, at: path)
+            try step.checkStages(at: path)
+
+            if let at = step.at {
+                triggers.append(.at(at))
+            } else if step.after.isEmpty {
+                triggers.append(index == 0 ? .at(.zero) : .afterStep(index - 1))
+            } else {
+                triggers.append(try names.trigger(step.after, at: path + ".after"))
+            }
+        }
+
+        self.triggers = triggers
+        if let step = Self.stepInCycle(triggers) {
+            throw FakeConsulError("circular dependency between steps", field: "step[\(step)].after")
+        }
+
+        for (index, given) in scenario.given.enumerated() {
+            try names.check(given.action, before: 0, at: "given[\(index)]")
+        }
+
+        var starts: [Trigger?] = []
+        for (index, load) in scenario.loads.enumerated() {
+            let after = load.after.isEmpty ? nil : try names.trigger(load.after, at: "load[\(index)].after")
+            starts.append(load.at.map { .at($0) } ?? after)
+        }
+
+        self.starts = starts
+        var expectations: [ExpectedCondition?] = []
+        var expectationStarts: [Trigger] = []
+        for (index, expectation) in scenario.expectations.enumerated() {
+            expectationStarts.append(try names.start(of: expectation, at: "expect[\(index)]"))
+            expectations.append(try names.expectation(expectation, at: "expect[\(index)]"))
+        }
+
+        self.expectations = expectations
+        self.expectationStarts = expectationStarts
+        for (kind, names) in [("load", names.loads), ("step", names.steps)] {
+            var known: Set<String> = []
+            guard let duplicate = names.firstIndex(where: { !$0.isEmpty && !known.insert($0).inserted }) else {
+                continue
+            }
+            throw FakeConsulError("duplicate \(kind) name", field: "\(kind)[\(duplicate)].name")
+        }
+    }
+
+    /// Returns a step that can never start because of a dependency cycle, or nil.
+    private static func stepInCycle(_ triggers: [Trigger]) -> Int? {
+        var canStart = triggers.map { _ in false }
+        for start in triggers.indices {
+            var step = start
+            var path = [Int]()
+            while !canStart[step], case .afterStep(let earlier) = triggers[step] {
+                if path.count == triggers.count {
+                    return start
+                }
+                path.append(step)
+                step = earlier
+            }
+
+            for step in path {
+                canStart[step] = true
+            }
+        }
+
+        return nil
+    }
+
+    /// Validates the parts of the scenario that depend on the agents.
+    ///
+    /// - Parameter isAlone: true if no command runs alongside, which could register services of its own.
+    func check(on testbed: Testbed, isAlone: Bool) throws(FakeConsulError) {
+        if isAlone {
+            try checkServices()
+        }
+
+        let validator = StepValidator(testbed)
+        try checkPrograms(on: testbed, with: validator)
+        for (index, load) in scenario.loads.enumerated() {
+            if case .callers(_, let service, _, _, _) = load.clients, !testbed.state.hasInstances(of: service) {
+                let message =
+                    "the service has no instances to call; add instances \(GoQuote.quote(service)) { count = 3 }"
+                throw FakeConsulError(message, field: "load[\(index)].service")
+            }
+            if case .callers(_, let service, _, _, _) = load.clients, testbed.state.forwardingServices.contains(service)
+            {
+                let problem = "simulated callers can't reach the program behind forward"
+                throw Limit.forwarding.error(problem, field: "load[\(index)].service")
+            }
+            guard let via = load.via else { continue }
+            try Self.at("load[\(index)].via") { () throws(FakeConsulError) in try validator.check(via) }
+        }
+
+        let actions =
+            scenario.given.enumerated().map { ("given[\($0)]", $1.action) }
+            + scenario.steps.enumerated().map { ("step[\($0)]", $1.action) }
+
+        // Scaling comes first, because steps don't have to be in chronological order.
+        for (path, action) in actions.filter(\.1.isScaling) + actions.filter({ !$1.isScaling }) {
+            try Self.check(action, at: path, with: validator)
+        }
+        try checkLimits(of: actions, on: testbed, with: validator)
+
+        for (index, expectation) in scenario.expectations.enumerated() {
+            guard case .journal(let match, _) = expectation.assertion else { continue }
+            try Self.at("expect[\(index)].journal") { () throws(FakeConsulError) in
+                try testbed.journal.check(match)
+            }
+        }
+
+        for (path, condition) in conditions {
+            guard let name = condition.datacenter, !testbed.datacenters.contains(name) else { continue }
+            throw FakeConsulError("unknown datacenter \(GoQuote.quote(name))", field: path)
+        }
+
+        try checkAlerts()
+        if let index = scenario.receivers.firstIndex(where: { !testbed.agents(for: .named($0.name)).isEmpty }) {
+            throw FakeConsulError("is also the name of an agent", field: "receiver[\(index)].name")
+        }
+    }
+
+    private func checkAlerts() throws(FakeConsulError) {
+        if scenario.prometheus?.ruleFiles.isEmpty == false, alertConditions.isEmpty {
+            let reason = #"no condition uses these rules; add one, such as expect { never = "alerts > 0" }"#
+            throw FakeConsulError(reason, field: "prometheus[0]")
+        }
+        for (path, condition) in alertConditions {
+            try Self.at(path) { () throws(FakeConsulError) in try scenario.alertRules?.check(condition.subject) }
+        }
+    }
+
+    private func checkPrograms(on testbed: Testbed, with validator: StepValidator) throws(FakeConsulError) {
+        guard !scenario.programs.isEmpty else { return }
+        guard testbed.state.forwardingServices.isEmpty || !scenario.declaresPrograms else {
+            throw Limit.forwarding.error("forward cannot be combined with programs", field: "instances")
+        }
+
+        for (index, program) in scenario.programs.enumerated() {
+            if testbed.state.hasInstances(of: program.name) || !testbed.agents(for: .named(program.name)).isEmpty {
+                throw FakeConsulError("is also the name of instances or an agent", field: "program[\(index)].name")
+            }
+            guard let agents = program.agents else { continue }
+            try Self.at("program[\(index)].agent") { () throws(FakeConsulError) in try validator.check(agents) }
+        }
+        for (name, agent) in zip(scenario.declaredReplicaNames, scenario.placeReplicas(on: testbed)) {
+            validator.plan(process: name, at: agent)
+        }
+    }
+
+    /// Validates the agents and instances that an action names.
+    static func check(_ action: Action, at path: String, with validator: StepValidator) throws(FakeConsulError) {
+        switch action {
+        case .fault(let fault):
+            try at("\(path).\(fault.kind)") { () throws(FakeConsulError) in try validator.check(fault) }
+        case .request(_, _, let to?, _):
+            try at(path + ".to") { () throws(FakeConsulError) in try validator.check(to) }
+        default:
+            break
+        }
+    }
+
+    /// Rejects misspelled names of services that the scenario registers.
+    private func checkServices() throws(FakeConsulError) {
+        let actions = scenario.actions.map(\.action)
+        let texts =
+            [scenario.settings]
+            + actions.map { action in
+                switch action {
+                case .request(let line, let body, _, _): line + body
+                case .run(let command): command
+                default: ""
+                }
+            }
+
+        let known = scenario.registeredServices
+        let conditions =
+            triggers.enumerated().map { ("step[\($0)].after", $1.condition) }
+            + expectations.enumerated().map { ("expect[\($0)]", $1?.condition) }
+        let uses =
+            scenario.loads.enumerated().map { ("load[\($0)].service", $1.clients.service) }
+            + conditions.map { ($0, $1?.measure == .instances ? $1?.subject : nil) }
+
+        for case (let path, let service?) in uses where !known.contains(service) {
+            if texts.contains(where: { $0.contains(service) }) {
+                continue
+            }
+            guard let suggestion = SpellingSuggestion.hint(for: service, among: known) else { continue }
+            throw FakeConsulError("nothing registers \(GoQuote.quote(service))\(suggestion)", field: path)
+        }
+    }
+
+    private static func at(
+        _ path: String,
+        _ check: () throws(FakeConsulError) -> Void
+    ) throws(FakeConsulError) {
+        do throws(FakeConsulError) {
+            try check()
+        } catch {
+            throw FakeConsulError(error.reason, field: path)
+        }
+    }
+}
+
+extension Scenario {
+    /// The actions of the setup and of the steps, with the number of times that each one runs.
+    var actions: [(position: FaultFilter.Position, action: Action, times: Int)] {
+        given.enumerated().map { (.given($0), $1.action, 1) }
+            + steps.enumerated().map { (.step($0), $1.action, $1.times) }
+    }
+
+    /// The service of each `register` action.
+    var servicesOfActions: [String] {
+        actions.compactMap { _, action, _ in
+            guard case .register(let name, _, _) = action else { return nil }
+            return name
+        }
+    }
+
+    /// The service of each `register` action, and of each load of registrars.
+    var registeredServices: [String] {
+        let ofLoads: [String] = loads.compactMap { load in
+            guard case .registrars(_, let name, _, _) = load.clients else { return nil }
+            return name
+        }
+        return servicesOfActions + ofLoads
+    }
+}
+
+extension Action {
+    fileprivate var isScaling: Bool {
+        if case .fault(.scale) = self {
+            true
+        } else {
+            false
+        }
+    }
+}
+
+extension ResolvedScenario.Trigger {
+    var enclosingStep: Int? { if case .during(let step) = self { step } else { nil } }
+
+    var condition: Condition? {
+        if case .when(let condition) = self {
+            condition
+        } else {
+            nil
+        }
+    }
+}

@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// The expectations that are decided after all others: the rules, and the user's own commands.
+extension ProgramSet {
+    /// Does nothing for other kinds of assertion, and calls `completion` with nil.
+    func decide(_ assertion: Expect.Assertion, completion: @escaping (Judgement?) -> Void) {
+        switch assertion {
+        case .command(let command):
+            check(with: command) { [self] in completion(Judgement($0, at: run.now)) }
+        case .rules(let exceptions):
+            awaitRecovery { [self] in completion(checkRules(without: exceptions)) }
+        case .that, .always, .never, .journal:
+            completion(nil)
+        }
+    }
+
+    /// The first violation fails the expectation. Each further rule gets a failure of its own.
+    private func checkRules(without exceptions: [String]) -> Judgement {
+        let time = { [run] (finding: RuleFinding) in finding.time.map { max(.zero, $0 - run.startedAt) } ?? run.now }
+        let violations = findings.filter { $0.severity == .violation && !exceptions.contains($0.rule.name) }
+        for violation in violations.dropFirst() {
+            let what = "the rule \(GoQuote.quote(violation.rule.name)) was violated"
+            run.recordViolation(what, violation.message, at: time(violation), dependingOn: .programs)
+        }
+
+        let advice = #"a real port can't count the connections that it refuses: add without = ["no back-off"]"#
+        let missesRetries = testbed.journal.mayLackRefusals && !exceptions.contains(ClientRule.noBackOff.name)
+        let verdict = Verdict(
+            violation: violations.first?.violationSummary,
+            gaps: missesRetries ? [LimitEncounter(.uncountedRequests, advice).text] : [],
+            evidence: Verdict.Evidence(testbed.journal.exposure.requests, "request"),
+            otherwise: Self.noRequest
+        )
+        return Judgement(verdict, at: violations.first.map(time))
+    }
+
+    var haveUsedConsul: Bool { !replicas.isEmpty && testbed.journal.exposure.requests + testbed.exporterScrapes > 0 }
+
+    /// The findings that don't change the verdict.
+    var warnings: [String] {
+        guard !replicas.isEmpty else { return [] }
+        guard !run.isWarmingUp else { return ruleWarnings }
+
+        let silent = run.scenario.probes.filter(\.readsOutput).flatMap {
+            run.scenario.replicas(named: $0.target) ?? 0..<0
+        }
+        .map { replicas[$0].name }.filter { log.lines(of: $0, around: testbed.now).isEmpty }
+        let ofOutput = silent.prefix(1).map {
+            "\($0) printed no line at all; if it buffers its output, let it flush that"
+        }
+        guard haveUsedConsul else { return ofOutput + (command == nil ? [Self.noRequest] : []) }
+        return ofOutput + ruleWarnings
+    }
+
+    private var ruleWarnings: [String] {
+        let exceptions = run.scenario.expectations.flatMap { expectation -> [String] in
+            if case .rules(let names) = expectation.assertion { names } else { [] }
+        }
+        return findings.filter { !exceptions.contains($0.rule.name) }.compactMap { finding in
+            let rule = "the rule " + GoQuote.quote(finding.rule.name)
+            return switch finding.severity {
+            case .violation: expectsRules ? nil : finding.violationSummary
+            case .warning: "\(rule): \(finding.message)"
+            case .notChecked: "\(rule) was not checked: \(finding.message)"
+            }
+        }
+    }
+
+    /// The check that the programs were there for the steps. An unexpected exit is a violation instead.
+    var presenceCheck: ScenarioRun.Check? {
+        guard let firstStep = run.timeline.steps.first?.at, !replicas.isEmpty, command == nil else { return nil }
+
+        let haveFinished = replicas.indices.allSatisfy { index in
+            hasFinished(index) && states[index].allSatisfy { $0.since < run.startedAt + firstStep }
+        }
+        guard haveFinished, !run.scenario.given.contains(where: \.action.isFault) else { return nil }
+        return .init(name: "the programs", verdict: .inconclusive("all of them had finished before the first step"))
+    }
+
+    private static let noRequest = "no program sent a request to this cluster; its agent is at CONSUL_HTTP_ADDR"
+
+    /// The first finding of each rule and severity, and each missing permission.
+    private var findings: [RuleFinding] {
+        var seen: Set<String> = []
+        return (rules?.findings() ?? []).filter { finding in
+            let detail = finding.rule == .lacksAPermission ? finding.message : finding.severity.rawValue
+            return seen.insert(finding.rule.name + detail).inserted
+        }
+    }
+
+    /// Some rules give a program many minutes to recover.
+    private func awaitRecovery(then resume: @escaping () -> Void) {
+        guard let time = rules?.continueRecovery() else { return resume() }
+        run.after(time) { [self] in awaitRecovery(then: resume) }
+    }
+
+    private func check(with command: String, completion: @escaping (Verdict) -> Void) {
+        guard let history = log.jsonLines(countingFrom: run.startedAt, until: run.historyEnd) else {
+            return completion(.inconclusive("the history is too large; print less, or take fewer samples"))
+        }
+
+        let path = context.folders[replicas.count] + "/history.jsonl"
+        do {
+            try Files.replace(path, with: history, syncs: false)
+        } catch {
+            return completion(.inconclusive(error.message))
+        }
+
+        let gaps = probes.compactMap(\.lackOfEvidence)
+        let evidence = Verdict.Evidence(log.observationCount, "line or sample", plural: "lines and samples")
+        runScript(#"exec <"$HISTORY"; "# + run.scenario.script(for: command), with: ["HISTORY=" + path]) {
+            status,
+            output in
+            let summary = "it " + ShellCommand.summary(status: status, output: output)
+            guard !ShellCommand.launchFailures.contains(status) else { return completion(.inconclusive(summary)) }
+
+            let absence = "the programs printed nothing, and no probe took a sample"
+            completion(
+                Verdict(violation: status == 0 ? nil : summary, gaps: gaps, evidence: evidence, otherwise: absence)
+            )
+        }
+    }
+}

@@ -1,0 +1,273 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+extension ScenarioRun: CustomStringConvertible {
+    /// A human-readable report: what failed, the events leading up to it, and how to reproduce it.
+    public var description: String {
+        var lines = [summary]
+        if verdict.isFailure {
+            lines += randomFaultLines
+        }
+
+        let times = explainedTimes
+        for (position, (_, text, at)) in violations.enumerated() {
+            lines.append("  failed at \(Self.time(at)): \(text)")
+            // Failures of the same moment have the same chain.
+            if times.contains(at), !violations.dropFirst(position + 1).contains(where: { $0.at == at }) {
+                lines += chain(before: at, after: times.last { $0 < at })
+            }
+        }
+
+        if let (kind, reason) = problem {
+            let prefix = kind == .aborted ? "ended early: " : "did not converge: "
+            lines.append("  " + (isAborted ? "" : prefix) + reason)
+        }
+
+        // A run that has ended early lacks the results of the others.
+        let open = problem == nil ? allChecks.filter { !$0.verdict.isFailure } : []
+        lines += checkLines(of: verdict.isFailure ? open.filter { !$0.verdict.isPass } : open)
+        if allChecks.isEmpty, problem == nil, violations.isEmpty {
+            lines.append("  " + verdict.reason)
+        }
+
+        if !passed, violations.isEmpty, case let events = chain(before: times[0], after: nil), !events.isEmpty {
+            lines += ["  Events until \(Self.time(times[0])):"] + events
+        }
+        lines += passed || isAborted ? [] : notificationLines
+        let totals = [statistics] + (verdict.isFailure ? [] : notes)
+        lines += isAborted ? [] : totals.map { "  " + $0 }
+        lines += warnings.map { "  Warning: " + $0 }
+        if verdict.isFailure {
+            lines.append("  Reproduce it with: " + (scenario.source.reproduction ?? command))
+        }
+        return lines.joined(separator: "\n")
+    }
+
+    /// Returns the events that have led to a time, without those that an earlier failure has shown.
+    private func chain(before end: Duration, after start: Duration?) -> [String] {
+        guard let lines = code?.chains[end] else {
+            return events(before: end, after: start).map { "    \(Self.time($0.at))  \($0.text)" }
+        }
+
+        // The timeline of the programs lacks the simulated clients.
+        let ofLoads = errors(from: start ?? .zero, to: end + .nanoseconds(1))
+        return lines.map { "  " + $0 } + ofLoads.map { "    From \(Self.time($0.at)) on, \($0.text)" }
+    }
+
+    /// The last alerts and calls before the first failure, and the first ones after it, which may have been too late.
+    private var notificationLines: [String] {
+        guard scenario.alertRules != nil || !scenario.receivers.isEmpty else { return [] }
+
+        let end = violations.first?.at ?? duration
+        let shown = notifications.filter { $0.at <= end }.suffix(8) + notifications.filter { $0.at > end }.prefix(4)
+        let kinds = (scenario.alertRules == nil ? [] : ["alerts"]) + (scenario.receivers.isEmpty ? [] : ["calls"])
+        let heading = "  The " + kinds.joined(separator: " and ")
+        return [heading + (shown.isEmpty ? ": none" : ":")] + shown.map { "    \(Self.time($0.at))  \($0.text)" }
+    }
+
+    private static let maxBufferedEvents = 12
+    private static let maxColumnWidth = 50
+
+    /// The first line of the report: `PASS leader-loss (seed 1, 45.0s simulated)`.
+    package var summary: String {
+        let status = isAborted ? "ERROR" : verdict.label
+        let clock = code?.hasProgramsInRealTime == true ? "in real time" : "simulated"
+        return "\(status) \(title) (seed \(seed), \(Self.time(duration)) \(clock))"
+    }
+
+    /// A line for each check, with its evidence in a column.
+    private func checkLines(of checks: [Check]) -> [String] {
+        let labelWidth = checks.map(\.verdict.label.count).max() ?? 0
+        let width = checks.map(\.name.count).filter { $0 <= Self.maxColumnWidth }.max() ?? 0
+        return checks.map {
+            "  \(pad($0.verdict.label, to: labelWidth))  \(pad($0.name, to: width))  \($0.verdict.reason)"
+        }
+    }
+
+    /// The last random faults before the first failure.
+    private var randomFaultLines: [String] {
+        // The chain of a program shows the faults that the seed has drawn.
+        guard code?.chains.isEmpty != false || hasChosenFaults else { return [] }
+
+        let entries = faults.reports.filter { $0.time <= violations.first?.at ?? duration }
+        let lines = entries.suffix(Self.maxBufferedEvents).map { "    \(Self.time($0.time))  \($0.summary)" }
+        if lines.isEmpty, hasChosenFaults {
+            return ["  It fails without random faults."]
+        }
+
+        let limit = entries.count > lines.count ? " (last \(lines.count) of \(entries.count))" : ""
+        return lines.isEmpty ? [] : ["  Random faults before the failure\(limit):"] + lines
+    }
+
+    /// The totals of the run: `495 requests, 21 errors, raft_multiplier 5`.
+    private var statistics: String {
+        var parts: [String] = []
+
+        let requestCount = requests.count { $0.response == nil }
+        if requestCount > 0 {
+            let errorCount = requests.count { $0.response?.isError == true && $0.response?.isUnsent == false }
+            let unsentCount = requests.count { $0.response?.isUnsent == true }
+            parts += [
+                counted(requestCount, code == nil ? "request" : "simulated request"),
+                counted(errorCount, "error"),
+            ]
+            parts += unsentCount > 0 ? ["\(unsentCount) due but not sent"] : []
+        }
+
+        if let code, scenario.declaresPrograms {
+            parts += [
+                counted(code.replicas.count, "replica"),
+                counted(exposure.requests, "request") + " to Consul",
+            ]
+        }
+
+        if scenario.steps.contains(where: \.action.isRandomFaults) {
+            parts.append(counted(timeline.randomFaults.count, "random fault"))
+        }
+
+        let skippedCount = scenario.steps.count - Set(timeline.steps.map(\.step)).count
+        if skippedCount > 0 {
+            parts.append("\(skippedCount) of \(counted(scenario.steps.count, "step")) not run")
+        }
+
+        return (parts + [Self.timing([raftMultiplier])]).joined(separator: ", ")
+    }
+
+    /// Formats the multipliers of one or more runs: `raft_multiplier 1 and 5`.
+    package static func timing(_ multipliers: [Int]) -> String {
+        "raft_multiplier " + Set(multipliers).sorted().map(String.init).joined(separator: " and ")
+    }
+
+    /// The steps that ran, in order.
+    package var executedSteps: [(at: Duration, what: String)] {
+        timeline.steps.map { ($0.at, scenario.steps[$0.step].what) }
+    }
+
+    /// The time from the last step, not counting `heal`, until all faults had ended; nil if no fault outlasted it.
+    package var finalOutage: Range<Duration>? {
+        let last = timeline.steps.last {
+            guard case .heal = scenario.steps[$0.step].action else { return true }
+            return false
+        }
+        let end = timeline.faults.compactMap { $0.to ?? healedAt }.max()
+        guard let start = last?.at, let end, start < end else { return nil }
+        return start..<end
+    }
+
+    package var title: String {
+        let source = scenario.source
+        return ([source.name.isEmpty ? "Scenario" : source.name] + source.variedFields).joined(separator: " ")
+    }
+
+    package var command: String {
+        let name = scenario.source.name.isEmpty ? "FILE" : scenario.source.name
+        let rest = scenario.command?.arguments.map { " -- " + $0.map(Self.quoted).joined(separator: " ") } ?? ""
+        let source = scenario.copyOf.isEmpty ? "" : " -from " + Self.quoted(scenario.copyOf)
+        let mode = code?.hasProgramsInRealTime == true && scenario.command == nil ? ["-real-time"] : []
+        let varied = scenario.source.variedFields.flatMap { ["-vary", $0] }
+        let flags = (scenario.source.flags + varied + mode).map { " " + Self.quoted($0) }.joined()
+        let schedule = hasChosenFaults ? faults.schedule.assignment + " " : ""
+        let subcommand = scenario.source.subcommand.map(Self.quoted).joined(separator: " ")
+        return schedule + "fake-consul \(subcommand) \(Self.quoted(name))\(source)\(flags) -seed \(seed)\(rest)"
+    }
+
+    /// Quotes a word for the shell, if necessary.
+    package static func quoted(_ word: String) -> String {
+        let isPlain = !word.isEmpty && word.allSatisfy { $0.isLetter || $0.isNumber || "-_./:=,@%+".contains($0) }
+        if isPlain {
+            return word
+        }
+        let parts = word.split(separator: "'", omittingEmptySubsequences: false)
+        return "'" + parts.joined(separator: #"'\''"#) + "'"
+    }
+
+    static func time(_ time: Duration) -> String {
+        let tenths = (abs(time.milliseconds) + 50) / 100
+        return (time < .zero && tenths > 0 ? "-" : "") + "\(tenths / 10).\(tenths % 10)s"
+    }
+
+    private func events(before end: Duration, after start: Duration?) -> [(at: Duration, text: String)] {
+        var events = [(at: Duration.zero, text: "scenario started")]
+        events += timeline.steps.map { (at: $0.at, text: "step \($0.step + 1): \(scenario.steps[$0.step].what)") }
+        events += timeline.randomFaults.map { (at: $1.at, text: "step \($0 + 1): \(Step($1).what)") }
+        let steps = 1..<events.count
+        // Every agent reports its watches, so show only the last few of these events.
+        events += timeline.watchEvents.filter { $0.at <= end }.suffix(4)
+        events += lateLoads.map { (at: $0.at, text: "\(scenario.loads[$0.load].name) started") }
+
+        for (agent, states) in timeline.states.enumerated() {
+            for (last, state) in zip(states, states.dropFirst()) where state.phase != last.phase {
+                let term = state.phase == .leader ? " in term \(state.term)" : ""
+                events.append((state.since, "\(agents[agent].name): \(state.phase.rawValue)\(term)"))
+            }
+        }
+
+        for fault in timeline.faults {
+            // The final healing follows the failures of its instant.
+            if let to = fault.to, to > fault.from, to != healedAt || to < end {
+                events.append((to, fault.endDescription))
+            }
+        }
+
+        let sorted =
+            events
+            .enumerated()
+            .filter { $0.element.at <= end }
+            .sorted { ($0.1.at, $0.0) < ($1.1.at, $1.0) }
+
+        // Include the step that caused the failure, even if it ran long before.
+        let recent = sorted.filter { $0.element.at > start ?? $0.element.at - .seconds(1) }.suffix(
+            Self.maxBufferedEvents
+        )
+        let cause = sorted.dropLast(recent.count).last { steps.contains($0.offset) }
+        events = ([cause].compactMap { $0 } + recent).map(\.element)
+        return zip(
+            events,
+            events.dropFirst().map(\.at) + [end + .nanoseconds(1)]
+        ).flatMap { event, next in [event] + errors(from: event.at, to: next) }
+    }
+
+    /// Returns the errors of each load within a time range.
+    private func errors(from start: Duration, to end: Duration) -> [(at: Duration, text: String)] {
+        var errors: [Int: (at: Duration, first: String, count: Int)] = [:]
+        for event in requests where event.at >= start && event.at < end {
+            guard let response = event.response, response.isError, !response.isUnsent else { continue }
+            errors[event.load, default: (event.at, response.message, 0)].count += 1
+        }
+
+        return
+            errors
+            .sorted { ($0.value.at, $0.key) < ($1.value.at, $1.key) }
+            .map { load, sum in
+                let others = sum.count == 1 ? "" : " (and \(sum.count - 1) more)"
+                return (sum.at, "\(scenario.loads[load].name): \(sum.first)\(others)")
+            }
+    }
+}
+
+extension ScenarioRun {
+    /// The loads that started during the scenario, in order.
+    var lateLoads: [(load: Int, at: Duration)] {
+        timeline.loads
+            .filter { $0.value >= .zero }
+            .sorted { ($0.value, $0.key) < ($1.value, $1.key) }
+            .map { (load: $0.key, at: $0.value) }
+    }
+}
+
+extension Timeline.Span {
+    /// The event at the end of the span. Operations finish by themselves, whereas faults are healed.
+    fileprivate var endDescription: String {
+        switch what {
+        case "deploy": "deployment finished"
+        case "upgrade", "restart": "\(what) finished"
+        default: "\(name) healed"
+        }
+    }
+}
+
+extension Step {
+    /// The step's action in file syntax.
+    var what: String { action.json.memberText }
+}

@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// Finds the windows of one expectation in a run, and asks the judge about them.
+final class ExpectationCheck {
+    private unowned let run: RunningScenario
+    private let assertion: Expect.Assertion
+    /// Nil for an assertion without a condition.
+    private let expected: ResolvedScenario.ExpectedCondition?
+    private let source: (any SeriesSource)?
+    private let trigger: ResolvedScenario.Trigger
+    /// The start of its windows, and the time from which events count; nil until it is known.
+    private var start: (time: Duration, countsFrom: Duration?)?
+    /// The end of the step in `during`; nil until then.
+    private var stepEnd: Duration?
+    /// The ends of the windows that are known to be decided.
+    private var decidedEnds: [Duration] = []
+    /// True if an assertion on the journal was not met when the run healed its last faults.
+    private var needsHealing = false
+
+    init(_ index: Int, in run: RunningScenario) {
+        self.run = run
+        assertion = run.scenario.expectations[index].assertion
+        expected = run.resolved.expectations[index]
+        source = expected.map { run.sources[$0.condition] }
+        trigger = run.resolved.expectationStarts[index]
+    }
+
+    // MARK: The windows
+
+    /// Notices the start of the expectation, and the end of its step.
+    func update() {
+        if start == nil, source?.isAvailable != false, let time = triggerTime {
+            let includesWarmUp = time == .zero && trigger.enclosingStep == nil
+            let countsFrom = source?.countingStart(after: trigger, at: time) ?? time
+            start = (time, includesWarmUp ? nil : countsFrom)
+        }
+        if start != nil, stepEnd == nil, let step = trigger.enclosingStep, run.steps.hasEnded(step) {
+            stepEnd = run.now
+        }
+    }
+
+    private var triggerTime: Duration? {
+        switch trigger {
+        case .at(let time): max(time, run.now)
+        case .afterStep(let step): run.steps.isFinished(step) ? run.now : nil
+        case .during(let step): run.steps.hasBegun(step) ? run.now : nil
+        case .when(let condition): run.steps.isTriggered(condition) ? run.now : nil
+        }
+    }
+
+    /// Returns its window up to an end; nil if it has not started by then.
+    private func window(until end: Duration?) -> Window? {
+        guard let start, start.time <= end ?? Window.never else { return nil }
+
+        var window = Window(start: start.time, end: end ?? Window.never)
+        window.countsFrom = start.countsFrom
+        window.safetyEnd = run.convergedAt ?? Window.never
+        window.healedAt = run.hasHealedFaults ? run.healedAt : nil
+        // The final healing also ends a step, but the expectation must not see that.
+        if let stepEnd, stepEnd <= window.end, stepEnd < window.healedAt ?? Window.never {
+            window.end = stepEnd
+            window.isStep = true
+        } else {
+            window.graceEnd = run.graceEnd
+        }
+        return window
+    }
+
+    /// The window that decides the expectation, and another one in which a violation counts too.
+    ///
+    /// A scenario with a duration has only the first. Without one, it lasts until its jobs have finished, and its
+    /// aftermath until the cluster has converged. Only the programs' own series outlast a healing of faults.
+    private var windows: (main: Window?, other: Window?) {
+        let ofSteps = window(until: run.stepsEndedAt)
+        guard run.scenario.duration == nil, ofSteps?.isStep != true, let stepsEnd = run.stepsEndedAt else {
+            return (ofSteps, nil)
+        }
+
+        let jobsEnd = run.jobsEnd.flatMap { $0 > stepsEnd ? $0 : nil }
+        guard !run.hasHealedFaults else {
+            let followsJobs = jobsEnd != nil && source?.inputs.contains(.programs) != false
+            return followsJobs && ofSteps != nil ? (window(until: jobsEnd), ofSteps) : (ofSteps, nil)
+        }
+
+        // Nothing after the end counts towards a percentage.
+        let aftermath = source?.series.statistic?.neverFalls == false ? nil : window(until: run.convergedAt)
+        guard let main = window(until: jobsEnd ?? stepsEnd) else { return (aftermath, nil) }
+        return (main, aftermath)
+    }
+
+    // MARK: Waiting
+
+    /// True while the final healing has to wait for it.
+    var delaysHealing: Bool { isUndecided(in: window(until: run.stepsEndedAt)) }
+
+    /// True while the end of the run has to wait for it.
+    var delaysEnd: Bool {
+        let (main, other) = windows
+        return isUndecided(in: main) || isUndecided(in: other)
+    }
+
+    private func isUndecided(in window: Window?) -> Bool {
+        guard let window, let source, let expectation = expected?.expectation, !decidedEnds.contains(window.end),
+            window.end < Window.never, run.now < window.end + expectation.timeToDecide
+        else { return false }
+
+        guard !Judge.isUndecided(expectation, source.series, in: window) else { return true }
+
+        decidedEnds.append(window.end)
+        return false
+    }
+
+    /// A request in the window can get the status that an assertion on the journal expects from the healing.
+    func willHeal() {
+        needsHealing = window(until: run.stepsEndedAt).map { checkJournal(in: $0).verdict.isFailure } ?? false
+    }
+
+    // MARK: The verdict
+
+    /// Judges it once the run is over; nil for the assertions that `ProgramSet` decides.
+    func conclude(with limits: LimitLog) -> Judgement? {
+        switch assertion {
+        case .rules, .command: return nil
+        case .that, .always, .never, .journal: break
+        }
+
+        let (main, other) = windows
+        guard let main else {
+            return Judgement(.inconclusive("never evaluated, because its start time or trigger did not come"))
+        }
+
+        let judgement = judge(in: main, limits)
+        guard judgement.verdict.isPass, let other else { return judgement }
+
+        // A count may well be too low in the shorter window.
+        let second = judge(in: other, limits)
+        let isTooLow = source?.series.statistic != nil && expected?.expectation.needsMore(than: second.number) == true
+        let counts = second.verdict.isFailure || second.verdict == .inconclusive(Judge.metAfterHealing)
+        return counts && !isTooLow && (source != nil || other.end > main.end) ? second : judgement
+    }
+
+    private func judge(in window: Window, _ limits: LimitLog) -> Judgement {
+        guard let source, let expectation = expected?.expectation else {
+            return limits.qualify(checkJournal(in: window), dependingOn: [.programs, .requests])
+        }
+
+        var series = source.series
+        series.hasEnded = true
+        series.gaps = limits.gaps(for: source.inputs, in: window) + source.gaps(for: expectation, in: window)
+        return Judge.judge(expectation, series, in: window)
+    }
+
+    /// The journal has its own judge, which the Swift API and the control API share.
+    private func checkJournal(in window: Window) -> Judgement {
+        guard case .journal(let match, let expectation) = assertion, window.end < Window.never else {
+            return .undecided
+        }
+
+        func verdict(in window: Window) -> Verdict {
+            run.testbed.journal.verify(JournalCheck(run.restrict(match, to: window), expectation)).verdict
+        }
+
+        let result = verdict(in: window)
+        if needsHealing, result.isPass, window.end == run.stepsEndedAt {
+            return Judgement(.inconclusive(Judge.metAfterHealing))
+        }
+
+        var whole = window
+        whole.end = Window.never
+        guard result.isFailure, !window.isStep, case let later = verdict(in: whole), later.isPass else {
+            return Judgement(result, at: window.end)
+        }
+
+        // The missing requests have arrived after the end.
+        guard window.healedAt == nil else { return Judgement(.inconclusive(Judge.metAfterHealing)) }
+        return window.graceEnd == nil ? Judgement(result, at: window.end) : Judgement(later)
+    }
+}

@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// Turns the increases of a counter into events.
+private struct Counter {
+    private var events: [RequestEvent] = []
+
+    mutating func record(_ total: Int, at time: Duration) {
+        events += repeatElement(RequestEvent(at: time), count: max(0, total - events.count))
+    }
+
+    func series(completeUntil time: Duration) -> Series {
+        var series = Series(.events(events, .count), completeUntil: time)
+        series.isDelayed = true
+        return series
+    }
+}
+
+/// The elections in a datacenter.
+///
+/// Unless the scenario has a duration, an election that is in progress at its end counts, because a step has caused it.
+final class ElectionSource: SeriesSource {
+    let inputs: Limit.Inputs = []
+
+    private unowned let run: RunningScenario
+    private let datacenter: String
+    private var counter = Counter()
+    /// The time since which the datacenter has had no leader; nil if it has one.
+    private var leaderlessSince: Duration?
+
+    init(_ condition: Condition, in run: RunningScenario) {
+        self.run = run
+        datacenter = run.datacenter(of: condition)
+    }
+
+    /// The time for which an election counts that ends now.
+    private var electionTime: Duration {
+        guard let end = run.stepsEndedAt, let leaderlessSince, leaderlessSince < end, run.scenario.duration == nil,
+            run.healedAt == nil, run.now < end + Expectation.recoveryTime
+        else { return run.sampleTime }
+        return end - .nanoseconds(1)
+    }
+
+    var series: Series { counter.series(completeUntil: electionTime) }
+
+    func record() {
+        counter.record(run.timeline.elections(in: datacenter), at: electionTime)
+        leaderlessSince = run.testbed.state.leader(of: datacenter) == nil ? leaderlessSince ?? run.sampleTime : nil
+    }
+
+    func gaps(for expectation: Expectation, in window: Window) -> [Gap] {
+        []
+    }
+}
+
+/// The lines of the programs' output that match a probe.
+final class OutputSource: SeriesSource {
+    let inputs: Limit.Inputs = [.programs, .healthChecks]
+
+    private unowned let run: RunningScenario
+    private let probe: Int
+    private var counter = Counter()
+
+    init(_ condition: Condition, in run: RunningScenario) {
+        self.run = run
+        probe = condition.probe ?? 0
+    }
+
+    var series: Series {
+        var series = counter.series(completeUntil: run.now)
+        // A program is as likely to print an error while it recovers.
+        series.safetyLimit = 0
+        return series
+    }
+
+    func record() {
+        let total = run.probe(probe).lineCount
+        if run.hasRoom(forSamples: total) {
+            counter.record(total, at: run.sampleTime)
+        }
+    }
+
+    func gaps(for expectation: Expectation, in window: Window) -> [Gap] {
+        run.probe(probe).gaps + [ProbeRunner.lackOfMatch(run.probe(probe), expectation)].compactMap { $0 }
+    }
+}
+
+/// The calls of a receiver.
+final class CallSource: SeriesSource {
+    let inputs: Limit.Inputs = [.programs, .healthChecks, .watches]
+
+    private unowned let run: RunningScenario
+    private let condition: Condition
+    private let receiver: ReceiverLog?
+    private var counter = Counter()
+
+    init(_ condition: Condition, in run: RunningScenario) {
+        self.run = run
+        self.condition = condition
+        receiver = run.receivers.first { $0.name == condition.subject }
+    }
+
+    var series: Series { counter.series(completeUntil: run.now) }
+
+    func record() {
+        let total = receiver?.count(for: condition) ?? 0
+        if run.hasRoom(forSamples: total) {
+            counter.record(total, at: run.sampleTime)
+        }
+    }
+
+    /// A watch can report a write before the step has got its response. That call still comes `after` the step.
+    func countingStart(after trigger: ResolvedScenario.Trigger, at now: Duration) -> Duration {
+        guard case .afterStep(let step) = trigger, !run.scenario.steps[step].takesTime else {
+            return trigger.countingStart(at: now)
+        }
+        return run.timeline.steps.first { $0.step == step }?.at ?? now
+    }
+
+    /// Silence only counts if a call was possible.
+    func gaps(for expectation: Expectation, in window: Window) -> [Gap] {
+        guard let reason = receiver?.lackOfCalls else { return [] }
+
+        // Unlike a watch, a correct monitor need not call at its start.
+        let advice = "; to test that path, add a step for which a page is due"
+        let silence =
+            run.programs?.haveUsedConsul == true
+            ? Gap(.passOfUpperLimit, reason + advice, effect: .warning) : Gap(.passOfUpperLimit, reason)
+        return [silence, Gap(.failureOfLowerLimit, reason, effect: .explanation)]
+    }
+}

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// The limits that a run has met, as gaps of the series that they can have falsified.
+struct LimitLog {
+    let encounters: [LimitEncounter]
+
+    private let origin: Instant
+    /// The times at which a step or a random fault has given the programs a new reason to fail.
+    private let causes: [Duration]
+    private let hasPrograms: Bool
+
+    init(_ run: RunningScenario) {
+        let testbed = run.testbed
+        let hasCut = run.timeline.faults.contains { $0.state?.fault.affectsLinks == true }
+        var found = (run.programs?.encounters ?? []).filter { encounter in
+            switch encounter.limit {
+            case .socketTimeouts: hasCut
+            // The programs may take their time until the scenario starts.
+            case .computing, .computingInService: encounter.period.map { $0.upperBound >= run.startedAt } == true
+            default: true
+            }
+        }
+
+        found += testbed.isolatedCall.map { [LimitEncounter(.outsideCall, $0.text, at: $0.at)] } ?? []
+        found += testbed.skippedHealthCheck.map { [LimitEncounter(.skippedCheck, $0)] } ?? []
+        found += testbed.healthCheckGaps.filter { $0 != testbed.skippedHealthCheck }.prefix(1).map {
+            LimitEncounter(.unknownTarget, $0)
+        }
+        found += testbed.watchGaps.prefix(1).map { LimitEncounter(.watchHandlers, $0) }
+        found += run.scenario.settingsWithoutEffect.map { [LimitEncounter(.settings, $0)] } ?? []
+
+        encounters = found
+        origin = run.startedAt
+        causes = (run.timeline.steps.map(\.at) + run.timeline.randomFaults.map(\.entry.at)).sorted()
+        hasPrograms = !run.scenario.programs.isEmpty
+    }
+
+    func gaps(for inputs: Limit.Inputs, in window: Window) -> [Gap] {
+        encounters.compactMap { gap(of: $0, for: inputs, in: window) }
+    }
+
+    private func gap(of encounter: LimitEncounter, for inputs: Limit.Inputs, in window: Window) -> Gap? {
+        let period = encounter.period.map { ($0.lowerBound - origin)...($0.upperBound - origin) }
+        switch encounter.limit.answer {
+        case .obstacle where inputs.contains(.programs):
+            let start = period?.lowerBound ?? .zero
+            var gap = Gap(.failure, encounter.text)
+            gap.trial = start..<(causes.first { $0 > start } ?? Window.never)
+            return gap
+        case .noticed(_, let affected, var results) where !affected.isDisjoint(with: inputs):
+            // Only an encounter in the window can have hidden a violation.
+            if let period, !results.contains(.failure),
+                period.upperBound < window.start || period.lowerBound >= window.end
+            {
+                return nil
+            }
+            if encounter.limit == .unknownTarget, !hasPrograms {
+                results = .all
+            }
+
+            var gap = Gap(results, encounter.text)
+            gap.margin = encounter.lostTime
+            return gap
+        case .obstacle, .noticed, .rejected, .harmless:
+            return nil
+        }
+    }
+
+    /// Returns the result of a check without a series, unless a limit can have decided it.
+    func qualify(_ judgement: Judgement, dependingOn inputs: Limit.Inputs) -> Judgement {
+        let results: Gap.Results = judgement.verdict.isFailure ? .failure : [.pass, .passOfUpperLimit]
+        guard judgement.verdict.isFailure || judgement.verdict.isPass else { return judgement }
+
+        var judgement = judgement
+        let gaps = gaps(for: inputs, in: Window(start: .zero)).filter { gap in
+            !gap.results.isDisjoint(with: results) && gap.margin == nil
+                && gap.trial.map { trial in judgement.failedAt.map(trial.contains) == true } ?? true
+        }
+        judgement.apply(gaps)
+        return judgement
+    }
+}
+
+extension Fault {
+    fileprivate var affectsLinks: Bool {
+        switch self {
+        case .partition, .oneWay, .lose: true
+        default: false
+        }
+    }
+}

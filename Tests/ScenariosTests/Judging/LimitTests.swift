@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulTestSupport
+import Foundation
+import Testing
+
+@testable import FakeConsul
+@testable import Scenarios
+
+/// The limits that need no process. `ScenarioProgramTests` meets the others.
+struct LimitTests {
+    private static let program = #"program "app" { command = "true" } "#
+
+    @Test func limitsPage_hasEveryLimit() throws {
+        var tables: [[String]] = [[], [], [], []]
+        for limit in Limit.all {
+            let (table, answer): (Int, String?) =
+                switch limit.answer {
+                case .rejected(let cure): (0, cure)
+                case .obstacle: (1, nil)
+                case .noticed(let effect, _, _): (2, effect)
+                case .harmless(let reason): (3, reason)
+                }
+            tables[table].append("| \(limit.name) | \(limit.difference) |" + (answer.map { " \($0). |" } ?? ""))
+        }
+
+        let tests = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
+        let path = tests.appendingPathComponent("../../../docs/reference/limits.md").path
+        let old = try String(contentsOfFile: path, encoding: .utf8)
+        var lines: [String] = []
+        var isInTable = false
+        for line in old.components(separatedBy: "\n") where !isInTable || !line.hasPrefix("|") {
+            isInTable = line.hasPrefix("|---")
+            lines += [line] + (isInTable ? tables.removeFirst() : [])
+        }
+
+        let page = lines.joined(separator: "\n")
+        if ProcessInfo.processInfo.environment["UPDATE_DOCUMENTS"] == "1" {
+            try page.write(toFile: path, atomically: true, encoding: .utf8)
+        }
+        expectEqual(page, old, "docs/reference/limits.md is old: UPDATE_DOCUMENTS=1 swift test --filter limitsPage")
+    }
+
+    @Test(arguments: [
+        (#"step { skew_clock = "machine:app-1"  offset = "1h" }"#, "with `agent:NAME`"),
+        (#"step { fill_disk = "machine:c1" }"#, "would not affect app-1"),
+        (#"instances "web" { count = 1 } step { partition = "app" }"#, "shares its machine with instances"),
+        ("config { limits { rpc_max_conns_per_client = 1 } }", "limits.rpc_max_conns_per_client has no effect"),
+        (#"config { services = [{ name = "web" }] }"#, "only apply to the first server"),
+        (#"instances "web" { forward = "127.0.0.1:1" }"#, "Declare that server as a program"),
+    ])
+    func file_isRejected_withTheCure(text: String, message: String) {
+        let error = #expect(throws: FakeConsulError.self) { try Scenario(parsing: Self.program + text).check() }
+        expect(error?.description ?? "", contains: message)
+    }
+
+    @Test(arguments: [
+        #"step { skew_clock = "agent:app-1"  offset = "1h" }"#,
+        #"instances "web" { count = 1 } step { partition = "leader" }"#,
+        #"instances "web" { count = 1 } step { crash = "app" }"#,
+    ])
+    func similarFile_isAccepted(text: String) throws {
+        try Scenario(parsing: Self.program + text).check()
+    }
+
+    @Test(arguments: [
+        (#"GRPC = "127.0.0.1:1""#, #"always = "instances of web = 1""#, "inconclusive"),
+        (#"GRPC = "127.0.0.1:1""#, #"always = "instances of web = 0""#, "inconclusive"),
+        (#"GRPC = "127.0.0.1:1""#, #"always = "leader elected""#, "passed"),
+        (#"TCP = "192.0.2.1:1""#, #"always = "instances of web = 1""#, "inconclusive"),
+        (#"TCP = "192.0.2.1:1""#, #"always = "leader elected""#, "passed"),
+    ])
+    func healthCheck_onlyVoidsTheExpectationsThatDependOnIt(target: String, expectation: String, verdict: String) throws
+    {
+        let text = """
+            given {
+              request = "PUT /v1/agent/service/register"
+              body = { Name = "web", Check = { \(target), Interval = "5s", Status = "passing" } }
+            }
+            expect { \(expectation) }
+            """
+        let run = try Scenario(parsing: text).run()
+        expectEqual(run.verdict.name, verdict, "\(run)")
+        expect(run.description, contains: "(limit: ")
+    }
+
+    @Test(arguments: [
+        (Limit.socketTimeouts, #"step { partition = "s3"  for = "5s" }"#, "inconclusive"),
+        (.socketTimeouts, #"step { crash = "s3"  for = "5s" }"#, "failed"),
+        (.overload, #"step { crash = "s3"  for = "5s" }"#, "inconclusive"),
+        (.flood, #"step { crash = "s3"  for = "5s" }"#, "failed"),
+    ])
+    func failureOfAProgram_isOnlyWithdrawn_ifTheLimitCanHaveCausedIt(limit: Limit, step: String, verdict: String) throws
+    {
+        let command = try ScriptedCommand(in: Scenario(parsing: step + #" expect { that = "value of a = 1" }"#))
+        command.testbed.driver.send(
+            try require(Request(method: "GET", target: "/v1/kv/a", headers: [], body: [])),
+            to: 0
+        ) { _, _ in }
+        command.simulation.advance(by: .seconds(20))
+        command.encounters = [LimitEncounter(limit, "it has happened", at: command.testbed.now)]
+        try expectEqual(command.finish(with: 0).checks[0].verdict.name, verdict)
+    }
+
+    @Test func settingWithoutEffect_getsAWarning() throws {
+        let run = try Scenario(parsing: #"config { ports { grpc = 8502 } } step { put = "a" }"#).run()
+        expect(run.description, contains: "ports.grpc (limit: other settings without effect)")
+    }
+}
