@@ -113,10 +113,11 @@ extension Scenario {
 
     /// The program that stands for the command after `--`.
     var command: Program? { programs.last.flatMap { $0.arguments == nil ? nil : $0 } }
-    /// True if it has other programs than that.
-    package var declaresPrograms: Bool { programs.contains { $0.arguments == nil } }
+    /// The other programs, which the file declares.
+    var declaredPrograms: ArraySlice<Program> { programs.prefix { $0.arguments == nil } }
+    package var declaresPrograms: Bool { !declaredPrograms.isEmpty }
     /// The replicas that steps can hit. A command is none of them, because it is the test itself.
-    var declaredReplicaNames: [String] { programs.filter { $0.arguments == nil }.flatMap(\.replicaNames) }
+    var declaredReplicaNames: [String] { declaredPrograms.flatMap(\.replicaNames) }
 
     /// True if a probe or an expectation needs the output of the programs.
     package var readsOutput: Bool { probes.contains(where: \.readsOutput) || readsHistory }

@@ -53,7 +53,7 @@ extension ResolvedScenario {
     }
 
     private func checkAddressesInRealTime() throws(FakeConsulError) {
-        for (index, program) in scenario.programs.enumerated() where program.arguments == nil {
+        for (index, program) in scenario.declaredPrograms.enumerated() {
             let text = ([program.command] + program.variables).joined(separator: " ")
             let names = text.contains("CONSUL_DNS_ADDR") ? [] : [".service.consul", ".node.consul", ".query.consul"]
             // A default, as in ${CONSUL_HTTP_ADDR:-localhost:8500}, is never used.

@@ -174,7 +174,7 @@ final class ProgramSet {
     }
 
     private func startPrograms(then resume: @escaping () -> Void) {
-        let declared = scenario.programs.filter { $0.arguments == nil }
+        let declared = scenario.declaredPrograms
         for (program, readiness) in zip(declared, run.resolved.readiness) where !run.isOver {
             if let start = startTimes[program.name], !readyPrograms.contains(program.name) {
                 checkReadiness(of: program, readiness, since: start)

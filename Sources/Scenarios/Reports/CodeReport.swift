@@ -36,17 +36,16 @@ struct CodeReport: Sendable {
 
     /// - Parameter focus: the time whose output the reports show.
     init?(_ run: RunningScenario, focus: Duration) {
-        guard run.programs != nil else { return nil }
+        guard let programs = run.programs else { return nil }
 
         let start = run.startedAt
         let names = run.scenario.replicaNames
         requests = (run.tracker?.events ?? []).filter { !$0.isExit }
         locks = run.tracker?.locks ?? []
-        hasProgramsInRealTime =
-            run.programs?.isVirtual == false
+        hasProgramsInRealTime = !programs.isVirtual
 
-        replicas = zip(run.programs?.replicas ?? [], run.programs?.states ?? []).map { replica, states in
-            let lines = run.programs?.log.lines(of: replica.name, around: start + focus) ?? []
+        replicas = zip(programs.replicas, programs.states).map { replica, states in
+            let lines = programs.log.lines(of: replica.name, around: start + focus)
             return ReplicaReport(
                 name: replica.name,
                 agent: run.testbed.agents[replica.agent],
@@ -55,7 +54,7 @@ struct CodeReport: Sendable {
             )
         }
 
-        probes = (run.programs?.probes ?? []).map { runner in
+        probes = programs.probes.map { runner in
             let passes = runner.changes.sorted { $0.key < $1.key }.flatMap { replica, changes in
                 let times = changes.map { max(.zero, $0.at - start) } + [run.now]
                 return changes.indices.filter { changes[$0].isPassing }.map {

@@ -36,6 +36,8 @@ package final class RunningScenario {
     private(set) lazy var steps = StepRunner(self)
     private(set) lazy var actions = ActionRunner(self)
     private(set) lazy var sources = SourceSet(self)
+    /// Finding these loads the whole configuration, so a run only does that once.
+    private(set) lazy var settingsWithoutEffect = scenario.settingsWithoutEffect
     private(set) var programs: ProgramSet?
     let receivers: [ReceiverLog]
     private(set) var alerts: AlertMonitor?

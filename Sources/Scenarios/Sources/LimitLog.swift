@@ -23,13 +23,14 @@ struct LimitLog {
             }
         }
 
+        let skippedCheck = testbed.skippedHealthCheck
         found += testbed.isolatedCall.map { [LimitEncounter(.outsideCall, $0.text, at: $0.at)] } ?? []
-        found += testbed.skippedHealthCheck.map { [LimitEncounter(.skippedCheck, $0)] } ?? []
-        found += testbed.healthCheckGaps.filter { $0 != testbed.skippedHealthCheck }.prefix(1).map {
+        found += skippedCheck.map { [LimitEncounter(.skippedCheck, $0)] } ?? []
+        found += testbed.healthCheckGaps.filter { $0 != skippedCheck }.prefix(1).map {
             LimitEncounter(.unknownTarget, $0)
         }
         found += testbed.watchGaps.prefix(1).map { LimitEncounter(.watchHandlers, $0) }
-        found += run.scenario.settingsWithoutEffect.map { [LimitEncounter(.settings, $0)] } ?? []
+        found += run.settingsWithoutEffect.map { [LimitEncounter(.settings, $0)] } ?? []
 
         encounters = found
         origin = run.startedAt
