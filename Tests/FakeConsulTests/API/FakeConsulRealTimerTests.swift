@@ -192,6 +192,25 @@ struct FakeConsulRealTimerTests {
         }
     }
 
+    @Test(arguments: [true, false])
+    func limit_mentionsARequest_thatAnotherClientsFirstSleepMayHide(isPoller: Bool) async throws {
+        try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
+            let earlyClock = isPoller ? consul.clock : nil
+            _ = try await TestClient.status(of: Self.poll, at: consul.address)
+            let other = Task { [clock = earlyClock ?? consul.clock] in
+                _ = isPoller ? try await TestClient.status(of: "GET /v1/kv/b", at: consul.address) : 0
+                try await clock.sleep(for: .unlimited)
+            }
+            defer { other.cancel() }
+
+            try await consul.advance(by: .seconds(60))
+            await expect(
+                consul.check(JournalMatch(.get("/v1/kv/a")), .atMost(10)).warning ?? "",
+                hasPrefix: "GET /v1/kv/a was not repeated while the clock skipped 1m0s"
+            )
+        }
+    }
+
     @Test func limit_doesNotMentionAPoller_thatIsStillInItsFirstSleep() async throws {
         try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
             let poller = Task { [clock = consul.clock] in

@@ -44,6 +44,8 @@ final class ClientPauses {
         let hadClock: Bool
         /// The number of the sleep that began right after it.
         var followingSleep: Int?
+        /// True if that sleep may well be another client's.
+        var isSleepInDoubt = false
     }
 
     private struct Pause {
@@ -63,8 +65,8 @@ final class ClientPauses {
         /// The response that the client may still be reacting to.
         var response: Response?
         var pause: Pause?
-        /// The time since the series has presumably ended, and the number of the sleep that suggests this.
-        var presumedEnd: (pause: Pause, sleep: Int?)?
+        /// The time since the series has presumably ended, and its last response.
+        var presumedEnd: (pause: Pause, response: Response)?
         /// The time since its latest request began.
         var wait: Pause?
         /// True once an event of the simulation has caused one of its requests.
@@ -181,10 +183,13 @@ final class ClientPauses {
 
     func recordSleep(_ number: Int, at now: Instant) {
         lacksReaction = false
-        for series in exchange(&respondedSinceSleep, with: [:]).values {
+        let responded = exchange(&respondedSinceSleep, with: [:]).values
+        let isShared = responded.count(where: { $0.response != nil && !$0.isOfLifecycle }) > 1
+        for series in responded {
             guard let response = series.response, now - response.time <= Self.minSkip else { continue }
 
             series.response?.followingSleep = number
+            series.response?.isSleepInDoubt = isShared || !response.hadClock
             series.retriesInVirtualTime = series.retriesInVirtualTime || response.outcome == .failure
         }
     }
@@ -213,7 +218,7 @@ final class ClientPauses {
                 series.pause = pause
                 pauseCount += 1
             } else if !series.followsClock, !series.isOfLifecycle {
-                series.presumedEnd = (pause, response.followingSleep)
+                series.presumedEnd = (pause, response)
             }
         }
     }
@@ -323,14 +328,17 @@ final class ClientPauses {
     /// Describes a series that only counts as ended because of what may be another client; nil if there is none.
     func presumedEnd(since: Instant?, until: Instant?, where isMatch: (JournalRecord) -> Bool) -> String? {
         for series in newestFirst {
-            // A client that is still in the sleep after its response may well repeat the request.
-            guard let (pause, sleep) = series.presumedEnd, sleep.map({ $0 <= lastWokenSleep }) ?? (clockUse == .kept),
+            guard let (pause, response) = series.presumedEnd else { continue }
+
+            // A client that is still in its own sleep after the response will probably repeat the request.
+            let isInDoubt = response.followingSleep.map { $0 <= lastWokenSleep || response.isSleepInDoubt }
+            guard isInDoubt ?? (clockUse == .kept),
                 let time = skippedRange(in: pause).flatMap({ Self.length(of: $0, since: since, until: until) }),
                 isMatch(series.request)
             else { continue }
 
             return "\(series.key) was not repeated while the clock skipped \(time). If its client waits for a real "
-                + "timer, it has missed this time. If it only sends that request once, pass allowsSkippedTime: true"
+                + "timer, it has missed this time. If it doesn't, pass allowsSkippedTime: true"
         }
         return nil
     }
