@@ -131,20 +131,26 @@ package final class SharedFiles: Sendable {
     /// The first reader of each file that has changed since the start.
     private let readers = Locked<[String: String]>([:])
 
-    private static let maxFiles = 100_000
+    static let maxFiles = 100_000
 
     package init(since start: Instant = WallClock().now) {
         self.start = start
     }
 
+    /// Returns the path of a file without links in its folder. The file need not exist.
+    static func realPath(of path: String) -> String? {
+        guard let name = path.split(separator: "/").last, let folder = Files.realPath(of: Files.directory(of: path))
+        else { return nil }
+        return folder == "/" ? "/\(name)" : "\(folder)/\(name)"
+    }
+
     /// Records that a copy is about to write or replace a file, which need not exist yet.
     func recordWrite(to path: String) {
-        guard let name = path.split(separator: "/").last, let folder = Files.realPath(of: Files.directory(of: path))
-        else { return }
+        guard let path = Self.realPath(of: path) else { return }
 
         written { written in
             if written.count < Self.maxFiles {
-                written.insert(folder == "/" ? "/\(name)" : "\(folder)/\(name)")
+                written.insert(path)
             }
         }
     }

@@ -100,6 +100,9 @@ extension Tracee {
     private func modify(_ path: String) -> SystemCall.Action {
         guard let root = program.launch["TMPDIR"], path.hasPrefix(root + "/") else {
             tracer.settings.sharedFiles?.recordWrite(to: path)
+            if let file = sharedPath(of: path), tracer.writersByFile.count < SharedFiles.maxFiles {
+                tracer.writersByFile[file] = program.launch.agent
+            }
             return .proceed
         }
 
@@ -121,8 +124,22 @@ extension Tracee {
         }
     }
 
+    /// Returns the real path of a file through which programs could affect each other; nil for a cache or a device.
+    private func sharedPath(of path: String) -> String? {
+        guard program.launch.role == .program, !Self.systemFolders.contains(where: path.hasPrefix),
+            !path.lowercased().contains("cache")
+        else { return nil }
+        return SharedFiles.realPath(of: path)
+    }
+
     private func checkSharing(of path: String) {
         let launch = program.launch
+        if !tracer.writersByFile.isEmpty, let file = sharedPath(of: path), let writer = tracer.writersByFile[file],
+            writer != launch.agent, Files.realPath(of: file) != nil
+        {
+            tracer.record(.sharedFiles, "programs on different machines share the file \(file): keep it in $TMPDIR")
+        }
+
         guard let files = tracer.settings.sharedFiles, launch.role != .setup, !path.hasSuffix(".pyc") else { return }
 
         // The copies with the same folder have run one after the other.

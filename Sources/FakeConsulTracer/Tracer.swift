@@ -34,6 +34,8 @@ final class Tracer: ProgramHost {
     var mayBeBusy = false
     /// The agent of each process so far.
     private(set) var agentsByProcess: [pid_t: Int] = [:]
+    /// The files outside `TMPDIR` that programs have written, and the agent on the latest writer's machine.
+    var writersByFile: [String: Int] = [:]
     private(set) lazy var network = ProgramNetwork(self)
 
     private var idleDetector: IdleDetector
@@ -229,7 +231,7 @@ final class Tracer: ProgramHost {
             recordGap(gap, voiding: ClientRule.needingHealthChecks)
         }
         result.closedPorts = network.notes
-        (result.closedPorts + simulation.healthCheckNotes).forEach(recordNote)
+        result.closedPorts.forEach(recordNote)
         killAll()
         return result
     }

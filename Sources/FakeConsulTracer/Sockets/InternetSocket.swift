@@ -13,7 +13,7 @@ class InternetSocket: Channel {
 
         private static let simulated: [Int32: [Int32]] = [
             SOL_SOCKET: [SO_REUSEADDR, SO_REUSEPORT, SO_KEEPALIVE, SO_RCVTIMEO, SO_SNDTIMEO],
-            SOL_TCP: [TCP_KEEPIDLE, TCP_KEEPINTVL, TCP_KEEPCNT],
+            SOL_TCP: [TCP_KEEPIDLE, TCP_KEEPINTVL, TCP_KEEPCNT, TCP_USER_TIMEOUT, TCP_SYNCNT],
             SOL_IP: [IP_FREEBIND],
         ]
         /// These are only stored. They tune packets and buffers, which the simulated network doesn't have.
@@ -40,10 +40,6 @@ class InternetSocket: Channel {
         ]
         private static let ipv6MulticastAll: Int32 = 29
 
-        /// The name of a timeout that is accepted, but has no effect; nil for other options.
-        var ignoredTimeout: String? {
-            level == SOL_TCP ? [TCP_USER_TIMEOUT: "TCP_USER_TIMEOUT", TCP_SYNCNT: "TCP_SYNCNT"][name] : nil
-        }
         var isSupported: Bool { [Self.simulated, Self.harmless].contains { $0[level]?.contains(name) == true } }
     }
 

@@ -28,8 +28,6 @@ final class StreamSocket: InternetSocket {
     private var tls: TLSSession?
     /// The bytes sent since the last pause. The simulated network has no flow control.
     private var sentCount = 0
-    /// When the socket began to wait for its peer. It is nil if the peer has responded since.
-    private var waitingSince: Instant?
 
     private static let window = 4 << 20
 
@@ -56,7 +54,7 @@ final class StreamSocket: InternetSocket {
             let socket = admit(client, at: isLocal ? client.host : network.simulated.machine(of: agent).address)
             socket.simulated = simulated
             simulated.onEvent = socket.receive
-            socket.applyKeepAlive()
+            socket.applyTimeouts()
         }
     }
 
@@ -98,8 +96,8 @@ final class StreamSocket: InternetSocket {
             }
             receive(event)
         }
-        applyKeepAlive()
-        awaitPeer()
+        applyTimeouts()
+        limitHandshake()
     }
 
     private func localListener(at destination: VirtualAddress) -> StreamSocket? {
@@ -111,37 +109,25 @@ final class StreamSocket: InternetSocket {
         }
     }
 
-    func applyKeepAlive() {
+    func applyTimeouts() {
         var settings = VirtualSocket.KeepAlive.standard
         settings.idle = option(IPPROTO_TCP, TCP_KEEPIDLE).map { .seconds(max(1, $0)) } ?? settings.idle
         settings.interval = option(IPPROTO_TCP, TCP_KEEPINTVL).map { .seconds(max(1, $0)) } ?? settings.interval
         settings.count = option(IPPROTO_TCP, TCP_KEEPCNT) ?? settings.count
         let keepAlive = option(SOL_SOCKET, SO_KEEPALIVE) ?? 0
         simulated?.keepAlive = keepAlive == 0 ? nil : settings
+        simulated?.userTimeout = option(IPPROTO_TCP, TCP_USER_TIMEOUT).flatMap { $0 > 0 ? .milliseconds($0) : nil }
     }
 
-    /// The timeout that the program has set, and after which Linux would give up on a peer that has been cut off.
-    private var ignoredTimeout: (name: String, duration: Duration)? {
-        if let milliseconds = option(IPPROTO_TCP, TCP_USER_TIMEOUT), milliseconds > 0 {
-            return ("TCP_USER_TIMEOUT", .milliseconds(milliseconds))
-        }
-        guard state == .connecting, let retries = option(IPPROTO_TCP, TCP_SYNCNT), retries > 0 else { return nil }
+    /// Gives up on the connection when `TCP_USER_TIMEOUT` or `TCP_SYNCNT` says so.
+    private func limitHandshake() {
+        // Linux doesn't count the first retries, whose pauses don't grow.
+        let ofRetries = option(IPPROTO_TCP, TCP_SYNCNT).map { Links.synPauses.prefix(max(1, $0) + 5).reduce(.zero, +) }
+        guard let limit = [simulated?.userTimeout, ofRetries].compactMap({ $0 }).min() else { return }
 
-        // Each attempt takes a second or more.
-        return ("TCP_SYNCNT", .seconds(retries + 1))
-    }
-
-    /// Records a limit if a peer on another machine stays silent for longer than the ignored timeout.
-    private func awaitPeer() {
-        guard waitingSince == nil, let timeout = ignoredTimeout, let host = peer?.host,
-            ![VirtualAddress.localhost, network.simulated.machine(of: agent).address].contains(host)
-        else { return }
-
-        let start = tracer.testbed.now
-        waitingSince = start
-        tracer.testbed.after(timeout.duration) { [self] in
-            if waitingSince == start, !isClosed {
-                tracer.record(.socketTimeouts, "the socket option \(timeout.name) could have closed a connection")
+        tracer.testbed.after(limit) { [self, attempt = simulated] in
+            if simulated === attempt, attempt?.hasConnected == false {
+                receive(.failed(.timedOut))
             }
         }
     }
@@ -149,7 +135,6 @@ final class StreamSocket: InternetSocket {
     // MARK: To the program
 
     private func receive(_ event: VirtualSocket.Event) {
-        waitingSince = nil
         program.whenRunning { [self] in
             if !isClosed {
                 handle(event)
@@ -223,7 +208,6 @@ final class StreamSocket: InternetSocket {
         guard let simulated else { return receive(.failed(.reset)) }
 
         simulated.send(.data(bytes))
-        awaitPeer()
         sentCount += bytes.count
         if sentCount >= Self.window {
             tracer.testbed.after(.milliseconds(40)) { [self] in program.whenRunning { self.sentCount = 0 } }

@@ -255,15 +255,12 @@ extension Tracee {
         }
         guard let socket = tracer.channels[file] as? InternetSocket else { return .proceed }
 
-        guard option.isSupported || option.ignoredTimeout != nil else {
+        guard option.isSupported else {
             throw deny("the socket option \(option.name) at level \(option.level)", with: ENOPROTOOPT)
         }
 
         socket.options[option] = try bytes(Int(min(length, 256)), at: value)
-        (socket as? StreamSocket)?.applyKeepAlive()
-        if let timeout = option.ignoredTimeout, socket.option(option.level, option.name) != 0 {
-            tracer.recordNote("the socket option \(timeout) has no effect: check a missing timeout in real time")
-        }
+        (socket as? StreamSocket)?.applyTimeouts()
         return .result(0)
     }
 

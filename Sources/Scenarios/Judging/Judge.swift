@@ -264,7 +264,7 @@ struct Judge {
             return finding
         }
 
-        if case .outage = statistic, !window.isStep, statistics.hasOpenOutage {
+        if case .outage = statistic, statistics.hasOpenOutage {
             return .undecided
         }
         let dependsOnHealing = window.healedAt.map { $0 >= window.end && statistics.lastResponse > $0 } ?? false
@@ -278,7 +278,6 @@ struct Judge {
         // A count goes on, because `within` can outlast the window.
         let isCut = statistic.needsResponses || !stepByStep
         var stats = RequestStats(statistic, since: window.countsFrom, until: isCut ? window.end : nil)
-        stats.followsOutages = !window.isStep
         let latest = isCut ? window.end - .nanoseconds(1) : Window.never
         samples = [Sample(at: min(window.start, latest), number: 0)]
 

@@ -145,12 +145,6 @@ extension Limit {
             + "program or a probe that says so.",
         .obstacle
     )
-    package static let socketTimeouts = Limit(
-        "socket timeouts",
-        "In virtual time, `TCP_USER_TIMEOUT` and `TCP_SYNCNT` have no effect. The run notices when another machine "
-            + "stays silent for longer than such a timeout.",
-        .noticed("After a network fault, a failure that depends on programs is inconclusive", .programs, .failure)
-    )
     package static let computing = Limit(
         "computing takes no time",
         "In virtual time, the clock stands still while a program computes. The run notices a second of CPU time or more.",
@@ -185,15 +179,6 @@ extension Limit {
             .pass
         )
     )
-    static let grpcChecks = Limit(
-        "gRPC checks",
-        "In virtual time, a gRPC or HTTP/2 check passes if its port accepts a connection.",
-        .noticed(
-            "If a program was frozen, expectations that depend on health checks are inconclusive",
-            .healthChecks,
-            .all
-        )
-    )
     static let watchHandlers = Limit(
         "handlers of watches",
         "In virtual time, a watch can't run a script, use HTTPS or call a server outside the simulation.",
@@ -225,10 +210,11 @@ extension Limit {
         "Some of Consul's metrics have no simulated events, and some scrape targets don't exist.",
         .noticed("A result that such an alert could have changed is inconclusive")
     )
-    static let sharedFiles = Limit(
+    package static let sharedFiles = Limit(
         "shared files",
-        "All replicas share your file system, like machines with shared storage.",
-        .noticed("In virtual time, a warning names a file that one replica changes and another one opens")
+        "All machines share your file system. In virtual time, the run notices a file that a program writes, and that a "
+            + "program on another machine reads, unless it is in a cache.",
+        .noticed("Every expectation that depends on programs is inconclusive", .programs, .all)
     )
 }
 
@@ -291,7 +277,7 @@ extension Limit {
 
     static let all =
         [linksInRealTime, namesInRealTime, clocksAndDisks, sharedMachines, servicesInConfig, agentSecurity, forwarding]
-        + [refusedCall, outsideServer, outsideCall, date, socketTimeouts, computing, computingInService, flood]
-        + [skippedCheck, unknownTarget, grpcChecks, watchHandlers, uncountedRequests, overload, capacity, busyProgram]
+        + [refusedCall, outsideServer, outsideCall, date, computing, computingInService, flood]
+        + [skippedCheck, unknownTarget, watchHandlers, uncountedRequests, overload, capacity, busyProgram]
         + [metrics, sharedFiles, settings] + harmless
 }

@@ -30,8 +30,6 @@ struct RequestStats {
     private(set) var responses = 0
     /// The time of the latest response that has counted.
     private(set) var lastResponse = Duration.zero
-    /// True to measure an outage that begins in the period until it ends.
-    var followsOutages = false
 
     private struct Client: Hashable {
         let load: Int
@@ -40,7 +38,7 @@ struct RequestStats {
 
     private let statistic: Series.Statistic
     private let start: Duration?
-    /// Responses to the period's requests still count after its end.
+    /// Responses to the period's requests still count after its end, and an outage is measured until it ends.
     private let end: Duration?
     private var errors = 0
     private var unsentErrors = 0
@@ -71,8 +69,7 @@ struct RequestStats {
 
     /// Returns the longest time that any client went without a successful response.
     func outage(at now: Duration) -> Duration {
-        let now = followsOutages ? now : min(now, end ?? now)
-        return outages.values.reduce(longestOutage) { max($0, now - $1) }
+        outages.values.reduce(longestOutage) { max($0, now - $1) }
     }
 
     /// Returns true if the longest outage has not ended, so that `outage` is only a lower bound.
@@ -136,7 +133,7 @@ struct RequestStats {
             add(response, of: event)
             return true
         }
-        return followsOutages && !response.isError && sent >= end ?? sent && endOutage(with: event)
+        return !response.isError && sent >= end ?? sent && endOutage(with: event)
     }
 
     private func includes(_ time: Duration) -> Bool {
@@ -186,7 +183,7 @@ struct RequestStats {
         else { return false }
 
         lastResponse = max(lastResponse, event.at)
-        longestOutage = max(longestOutage, (followsOutages ? event.at : min(event.at, end ?? event.at)) - since)
+        longestOutage = max(longestOutage, event.at - since)
         return true
     }
 }

@@ -284,12 +284,7 @@ final class ProgramSet {
     }
 
     /// The limits that the programs have met so far.
-    var encounters: [LimitEncounter] {
-        let wasFrozen = states.joined().contains { $0.phase == .frozen }
-        let ofChecks = wasFrozen ? (testbed as? EmbeddedTestbed)?.healthCheckNotes ?? [] : []
-        return context.host.encounters + ofChecks.map { LimitEncounter(.grpcChecks, $0) }
-            + [dateEncounter].compactMap { $0 }
-    }
+    var encounters: [LimitEncounter] { context.host.encounters + [dateEncounter].compactMap { $0 } }
 
     /// Notices an error about a certificate that is newer than the virtual date.
     func checkDate(in message: String) {

@@ -82,7 +82,17 @@ final class OutputSource: SeriesSource {
     }
 
     func gaps(for expectation: Expectation, in window: Window) -> [Gap] {
-        run.probe(probe).gaps + [ProbeRunner.lackOfMatch(run.probe(probe), expectation)].compactMap { $0 }
+        run.probe(probe).gaps
+            + [ProbeRunner.lackOfMatch(run.probe(probe), expectation), lateHealing(after: window)].compactMap { $0 }
+    }
+
+    /// A line after the window may only have been printed because another expectation has prolonged the faults.
+    private func lateHealing(after window: Window) -> Gap? {
+        guard let end = run.stepsEndedAt, run.hasHealedFaults, run.healedAt ?? end > end else { return nil }
+
+        var gap = Gap(.failure, "the run had kept its faults for another expectation; test the two separately")
+        gap.trial = min(max(end, window.end) + .nanoseconds(1), Window.never)..<Window.never
+        return gap
     }
 }
 

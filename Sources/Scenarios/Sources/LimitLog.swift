@@ -13,10 +13,8 @@ struct LimitLog {
 
     init(_ run: RunningScenario) {
         let testbed = run.testbed
-        let hasCut = run.timeline.faults.contains { $0.state?.fault.affectsLinks == true }
         var found = (run.programs?.encounters ?? []).filter { encounter in
             switch encounter.limit {
-            case .socketTimeouts: hasCut
             // The programs may take their time until the scenario starts.
             case .computing, .computingInService: encounter.period.map { $0.upperBound >= run.startedAt } == true
             default: true
@@ -81,14 +79,5 @@ struct LimitLog {
         }
         judgement.apply(gaps)
         return judgement
-    }
-}
-
-extension Fault {
-    fileprivate var affectsLinks: Bool {
-        switch self {
-        case .partition, .oneWay, .lose: true
-        default: false
-        }
     }
 }

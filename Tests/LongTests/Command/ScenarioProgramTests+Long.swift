@@ -112,6 +112,11 @@ extension ScenarioProgramTests {
             daemon + #"step { crash = "app-1" } expect { command = "test $(grep -c '\"output\":\"up\"') = 2" }"#, 0,
             "lines and samples"
         ),
+        (lateError + #"expect { that = "lines of p = 0" }"#, 0, "PASS"),
+        (
+            lateError + #"expect { that = "lines of p = 0" } expect { that = "leader elected" }"#, 3,
+            "but the run had kept its faults"
+        ),
         // Rules and commands
         (flood, 0, #"Warning: the rule "no back-off""#),
         (flood + "expect { rules = true }", 2, "no back-off"),
@@ -137,14 +142,16 @@ extension ScenarioProgramTests {
         expect(outcome.output + outcome.errors, contains: message)
     }
 
+    /// It prints an error if its agent has had no leader for 40 seconds, which is longer than the scenario.
+    private static let lateError = """
+        program "app" { command = "sleep 45; curl -s localhost:8500/v1/status/leader | grep -q : || echo error; sleep 999" }
+        probe "p" { of = "app"  output = "error" }
+        step { crash = "servers" }
+
+        """
+
     private static func refused(then rest: String) -> String {
         #"program "app" { command = "sleep 8; unshare -m true \#(rest)" } "#
-    }
-
-    private static func server(check: String) -> String {
-        let body = #"{\"Name\": \"web\", \"Check\": {\#(check), \"Interval\": \"1s\"}}"#
-        return
-            #"program "app" { command = "curl -sXPUT -d '\#(body)' localhost:8500/v1/agent/service/register; sleep 999" } "#
     }
 
     private static let limits: [(String, Int32, String)] = [
@@ -169,9 +176,14 @@ extension ScenarioProgramTests {
             3, "(limit: outside calls of an agent)"
         ),
         (
-            server(check: #"\"GRPC\": \"127.0.0.1:8500\""#) + #"step { pause = "app"  for = "9s" } "#
-                + #"expect { always = "instances of web = 1" }"#,
-            3, "(limit: gRPC checks)"
+            #"program "app" { command = "while sleep 1; do echo >> state; cat state; done"  replicas = 2 } "#
+                + #"probe "p" { of = "app"  command = "test -s state" } expect { always = "passing of p = 2" }"#,
+            3, "(limit: shared files)"
+        ),
+        (
+            #"program "app" { command = "while sleep 1; do echo >> state; cat state; done"  replicas = 2  agent = "c1" } "#
+                + #"probe "p" { of = "app"  command = "test -s state" } expect { always = "passing of p = 2" }"#,
+            0, "PASS"
         ),
         (
             #"program "app" { command = "curl -s 'localhost:8500/v1/kv/a#[1-1800]' >/dev/null; sleep 999" } "#
@@ -194,29 +206,84 @@ extension ScenarioProgramTests {
 
     @Test(
         .enabled(if: FileManager.default.isExecutableFile(atPath: "/usr/bin/python3"), "needs Python"),
-        arguments: [(5, 3, "(limit: socket timeouts)"), (500, 2, "failed at 42.0s")] as [(Int, Int32, String)]
+        arguments: [
+            (#"limit(TCP_USER_TIMEOUT, 5000); connect(); sleep(15); ask()"#, "partition", "timed out after 5"),
+            (#"limit(TCP_USER_TIMEOUT, 5000); sleep(15); connect()"#, "partition", "timed out after 5"),
+            (#"limit(TCP_SYNCNT, 1); sleep(15); connect()"#, "partition", "timed out after 7"),
+            (
+                #"limit(TCP_USER_TIMEOUT, 18000); limit(TCP_KEEPIDLE, 16); limit(TCP_KEEPINTVL, 1); "#
+                    + #"peer.setsockopt(SOL_SOCKET, SO_KEEPALIVE, 1); connect(); peer.recv(1)"#,
+                "partition", "timed out after 18"
+            ),
+            // The kernel of a frozen process still acknowledges the data.
+            (#"limit(TCP_USER_TIMEOUT, 5000); connect(); sleep(15); ask()"#, "pause", "responded"),
+            (#"limit(TCP_USER_TIMEOUT, 500000); connect(); sleep(15); ask()"#, "partition", "responded"),
+        ]
     )
-    func socketTimeout_onlyWithdrawsAFailure_ifItCouldExpire(seconds: Int, status: Int32, message: String) async throws
-    {
+    func socketTimeout_expiresAsInLinux(calls: String, fault: String, line: String) async throws {
         let client = """
-            import socket, time
-            connection = socket.create_connection(("web", 8080))
-            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, \(seconds * 1000))
-            time.sleep(15)
-            connection.send(b"GET / HTTP/1.0\\r\\n\\r\\n")
-            print(connection.recv(1), flush=True)
+            import time
+            from socket import *
+            peer, start = socket(), time.time()
+            def limit(option, value): peer.setsockopt(IPPROTO_TCP, option, value)
+            def connect(): peer.connect(("web", 8080))
+            def ask(): peer.send(b"GET / HTTP/1.0\\r\\n\\r\\n"); peer.recv(1)
+            def sleep(seconds):
+                global start
+                time.sleep(seconds)
+                start = time.time()
+            try:
+                \(calls)
+                print("responded", flush=True)
+            except TimeoutError:
+                print("timed out after", round(time.time() - start), flush=True)
             time.sleep(999)
             """
         write(client, to: "client.py")
 
         let text = """
-            program "web" { command = "/usr/bin/python3 -m http.server $PORT" }
+            program "web" { command = "exec /usr/bin/python3 -m http.server $PORT" }
             program "app" { command = "/usr/bin/python3 client.py"  after = "web" }
-            probe "p" { of = "app"  output = "H" }
-            step "cut" { at = "2s"  partition = "web-1"  for = "40s" }
-            expect { during = "cut"  that = "lines of p >= 1" }
+            probe "p" { of = "app"  output = "\(line)" }
+            step { at = "2s"  \(fault) = "web-1"  for = "40s" }
+            duration = "2m"
+            expect { that = "lines of p = 1" }
             """
-        try await file_getsItsVerdict(text: text, status: status, message: message)
+        try await file_getsItsVerdict(text: text, status: 0, message: "PASS")
+    }
+
+    @Test(
+        .enabled(if: FileManager.default.isExecutableFile(atPath: "/usr/bin/python3"), "needs Python"),
+        arguments: [("GRPC", 1, 0), ("GRPC", 2, 2), ("H2PING", 1, 2)] as [(String, Int, Int32)]
+    )
+    func http2Check_readsTheResponse(kind: String, servingStatus: Int, status: Int32) async throws {
+        // It responds to a health request, but not to a ping.
+        let server = """
+            import json, socket, urllib.request
+            def frame(kind, flags, stream, data):
+                return len(data).to_bytes(3, "big") + bytes([kind, flags, 0, 0, 0, stream]) + data
+            def header(name, value):
+                return bytes([0, len(name)]) + name + bytes([len(value)]) + value
+            listener = socket.create_server(("", 8080))
+            check = {"\(kind)": "127.0.0.1:8080", "H2PingUseTLS": False, "Interval": "1s", "Timeout": "1s"}
+            body = json.dumps({"Name": "web", "Check": check}).encode()
+            urllib.request.urlopen(urllib.request.Request("http://localhost:8500/v1/agent/service/register", body, method="PUT"))
+            while True:
+                with listener.accept()[0] as peer:
+                    peer.recv(4096)
+                    peer.send(frame(4, 0, 0, b"")
+                        + frame(1, 4, 1, header(b":status", b"200") + header(b"content-type", b"application/grpc"))
+                        + frame(0, 0, 1, bytes([0, 0, 0, 0, 2, 8, \(servingStatus)]))
+                        + frame(1, 5, 1, header(b"grpc-status", b"0")))
+            """
+        write(server, to: "server.py")
+
+        let text = """
+            program "web" { command = "/usr/bin/python3 server.py" }
+            duration = "10s"
+            expect { always = "instances of web = 1" }
+            """
+        try await file_getsItsVerdict(text: text, status: status, message: status == 0 ? "PASS" : "got 0")
     }
 
     @Test func realTime_doesNotPassALimitOnRequests_thatItCannotCount() async throws {

@@ -193,7 +193,6 @@ extension VirtualExamTests {
         expectEqual(status, 2, reasons(in: report))
         expect(report.compact, contains: "127.0.0.1:5432 has refused a connection")
         expect(!report.list("notes").contains { $0.compact.contains("192.0.2.1") })
-        expect(report.compact, contains: "gRPC and HTTP/2 checks pass if")
     }
 
     @Test(arguments: ["-state", "-traffic"])

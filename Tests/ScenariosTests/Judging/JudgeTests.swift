@@ -129,11 +129,12 @@ struct JudgeTests {
         ])
     }
 
-    @Test func outage_isFollowedToItsEnd_exceptInAStep() throws {
+    @Test func outage_isFollowedToItsEnd() throws {
         let outage = Self.requests("..xxxx........", .outage(includesWaits: false))
         try check([
             (.end, "< 4s", outage, Self.window(0, 4), "failed at 4"),
-            (.end, "< 4s", outage, Self.window(0, 4, isStep: true), "passed"),
+            (.end, "< 4s", outage, Self.window(0, 4, isStep: true), "failed at 4"),
+            (.end, "< 6s", outage, Self.window(0, 4, isStep: true), "passed"),
             (.end, "< 6s", outage, Self.window(0, 4), "passed"),
             (.end, "< 6s", outage, Self.window(0, 4, healed: 5), "inconclusive"),
             (.end, "< 6s", Self.requests("..xxxx", .outage(includesWaits: false)), Self.window(0, 4), "undecided"),

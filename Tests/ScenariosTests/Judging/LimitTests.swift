@@ -85,9 +85,7 @@ struct LimitTests {
     }
 
     @Test(arguments: [
-        (Limit.socketTimeouts, #"step { partition = "s3"  for = "5s" }"#, "inconclusive"),
-        (.socketTimeouts, #"step { crash = "s3"  for = "5s" }"#, "failed"),
-        (.overload, #"step { crash = "s3"  for = "5s" }"#, "inconclusive"),
+        (Limit.overload, #"step { crash = "s3"  for = "5s" }"#, "inconclusive"),
         (.flood, #"step { crash = "s3"  for = "5s" }"#, "failed"),
     ])
     func failureOfAProgram_isOnlyWithdrawn_ifTheLimitCanHaveCausedIt(limit: Limit, step: String, verdict: String) throws

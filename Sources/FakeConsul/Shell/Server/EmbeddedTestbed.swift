@@ -13,7 +13,6 @@ package final class EmbeddedTestbed: Testbed {
     package override var healthCheckGaps: [String] { probes.gaps }
     package override var skippedHealthCheck: String? { probes.skippedCheck ?? super.skippedHealthCheck }
     package override var watchGaps: [String] { probes.watchGaps }
-    package var healthCheckNotes: [String] { probes.notes }
 
     /// Starts a cluster without sockets, whose clock moves only on request. When this returns, the cluster has leaders.
     ///
@@ -84,7 +83,7 @@ package final class EmbeddedTestbed: Testbed {
             port == exporterPort ? testbed?.exporterListener(of: agent) : nil
         }
         testbed.probes.advice = "let the program listen there, or start that server in the same command"
-        testbed.probes.approximatesHTTP2 = true
+        testbed.probes.runsHTTP2Checks = true
         // A program may register a check at the address of a real interface.
         for address in interfaceAddresses {
             testbed.socketNetwork.hosts[address] = "localhost"

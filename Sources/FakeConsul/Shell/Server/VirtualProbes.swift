@@ -12,9 +12,8 @@ final class VirtualProbes {
     private var refusedTargets: Set<VirtualAddress> = []
     /// The first check that could not run, with its agent.
     private var skipped: String?
-    /// True to run gRPC and HTTP/2 checks as TCP checks, which `notes` then says.
-    var approximatesHTTP2 = false
-    private(set) var notes: [String] = []
+    /// True to run gRPC and HTTP/2 checks. Only real programs can have a server for them.
+    var runsHTTP2Checks = false
     /// The completions of the probes that belong to no check. Their IDs count down, to differ from the core's.
     private var fetches: [ProbeID: (ProbeResult) -> Void] = [:]
     private var lastFetch = UInt64.max
@@ -71,9 +70,8 @@ final class VirtualProbes {
         switch request.kind {
         case .http(let probe): running[id] = HTTPProbeRun(probe, request.outputMaxSize, context)
         case .tcp(let address, let tls): running[id] = TCPProbe(address, tls, context)
-        case .grpc(let target, _) where approximatesHTTP2, .h2Ping(let target, _) where approximatesHTTP2:
-            notes = ["gRPC and HTTP/2 checks pass if their port accepts a connection"]
-            running[id] = TCPProbe(String(target.prefix { $0 != "/" }), nil, context)
+        case .grpc(let target, let tls) where runsHTTP2Checks: running[id] = GRPCProbe(target, tls, context)
+        case .h2Ping(let address, let tls) where runsHTTP2Checks: running[id] = H2PingProbe(address, tls, context)
         case .udp, .script, .h2Ping, .grpc: skip(id)
         }
 
@@ -256,6 +254,10 @@ private final class Context<Result>: TaskContext {
                 onEvent(.failed("read tcp \(source?.text ?? "")->\(target): read: \(reason)"))
             }
         }
+    }
+
+    func send(_ bytes: [UInt8]) {
+        socket?.send(.data(bytes))
     }
 
     func closeConnection() {

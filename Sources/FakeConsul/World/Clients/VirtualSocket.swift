@@ -54,8 +54,10 @@ package final class VirtualSocket {
     /// Nil once this end is closed.
     package var onEvent: ((Event) -> Void)?
     package var keepAlive: KeepAlive? { didSet { scheduleProbe(after: keepAlive?.idle) } }
+    /// `TCP_USER_TIMEOUT`: the longest time for which data or a keep-alive probe may go without an acknowledgement.
+    package var userTimeout: Duration?
     /// True if the handshake has completed, even if the connection has ended since.
-    private(set) var hasConnected = false
+    package private(set) var hasConnected = false
 
     private let network: ClientNetwork
     private let isClient: Bool
@@ -67,6 +69,8 @@ package final class VirtualSocket {
     private var unsent: [Event] = []
     private var awaitsAcknowledgement = false
     private var losses = 0
+    /// The time of the first of these losses.
+    private var firstLoss = Instant(nanoseconds: 0)
     private var hasSentEOF = false
     /// The time at which the latest event has reached this end, or will.
     private var lastArrival = Instant(nanoseconds: 0)
@@ -179,8 +183,17 @@ package final class VirtualSocket {
     }
 
     private func backOff() {
+        firstLoss = losses == 0 ? now : firstLoss
         losses += 1
-        guard let link, let pause = links.backoff(on: link, losses: losses, isOrphan: state == .closed) else {
+        guard let link else { return abort(.timedOut) }
+
+        if let userTimeout {
+            // It replaces the limit on retransmissions.
+            let pause = links.retransmissionTimeout(from: link.source, to: link.target, losses: min(losses, 30))
+            let rest = max(.zero, firstLoss + userTimeout - now)
+            return pause < rest ? network.after(pause, transmit) : abort(.timedOut, after: rest)
+        }
+        guard let pause = links.backoff(on: link, losses: losses, isOrphan: state == .closed) else {
             return abort(.timedOut)
         }
         network.after(pause, transmit)
@@ -269,7 +282,8 @@ package final class VirtualSocket {
         guard silence >= keepAlive.idle + keepAlive.interval * unanswered else {
             return scheduleProbe(after: max(.zero, keepAlive.idle - silence))
         }
-        guard unanswered < keepAlive.count else { return abort(.timedOut) }
+        let hasExpired = userTimeout.map { unanswered > 0 && silence >= $0 } ?? (unanswered >= keepAlive.count)
+        guard !hasExpired else { return abort(.timedOut) }
 
         switch isClient && connection.isHalfOpen ? .lost : network.transmit(over: link) {
         case .rejected: abort(.reset)

@@ -253,7 +253,19 @@ final class TaskRun<Result>: TaskContext {
 
     func connect(_ dial: Dial, failed: @escaping (String) -> Void, _ onEvent: @escaping (SocketStream.Event) -> Void) {
         dialer.timeBudget = dial.timeout
-        connect(to: dial.address, dial.tls, through: dial.proxy, sending: dial.firstBytes, failed: failed, onEvent)
+        connect(
+            to: dial.address,
+            dial.tls,
+            protocols: dial.protocols,
+            through: dial.proxy,
+            sending: dial.firstBytes,
+            failed: failed,
+            onEvent
+        )
+    }
+
+    func send(_ bytes: [UInt8]) {
+        stream?.send(bytes)
     }
 
     /// Opens a connection to `host:port` and sends the first bytes. Errors of TLS are events, too.

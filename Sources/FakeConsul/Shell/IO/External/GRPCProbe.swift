@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
 /// Queries a gRPC server's health service (Consul's `CheckGRPC`).
-final class GRPCProbe: ExternalTask {
-    let run: TaskRun<ProbeResult>
+final class GRPCProbe<Run: TaskContext<ProbeResult>>: ExternalTask {
+    let run: Run
     private let target: String
     private let address: String
     private let service: String
@@ -12,13 +12,13 @@ final class GRPCProbe: ExternalTask {
     private var block: [UInt8] = []
     private var blockEndsStream = false
     private var data: [UInt8] = []
-    private var isConnected: Bool { run.stream?.isReady ?? false }
+    private var isConnected = false
 
-    private static let maxResponseSize = 4096
+    private static var maxResponseSize: Int { 4096 }
     /// gRPC's `minConnectTimeout`.
-    private static let dialTimeout = Duration.seconds(20)
+    private static var dialTimeout: Duration { .seconds(20) }
 
-    init(_ target: String, _ tls: ProbeTLS?, _ run: TaskRun<ProbeResult>) {
+    init(_ target: String, _ tls: ProbeTLS?, _ run: Run) {
         self.target = target
         let parts = target.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
         address = String(parts.first ?? "")
@@ -36,17 +36,20 @@ final class GRPCProbe: ExternalTask {
             return failConnection("transport: Error while dialing: \(error.message)")
         }
 
-        run.dialer.timeBudget = Self.dialTimeout
         run.startTimeout { [self] in fail(GRPCHealth.deadlineExceeded) }
         let request = GRPCHealth.request(service: service, authority: address)
-        run.connect(
-            to: address,
-            tls,
+        let dial = Dial(
+            address: address,
+            timeout: Self.dialTimeout,
+            tls: tls,
             protocols: ["h2"],
-            through: proxy.map { ProxyHandshake($0, as: .grpc) },
-            sending: HTTP2Frame.clientPreface + request,
-            failed: { [self] in failConnection("transport: Error while dialing: \($0)") }
-        ) { [weak self] in self?.handleEvent($0) }
+            proxy: proxy.map { ProxyHandshake($0, as: .grpc) },
+            firstBytes: HTTP2Frame.clientPreface + request
+        )
+        run.connect(dial, failed: { [self] in failConnection("transport: Error while dialing: \($0)") }) {
+            [weak self] in
+            self?.handleEvent($0)
+        }
     }
 
     private func handleEvent(_ event: SocketStream.Event) {
@@ -54,7 +57,7 @@ final class GRPCProbe: ExternalTask {
         case .received(let bytes):
             received(bytes)
         case .ready:
-            break
+            isConnected = true
         case .ended where !isConnected:
             failConnection("transport: authentication handshake failed: EOF")
         case .ended:
@@ -69,7 +72,7 @@ final class GRPCProbe: ExternalTask {
     private func received(_ bytes: [UInt8]) {
         frames.feed(bytes)
         do {
-            while run.stream != nil, let frame = try frames.next() {
+            while run.hasConnection, let frame = try frames.next() {
                 try received(frame)
             }
         } catch {
@@ -82,14 +85,14 @@ final class GRPCProbe: ExternalTask {
 
         switch frame.type {
         case HTTP2Frame.settings where !frame.has(HTTP2Frame.endOrAck):
-            run.stream?.send(HTTP2Frame(type: HTTP2Frame.settings, flags: HTTP2Frame.endOrAck).bytes)
+            run.send(HTTP2Frame(type: HTTP2Frame.settings, flags: HTTP2Frame.endOrAck).bytes)
         case HTTP2Frame.ping where !frame.has(HTTP2Frame.endOrAck):
             let echo = HTTP2Frame(
                 type: HTTP2Frame.ping,
                 flags: HTTP2Frame.endOrAck,
                 payload: frame.payload
             )
-            run.stream?.send(echo.bytes)
+            run.send(echo.bytes)
         case HTTP2Frame.data:
             data += content
             if data.count > Self.maxResponseSize {

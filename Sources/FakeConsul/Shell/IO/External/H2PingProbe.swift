@@ -91,16 +91,16 @@ extension UInt32 {
 }
 
 /// Sends an HTTP/2 PING and waits for its echo (Consul's `CheckH2PING`).
-final class H2PingProbe: ExternalTask {
-    let run: TaskRun<ProbeResult>
+final class H2PingProbe<Run: TaskContext<ProbeResult>>: ExternalTask {
+    let run: Run
     private let address: String
     private let tls: ProbeTLS?
     private var frames = HTTP2FrameReader()
-    private var isConnected: Bool { run.stream?.isReady ?? false }
+    private var isConnected = false
 
-    private static let echo = Array("fakeping".utf8)
+    private static var echo: [UInt8] { Array("fakeping".utf8) }
 
-    init(_ address: String, _ tls: ProbeTLS?, _ run: TaskRun<ProbeResult>) {
+    init(_ address: String, _ tls: ProbeTLS?, _ run: Run) {
         self.address = address
         self.tls = tls
         self.run = run
@@ -108,18 +108,15 @@ final class H2PingProbe: ExternalTask {
 
     func start() {
         run.startTimeout { [self] in fail(run.timeoutMessage) }
-        run.dialer.timeBudget = run.timeout
-        let ping = HTTP2Frame(type: HTTP2Frame.ping, payload: Self.echo).bytes
-        run.connect(to: address, tls, protocols: ["h2"], sending: HTTP2Frame.clientPreface + ping, failed: fail) {
-            [weak self] in
-            self?.handleEvent($0)
-        }
+        let bytes = HTTP2Frame.clientPreface + HTTP2Frame(type: HTTP2Frame.ping, payload: Self.echo).bytes
+        let dial = Dial(address: address, timeout: run.timeout, tls: tls, protocols: ["h2"], firstBytes: bytes)
+        run.connect(dial, failed: fail) { [weak self] in self?.handleEvent($0) }
     }
 
     private func handleEvent(_ event: SocketStream.Event) {
         switch event {
         case .received(let bytes): received(bytes)
-        case .ready: break
+        case .ready: isConnected = true
         case .ended: fail("EOF")
         case .failed(let message): fail(message)
         }
@@ -128,7 +125,7 @@ final class H2PingProbe: ExternalTask {
     private func received(_ bytes: [UInt8]) {
         frames.feed(bytes)
         do throws(FormatError) {
-            while run.stream != nil, let frame = try frames.next() {
+            while run.hasConnection, let frame = try frames.next() {
                 received(frame)
             }
         } catch {
@@ -138,7 +135,7 @@ final class H2PingProbe: ExternalTask {
 
     private func received(_ frame: HTTP2Frame) {
         if frame.type == HTTP2Frame.settings && !frame.has(HTTP2Frame.endOrAck) {
-            run.stream?.send(HTTP2Frame(type: HTTP2Frame.settings, flags: HTTP2Frame.endOrAck).bytes)
+            run.send(HTTP2Frame(type: HTTP2Frame.settings, flags: HTTP2Frame.endOrAck).bytes)
         }
         if frame.type == HTTP2Frame.ping && frame.has(HTTP2Frame.endOrAck) && frame.payload == Self.echo {
             run.finish(.passing, "HTTP2 ping was successful")

@@ -19,6 +19,9 @@ protocol TaskContext<Result>: AnyObject {
     /// - Parameter failed: receives Go's error message if the connection can't be opened.
     func connect(_ dial: Dial, failed: @escaping (String) -> Void, _ onEvent: @escaping (SocketStream.Event) -> Void)
 
+    /// Sends bytes on the open connection, if there is one.
+    func send(_ bytes: [UInt8])
+
     func closeConnection()
 
     /// Ends the task and reports the result. Later calls do nothing.
@@ -35,6 +38,8 @@ struct Dial {
     /// The time for trying all of the host's addresses.
     let timeout: Duration
     var tls: ProbeTLS?
+    /// The protocols to offer with TLS (ALPN).
+    var protocols: [String] = []
     var proxy: ProxyHandshake?
     var firstBytes: [UInt8]?
 }
