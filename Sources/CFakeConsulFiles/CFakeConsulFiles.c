@@ -6,10 +6,10 @@
 #define WEB_UI_FILES(EACH) \
     EACH(access_js, "access.js") \
     EACH(agents_js, "agents.js") \
-    EACH(alerts_html, "alerts.html") \
     EACH(base_css, "base.css") \
     EACH(catalog_css, "catalog.css") \
     EACH(catalog_js, "catalog.js") \
+    EACH(charts_js, "charts.js") \
     EACH(clock_js, "clock.js") \
     EACH(consul_js, "consul.js") \
     EACH(controls_js, "controls.js") \

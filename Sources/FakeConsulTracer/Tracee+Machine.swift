@@ -65,7 +65,10 @@ extension Tracee {
             return tracer.simulation.socketNetwork.machine(of: program.launch.agent).name + "\n"
         case "/etc/hosts":
             let agents = ([program.launch.agent] + tracer.testbed.agents.indices.prefix(Self.maxHosts)).unique
-            let lines = agents.map(tracer.simulation.socketNetwork.machine).map { "\($0.address) \($0.name)\n" }
+            // As on a real machine, these names don't depend on the local agent.
+            let hosts =
+                agents.map(tracer.simulation.socketNetwork.machine) + tracer.simulation.socketNetwork.declaredHosts
+            let lines = hosts.map { "\($0.address) \($0.name)\n" }
             let real = (try? Files.read(path, limit: 16 << 10)) ?? Array("127.0.0.1 localhost\n".utf8)
             return lines.joined() + String(decoding: real, as: UTF8.self)
         case "/proc/uptime":
@@ -101,7 +104,7 @@ extension Tracee {
         guard let root = program.launch["TMPDIR"], path.hasPrefix(root + "/") else {
             tracer.settings.sharedFiles?.recordWrite(to: path)
             if let file = sharedPath(of: path), tracer.writersByFile.count < SharedFiles.maxFiles {
-                tracer.writersByFile[file] = program.launch.agent
+                tracer.writersByFile[file, default: []].insert(program.launch.agent)
             }
             return .proceed
         }
@@ -134,8 +137,8 @@ extension Tracee {
 
     private func checkSharing(of path: String) {
         let launch = program.launch
-        if !tracer.writersByFile.isEmpty, let file = sharedPath(of: path), let writer = tracer.writersByFile[file],
-            writer != launch.agent, Files.realPath(of: file) != nil
+        if !tracer.writersByFile.isEmpty, let file = sharedPath(of: path), let writers = tracer.writersByFile[file],
+            writers != [launch.agent], Files.realPath(of: file) != nil
         {
             tracer.record(.sharedFiles, "programs on different machines share the file \(file): keep it in $TMPDIR")
         }

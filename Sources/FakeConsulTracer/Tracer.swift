@@ -34,8 +34,8 @@ final class Tracer: ProgramHost {
     var mayBeBusy = false
     /// The agent of each process so far.
     private(set) var agentsByProcess: [pid_t: Int] = [:]
-    /// The files outside `TMPDIR` that programs have written, and the agent on the latest writer's machine.
-    var writersByFile: [String: Int] = [:]
+    /// The files outside `TMPDIR` that programs have written, with the agents on the writers' machines.
+    var writersByFile: [String: Set<Int>] = [:]
     private(set) lazy var network = ProgramNetwork(self)
 
     private var idleDetector: IdleDetector

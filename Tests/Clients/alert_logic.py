@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Tests Examples/alerts with a silent and a noisy twin of each, and docs/alerts/scenarios.
+"""Tests Examples/alerts with a silent and a noisy twin of each, and checks that
+`alerts test` gives the same table for rule files as for the real Prometheus with Alertmanager.
 
 usage: alert_logic.py BINARY
 
@@ -10,7 +11,6 @@ Needs Debian's packages prometheus and prometheus-alertmanager.
 import contextlib
 import json
 import pathlib
-import re
 import shutil
 import subprocess
 import sys
@@ -20,7 +20,6 @@ import tracing
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 EXAMPLES = ROOT / "Examples/alerts"
-SCENARIOS = ROOT / "docs/alerts/scenarios"
 BINARY = sys.argv[1]
 
 # The scenario, the file to edit, the edit, and a part of the first expectation that must fail.
@@ -38,15 +37,15 @@ TWINS = [
     ("monitor", "monitor.py", "PERIOD = 60", "PERIOD = 0", "during restart"),
 ]
 
-# The scenarios that each rule file fails.
+# The outages that each rule file fails.
 MISSES = {
     "docs/alerts/consul-alerts.yml": set(),
     "fixtures/alerts/deployment-guide.yml": {
-        "page-critical-service",
-        "page-dead-client",
-        "page-dead-server",
-        "page-lost-quorum",
-        "page-token-without-rights",
+        "critical-service",
+        "dead-client",
+        "dead-server",
+        "lost-quorum",
+        "token-without-rights",
     },
 }
 
@@ -78,49 +77,44 @@ def edit(file, old, new):
 
 
 def check_examples():
-    for report in run("scenario", "run", EXAMPLES):
+    for report in run("scenario", "run", EXAMPLES, "-seed=1"):
         expect(report["verdict"] == "passed", report["scenario"], report)
 
     for scenario, file, old, new, expectation in TWINS:
         with copy_of_examples() as folder:
             edit(folder / file, old, new)
-            report = run("scenario", "run", folder / f"{scenario}.hcl")
+            report = run("scenario", "run", folder / f"{scenario}.hcl", "-seed=1")
         is_right = report["verdict"] == "failed" and expectation in report["reason"]
         expect(is_right, f"{scenario}.hcl with {new}", report)
 
 
-def run_with_real_prometheus(rules):
-    """Runs the ten scenarios with the programs of the example, and counts pages, not alerts."""
-    setup = re.search(r"^receiver .*^}$", (EXAMPLES / "prometheus.hcl").read_text(), re.S | re.M)[0]
-    token = re.search(r'token = (".*")', (SCENARIOS / "page-token-deleted.hcl").read_text())[1]
-    settings = """
-        telemetry { prometheus_retention_time = "1h"  disable_hostname = true }
-        acl { tokens { initial_management = "root"  agent = "root" } }"""
-
+def check_agreement(rules, misses):
+    flags = ["-exporter", "-disable-hostname", "-severity=critical"]
+    simulated = run("alerts", "test", rules, *flags)["outages"]
     with copy_of_examples() as folder:
         shutil.copy(rules, folder / "rules.yml")
-        edit(folder / "prometheus.yml", "params:", f"bearer_token: {token}\n    params:")
-        edit(folder / "alertmanager.yml", "group_wait: 10s", "group_wait: 0s")
-        files = []
-        for scenario in sorted(SCENARIOS.glob("*.hcl")):
-            text = scenario.read_text().replace('"alerts >', '"calls of pager containing firing >')
-            aftermath = 'step { advance = "5m" }' if scenario.name.startswith("silence") else ""
-            files.append(folder / scenario.name)
-            files[-1].write_text("\n".join([text, 'token = "root"', setup, aftermath]))
-        return run("scenario", "run", *files, "-hcl", settings)
+        real = run("alerts", "test", folder / "pipeline/monitor.hcl", "-seed=1")["outages"]
+
+    assert len(simulated) == len(real) == 10
+    for ours, theirs in zip(simulated, real):
+        verdict = "failed" if ours["outage"] in misses else "passed"
+        subject = f"{rules.name} in {ours['outage']}"
+        expect(ours["verdict"] == verdict, f"{subject}, with promtool", ours)
+
+        # The rule files' run has only the critical alerts, which the pipeline sends to PagerDuty.
+        pages = theirs["runs"][0]["pages"]
+        is_right = theirs["verdict"] == verdict and alerts(pages[:1]) <= alerts(all_pages(ours))
+        is_right &= all(page["receiver"] == "pagerduty" for page in pages)
+        is_right &= ours["reason"].startswith("late") == theirs["reason"].startswith("late")
+        expect(is_right, f"{subject}, with Prometheus", theirs)
 
 
-def check_agreement(rules, misses):
-    flags = ["-exporter", "-disable-hostname", "-scenario", SCENARIOS]
-    for evaluator, reports in [
-        ("promtool", run("alerts", "test", rules, *flags)),
-        ("Prometheus", run_with_real_prometheus(rules)),
-    ]:
-        assert len(reports) == 10
-        for report in reports:
-            name = pathlib.Path(report["scenario"]).stem
-            is_right = report["verdict"] == ("failed" if name in misses else "passed")
-            expect(is_right, f"{rules.name} in {name}, with {evaluator}", report)
+def all_pages(outage):
+    return [page for run in outage["runs"] for page in run["pages"]]
+
+
+def alerts(pages):
+    return {page["name"].split("{")[0].split(" ")[0] for page in pages}
 
 
 if not tracing.is_permitted():

@@ -39,45 +39,32 @@ def test_published_rules():
     for name in ["awesome-prometheus-alerts", "consul-mixin", "consul-documentation"]:
         run("lint", rules / f"{name}.yml", *scraped)
 
-    # Without the exporter and with host names, none of the guide's alerts works.
-    scenarios = ["-scenario", "leader-loss,quorum-loss", "-seeds", "1"]
-    run("test", rules / "deployment-guide.yml", *scenarios, statuses=(2,))
-    for file in sorted(rules.glob("*.yml")):
-        # Not every published alert is about a lost leader or quorum.
-        run("test", file, *scenarios, *scraped, statuses=(0, 2, 3))
-
-    # The agents also expose the metrics of their Go runtime.
-    files = ["-alert", "FilesOpen", *scenarios]
-    assert "was from" in run("test", rules / "everything-else.yml", *files, statuses=(3,))
+    # No published file pages for every outage.
+    for name in ["awesome-prometheus-alerts", "consul-mixin", "consul-documentation"]:
+        run("test", rules / f"{name}.yml", *scraped, "-seed=1", statuses=(2,))
 
     documented = root / "docs/alerts/consul-alerts.yml"
     run("lint", documented, "-prometheus", root / "docs/alerts/prometheus.yml", "-disable-hostname")
-    run("test", documented, *scraped)
-
-    # With some seeds, this alert never fires.
-    broken = "groups: [{name: a, rules: [{alert: A, expr: max(consul_raft_state_leader) == 0}]}]"
-    with tempfile.NamedTemporaryFile("w", suffix=".yml") as file:
-        print(broken, file=file, flush=True)
-        run("test", file.name, "-scenario", "quorum-loss", statuses=(2,))
+    run("test", documented, *scraped, "-severity=critical", "-seeds=8")
 
 
 def test_own_files(folder):
     """Tests two rule files on a copy, with the real address of a node as the target."""
     files = {
         "site.json": '{"Nodes": [{"Node": "db", "Role": "server", "Address": "127.9.0.1"}, '
+        '{"Node": "api", "Role": "client", "Address": "127.9.0.3"}, '
         '{"Node": "app", "Role": "client", "Address": "127.9.0.2"}]}',
         "site.yml": "scrape_configs: [{job_name: a, metrics_path: /v1/agent/metrics, "
         "static_configs: [{targets: ['127.9.0.2:8500']}]}]",
         "a.yml": "groups: [{name: a, rules: [{record: 'a:up', expr: min(up)}]}]",
         "b.yml": "groups: [{name: a, rules: [{alert: Down, expr: 'a:up == 0'}]}]",
-        "crash.hcl": 'step { at = "1s"  crash = "app"  for = "3m" }',
         "no-telemetry.hcl": "performance { raft_multiplier = 1 }",
     }
     for name, text in files.items():
         (folder / name).write_text(text)
 
     command = ["test", folder / "a.yml", folder / "b.yml", "-prometheus", folder / "site.yml"]
-    command += ["-from", folder / "site.json", "-scenario", folder / "crash.hcl", "-seeds", "1"]
+    command += ["-from", folder / "site.json", "-only=dead-client", "-deadline=3m", "-seed=1"]
     assert "127.9.0.2:8500 = client agent app" in run(*command)
     run(*command, "-target", "127.9.0.2:8500=db", statuses=(2,))
     run(*command, "-config-file", folder / "no-telemetry.hcl", statuses=(3,))
@@ -85,7 +72,7 @@ def test_own_files(folder):
 
 
 def monitor_cluster(cluster, folder):
-    """Runs the setup from docs/guides/alerts.md on free ports, with shorter `for` durations."""
+    """Runs the setup of docs/alerts on free ports, with shorter `for` durations."""
     web, alertmanager = free_ports(2)
     places = dict(
         zip(["127.0.0.1:8500", "127.0.0.1:9500", "127.0.0.1:10500"], cluster.agents.values())
@@ -101,7 +88,7 @@ def monitor_cluster(cluster, folder):
     (folder / "prometheus.yml").write_text(settings)
 
     rules = (root / "docs/alerts/consul-alerts.yml").read_text()
-    (folder / "consul-alerts.yml").write_text(rules.replace("for: 1m", "for: 5s"))
+    (folder / "consul-alerts.yml").write_text(rules.replace("for: 30s", "for: 5s"))
 
     programs = []
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Checks that `alerts test` and a real Prometheus agree on which alerts fire, and on when.
+"""Checks that the simulated and a real Prometheus agree on which alerts fire, and on when.
 
 usage: alerts_agreement.py BINARY PROMETHEUS [CONFIGURATION...]
 
@@ -113,17 +113,29 @@ def observe(name, cluster, folder):
 
 
 def predict(name, folder):
-    """Returns each alert's earliest and latest time in `alerts test`, or None if it is silent."""
+    """Returns the earliest and the latest time of each alert that fires in a scenario."""
     scenario = folder / "crash.hcl"
-    step = f'step {{ at = "1s"  crash = "{CASES[name][0]}"  for = "{OUTAGE}s" }}'
-    scenario.write_text(f"clients = 2\n{step}\n")
-    command = [binary, "alerts", "test", rules, "-prometheus", fixtures / f"{name}.yml", "-json"]
-    command += ["-scenario", scenario, "-seeds", "10", "-outage", f"{OUTAGE}s", "-hcl", TELEMETRY]
+    scenario.write_text(f"""
+        clients = 2
+        duration = "{OUTAGE}s"
+        prometheus {{ rules = ["{rules}"]  config = "{fixtures / name}.yml" }}
+        step {{ crash = "{CASES[name][0]}" }}
+        expect {{ never = "alerts > 1000" }}
+        """)
+    command = [binary, "scenario", "run", scenario, "-json", "-hcl", TELEMETRY]
     command += ["-hcl", "performance { raft_multiplier = 1 }", "-instances", "web=2"]
-    result = subprocess.run(command, text=True, capture_output=True)
-    assert result.returncode != 1, result.stderr
-    alerts = json.loads(result.stdout)["alerts"]
-    return {alert["alert"]: alert["scenarios"][0]["fires_after"] for alert in alerts}
+
+    times = {}
+    for seed in range(1, 11):
+        result = subprocess.run([*command, f"-seed={seed}"], text=True, capture_output=True)
+        assert result.returncode != 1, result.stderr
+        first = {}
+        for at, text in json.loads(result.stdout)["notifications"]:
+            if text.startswith("firing: ") and 0 < at < OUTAGE:
+                first.setdefault(re.match(r"firing: (\w+)", text)[1], at)
+        for alert, at in first.items():
+            times.setdefault(alert, []).append(at)
+    return {alert: (min(found), max(found)) for alert, found in times.items()}
 
 
 def compare(name):
@@ -148,4 +160,4 @@ def compare(name):
 
 with concurrent.futures.ThreadPoolExecutor(len(CASES)) as pool:
     if not all(list(pool.map(compare, selected or CASES))):
-        sys.exit("alerts test and Prometheus disagree")
+        sys.exit("the simulated and the real Prometheus disagree")

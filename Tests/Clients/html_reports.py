@@ -132,6 +132,17 @@ def check_command(browser, folder):
     check("the report has the output", "oops0" in texts["output"], texts["output"])
 
 
+def check_alerts(browser, folder):
+    """The report has a chart of each alert, with the outage and the page."""
+    path = os.path.join(folder, "rules.yml")
+    with open(path, "w") as file:
+        file.write("groups: [{name: a, rules: [{alert: Down, expr: up == 0, for: 30s}]}]")
+
+    _, texts = open_report(browser, folder, path, 0, ("alerts", "test"), ("-only=dead-server",))
+    for text in ("up == 0", "threshold: 0", 'crash = "follower"', "firing from", "page at"):
+        check("the chart shows '%s'" % text, text in texts["figures"], texts["figures"])
+
+
 chromium = (
     shutil.which("chromium") or shutil.which("chromium-browser") or shutil.which("google-chrome")
 )
@@ -169,6 +180,9 @@ with tempfile.TemporaryDirectory() as directory:
         texts["diagram"],
     )
     check("hostile texts are only texts", texts["about"] == HOSTILE, texts["about"])
+
+    if shutil.which("promtool"):
+        check_alerts(chromium, directory)
 
     if tracing.is_permitted():
         check_exams(chromium, directory)

@@ -1,4 +1,9 @@
-# Scrapes three simulated servers, and sends alerts to an Alertmanager on this machine. See ../guides/alerts.md.
+# Scrapes three simulated servers, and sends alerts to an Alertmanager on this machine.
+#
+#   fake-consul agent -dev -sim-servers 3 -hcl 'telemetry { prometheus_retention_time = "1h"  disable_hostname = true }'
+#   prometheus --config.file=prometheus.yml --storage.tsdb.path=/tmp/prometheus
+#   alertmanager --config.file=alertmanager.yml --storage.path=/tmp/alertmanager
+#   fake-consul sim crash leader -for 5m
 global:
   scrape_interval: 5s
   evaluation_interval: 5s

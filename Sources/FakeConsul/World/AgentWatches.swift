@@ -246,11 +246,44 @@ final class AgentWatches {
     }
 }
 
+/// One call of a watch's script.
+package struct WatchScript {
+    package let arguments: [String]
+    /// The watch's result, for standard input.
+    package let input: String
+    /// The value of `CONSUL_INDEX`.
+    package let index: UInt64
+    package let agent: Int
+    /// Continues the watch. Call it in an event of the simulation.
+    package let finish: (_ status: Int32, _ output: String) -> Void
+}
+
 extension World {
-    /// Performs a call if its host is one of the `webhooks`. Otherwise returns false.
-    func deliverToWebhook(_ call: HandlerCall, as id: ProbeID) -> Bool {
-        guard case .http(let template, _) = call.handler, let url = call.handler.url,
-            ["http", "https"].contains(url.scheme), let receive = webhooks[url.hostName.lowercased()]
+    /// Performs a call if `runScript` or one of the `webhooks` takes it. Otherwise returns false.
+    func intercept(_ call: HandlerCall, as id: ProbeID) -> Bool {
+        switch call.handler {
+        case .program(let arguments): passOn(call, as: id, running: arguments)
+        case .shell(let line): passOn(call, as: id, running: ["/bin/sh", "-c", line])
+        case .http(let template, _): deliver(call, as: id, with: template)
+        }
+    }
+
+    private func passOn(_ call: HandlerCall, as id: ProbeID, running arguments: [String]) -> Bool {
+        guard let runScript, !call.isFromProduction else { return false }
+
+        runScript(
+            WatchScript(arguments: arguments, input: call.input, index: call.index, agent: call.agent) {
+                [weak self] status, output in
+                let error = status == 0 ? nil : "exit status \(status)"
+                self?.report(.handlerEnded(id, HandlerResult(error: error, output: output)))
+            }
+        )
+        return true
+    }
+
+    private func deliver(_ call: HandlerCall, as id: ProbeID, with template: HTTPProbe) -> Bool {
+        guard let url = call.handler.url, ["http", "https"].contains(url.scheme),
+            let receive = webhooks[url.hostName.lowercased()]
         else {
             return false
         }

@@ -66,6 +66,8 @@ package final class World {
     private(set) var isolatedCall: (text: String, at: Instant)?
     /// The receivers of watches' HTTP handlers that are part of the simulation, by lowercase host name.
     var webhooks: [String: (Request) -> Response] = [:]
+    /// If set, it runs the scripts of watches in place of the driver.
+    var runScript: ((_ script: WatchScript) -> Void)?
 
     /// How often a waiting request calls `isReadyForRequest`.
     private static let readinessInterval = Duration.milliseconds(2)
@@ -526,7 +528,7 @@ package final class World {
     func performEffects(_ perform: (Effect) -> Void) {
         while !cluster.effects.isEmpty {
             for effect in takeEffects() {
-                if case .callHandler(let id, let call) = effect, deliverToWebhook(call, as: id) {
+                if case .callHandler(let id, let call) = effect, intercept(call, as: id) {
                     continue
                 }
                 perform(effect)

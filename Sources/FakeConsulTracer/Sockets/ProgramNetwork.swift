@@ -144,6 +144,9 @@ final class ProgramNetwork {
     }
 
     private func gap(for address: VirtualAddress) -> String {
+        if let host = tracer.simulation.servedHost(at: address.host) {
+            return "the program sends mail to \(host), but a receiver only speaks HTTP and HTTPS"
+        }
         guard let service = simulated.service(at: address.host) else { return Self.gap(forServer: address.text) }
 
         return "the program calls \(service) at the port \(address.port), but its instances have another one: "

@@ -26,10 +26,15 @@ final class StreamSocket: InternetSocket {
     private var simulated: VirtualSocket?
     private var localPeer: StreamSocket?
     private var tls: TLSSession?
+    /// The host of the scenario's receiver that it is connected to, which speaks HTTP and HTTPS at every port.
+    private var receiver: String?
+    private var mayStartTLS = false
     /// The bytes sent since the last pause. The simulated network has no flow control.
     private var sentCount = 0
 
     private static let window = 4 << 20
+    /// The first byte that a TLS client sends.
+    private static let tlsHandshake: UInt8 = 22
 
     override var isStream: Bool { true }
     override var wantsInput: Bool {
@@ -88,6 +93,13 @@ final class StreamSocket: InternetSocket {
         if destination.port == ProgramNetwork.httpsPort, network.simulated.isMachine(destination.host) {
             tls = network.acceptTLS()
             destination = VirtualAddress(host: destination.host, port: network.simulated.agentPort)
+        }
+
+        // A mail client would wait for the server's greeting forever.
+        if let host = tracer.simulation.servedHost(at: destination.host), ![25, 465, 587].contains(destination.port) {
+            receiver = host
+            mayStartTLS = true
+            destination = VirtualAddress(host: destination.host, port: 80)
         }
 
         simulated = network.simulated.connect(to: destination, as: program.owner) { [self] event in
@@ -189,11 +201,18 @@ final class StreamSocket: InternetSocket {
 
     override func received(_ bytes: [UInt8]) {
         guard state == .connected else { return }
+
+        if exchange(&mayStartTLS, with: false), bytes.first == Self.tlsHandshake {
+            tls = network.acceptTLS()
+        }
         guard let tls else { return send(bytes) }
 
         let progress = bytes.withUnsafeBytes { tls.receive($0) { send(Array($0)) } }
         deliver(tls.takeOutput())
-        if case .failed(let reason) = progress {
+        if case .failed(let reason) = progress, let receiver {
+            let advice = "set the receiver's host, and let the program trust the CA in $SSL_CERT_FILE"
+            tracer.record(.outsideServer, "an HTTPS connection to \(receiver) has failed (\(reason)): \(advice)")
+        } else if case .failed(let reason) = progress {
             tracer.recordNote("a connection to the HTTPS port has failed (\(reason)): trust the CA in $CONSUL_CACERT")
         }
         if progress != .inProgress {

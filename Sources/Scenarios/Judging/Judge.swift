@@ -20,6 +20,8 @@ struct Judgement: Sendable {
     /// Orders the passing runs of a search: the higher, the closer the expectation came to failing.
     var severity = 0.0
     var warnings: [String] = []
+    /// The reason of the gap that has withdrawn the result, or that explains the failure.
+    var remark: String?
 
     init(_ verdict: Verdict, at time: Duration? = nil) {
         self.verdict = verdict
@@ -37,11 +39,13 @@ struct Judgement: Sendable {
         if let gap = gaps.first(where: { $0.effect == .inconclusive }) {
             verdict = .inconclusive((verdict.isFailure ? verdict.reason + ", but " : "") + gap.reason)
             withdrawnAt = failedAt.take()
+            remark = gap.reason
             return
         }
 
         if let gap = gaps.first(where: { $0.effect == .explanation }), verdict.isFailure {
             verdict = .failed("\(verdict.reason); \(gap.reason)")
+            remark = gap.reason
         }
         warnings = gaps.filter { $0.effect == .warning }.map(\.reason)
     }

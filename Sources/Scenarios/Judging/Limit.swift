@@ -90,6 +90,12 @@ extension Limit {
             cure: "Use virtual time, or the variables such as `$CONSUL_HTTP_ADDR`, `$CONSUL_DNS_ADDR` and `$PORT`"
         )
     )
+    static let pagesInRealTime = Limit(
+        "outside hosts in real time",
+        "In real time, a receiver can't intercept the calls to an outside host, so a test could page a real person. "
+            + "The check finds a receiver's `host`, a watch's URL, and a well-known paging service in a command or its files.",
+        .rejected(cure: "Use virtual time, or let the monitor call the receiver's own address, such as `$PAGER_ADDR`")
+    )
     static let clocksAndDisks = Limit(
         "clocks and disks of programs",
         "`skew_clock`, `fill_disk` and `slow_disk` only affect an agent, and not the programs on its machine.",
@@ -181,7 +187,8 @@ extension Limit {
     )
     static let watchHandlers = Limit(
         "handlers of watches",
-        "In virtual time, a watch can't run a script, use HTTPS or call a server outside the simulation.",
+        "In virtual time, a watch's HTTP handler can only call receivers, and programs without HTTPS. Its script only runs "
+            + "with the command `fake-consul`.",
         .noticed("A result that more calls of a receiver could have changed is inconclusive", .watches, .tooLow)
     )
     static let uncountedRequests = Limit(
@@ -209,6 +216,19 @@ extension Limit {
         "metrics that are not simulated",
         "Some of Consul's metrics have no simulated events, and some scrape targets don't exist.",
         .noticed("A result that such an alert could have changed is inconclusive")
+    )
+    static let controlRuns = Limit(
+        "control runs",
+        "Beside a command after `--`, or a Swift test's own code, a scenario can't be repeated without a step.",
+        .noticed(
+            "A warning says that an expected page may have another cause, or that one may come after a silent step"
+        )
+    )
+    static let latePages = Limit(
+        "late pages",
+        "A run doesn't know how late a program pages. Without a `duration`, it waits for ten minutes, or for two in real "
+            + "time.",
+        .noticed("A warning says if silence was observed for less than ten minutes after the last fault")
     )
     package static let sharedFiles = Limit(
         "shared files",
@@ -276,8 +296,9 @@ extension Limit {
     ]
 
     static let all =
-        [linksInRealTime, namesInRealTime, clocksAndDisks, sharedMachines, servicesInConfig, agentSecurity, forwarding]
+        [linksInRealTime, namesInRealTime, pagesInRealTime, clocksAndDisks, sharedMachines, servicesInConfig]
+        + [agentSecurity, forwarding]
         + [refusedCall, outsideServer, outsideCall, date, computing, computingInService, flood]
         + [skippedCheck, unknownTarget, watchHandlers, uncountedRequests, overload, capacity, busyProgram]
-        + [metrics, sharedFiles, settings] + harmless
+        + [metrics, controlRuns, latePages, sharedFiles, settings] + harmless
 }

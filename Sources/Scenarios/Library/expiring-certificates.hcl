@@ -4,7 +4,7 @@ clients = 1
 
 load "orders" { writers = 1  rate = "6/m"  keys = "orders/" }
 
-# The mesh's root certificate is valid for 87600h. In `alerts test`, so are the agents' certificates.
+# The mesh's root certificate is valid for 87600h. With Prometheus rules, so are the agents' certificates.
 step "20 days left"    { skew_clock = "all"  offset = "87120h"     for = "10s"  at = "5s" }
 step "10 days left"    { skew_clock = "all"  offset = "87360h"     for = "10s" }
 step "5 days left"     { skew_clock = "all"  offset = "87480h"     for = "10s" }

@@ -6,14 +6,14 @@ import FakeConsul
 package struct Condition: Sendable {
     enum Measure: String, CaseIterable, Sendable {
         case leaders, errors, requests, slowest, outage, instances, missing, backends, outdated, holders, elections
-        case index, value, passing, lines, calls, alerts
+        case index, value, passing, lines, calls, alerts, pages
         /// Any percentile of the latency.
         case percentile = "p95"
 
         /// The kind of name after `of`.
         var subject: Subject {
             switch self {
-            case .leaders, .elections, .index: .none
+            case .leaders, .elections, .index, .pages: .none
             case .errors, .slowest, .percentile, .outage: .optionalLoad
             case .requests: .optionalLoadOrPath
             case .missing, .backends, .outdated, .holders: .load
@@ -28,7 +28,7 @@ package struct Condition: Sendable {
         static let ofRequests: [Self] = [.errors, .requests, .slowest, .percentile, .outage]
 
         /// True if it measures the output of alert logic.
-        var isAboutPages: Bool { self == .calls || self == .alerts }
+        var isAboutPages: Bool { self == .calls || self == .alerts || self == .pages }
 
         /// The kinds of clients that the measure applies to; nil for all.
         var clients: [String]? {
@@ -102,6 +102,8 @@ package struct Condition: Sendable {
     let threshold: Threshold
     /// The texts that a call must all contain to count.
     private(set) var requiredTexts: [String] = []
+    /// The fields that a call's JSON body must all have.
+    private(set) var requiredFields: [FieldMatcher] = []
     private(set) var percentile = 100.0
     private(set) var origin = Origin.cluster
     /// True if the measure accumulates over time, rather than describing the state at one moment.
@@ -151,7 +153,13 @@ package struct Condition: Sendable {
 
         self.measure = measure
         percentile = rank ?? 100
-        isCumulative = Measure.ofRequests.contains(measure) || measure == .elections || measure == .calls
+        isCumulative = Measure.ofRequests.contains(measure) || [.elections, .calls, .pages].contains(measure)
+        if measure == .calls, let index = words.indices.dropFirst(2).prefix(2).first(where: { words[$0].last == "}" }),
+            let (name, fields) = String(words[index].dropLast()).cut(at: "{")
+        {
+            requiredFields = try FieldMatcher.all(in: fields)
+            words.replaceSubrange(index...index, with: name.isEmpty ? [] : [name])
+        }
         if measure == .calls, words.count > 3 {
             requiredTexts = try Self.requiredTexts(in: words[3...])
             words.removeSubrange(3...)

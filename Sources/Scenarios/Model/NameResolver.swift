@@ -38,6 +38,10 @@ struct NameResolver {
 
         for (index, receiver) in scenario.receivers.enumerated() {
             try claim([receiver.name.lowercased()], at: "receiver[\(index)]")
+            if let host = receiver.host, !known.insert(host).inserted {
+                let advice = "select its calls by a text or a field"
+                throw FakeConsulError("another receiver has this host; " + advice, field: "receiver[\(index)].host")
+            }
         }
         for (index, program) in scenario.programs.enumerated() {
             try claim([program.name] + program.replicaNames, at: "program[\(index)]")
@@ -124,6 +128,9 @@ struct NameResolver {
         }
 
         condition.resolve(in: scenario)
+        if condition.measure == .pages, !scenario.hasRuleFiles, !scenario.receivers.contains(where: \.pages) {
+            throw FakeConsulError(#"pages need a receiver, or prometheus { rules = ["FILE"] }"#, field: path)
+        }
         if let index = condition.probe, condition.isAboutLatency,
             case let timeout = scenario.probes[index].timeout,
             condition.threshold.holds(for: Double(timeout.nanoseconds)) != condition.threshold.holds(for: .infinity)

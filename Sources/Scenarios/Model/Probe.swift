@@ -100,19 +100,7 @@ package struct Probe: Sendable {
     /// Each element of a JSON array is a line.
     private func selectedLines(of text: String) -> [String]? {
         guard let jsonPath else { return text.split(whereSeparator: \.isNewline).map(String.init) }
-
-        var json = JSONValue.reading(Array(text.utf8))
-        for name in jsonPath.trimmingPrefix("$").split(whereSeparator: ".[]".contains) {
-            if case .array(let elements)? = json {
-                json = Int(name).flatMap { elements.indices.contains($0) ? elements[$0] : nil }
-            } else {
-                json = json?[String(name)]
-            }
-        }
-        guard let json else { return nil }
-
-        let values = if case .array(let elements) = json { elements } else { [json] }
-        return values.map { if case .string(let text) = $0 { text } else { $0.orderedJSON } }
+        return JSONValue.reading(Array(text.utf8))?.texts(at: jsonPath)
     }
 }
 

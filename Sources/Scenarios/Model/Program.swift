@@ -12,7 +12,7 @@ package struct Program: Sendable {
     let variables: [String]
     /// Nil for a client agent for each replica.
     let agents: AgentSelector?
-    let token: String?
+    var token: String?
     /// The programs that must be ready before this one starts.
     let dependencies: [String]
     /// The condition under which it is ready; empty for the default of `ProgramSet.isReady`.
@@ -157,7 +157,7 @@ extension Scenario {
 
     /// True if the scenario starts processes, and therefore needs a `ProgramHost`.
     package var startsProcesses: Bool {
-        !programs.isEmpty || actions.contains { if case .run = $0.action { true } else { false } }
+        !programs.isEmpty || hasWatchScripts || actions.contains { if case .run = $0.action { true } else { false } }
     }
 
     /// Returns the indexes of a program's replicas, or that of a single replica; nil for any other name.

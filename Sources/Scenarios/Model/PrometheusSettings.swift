@@ -10,6 +10,13 @@ package struct PrometheusSettings: Sendable {
     package var scrapesClients = false
     /// The token of the scrapes, the discovery and the exporter; nil for the scenario's.
     package var token: String?
+    /// The time for which Alertmanager holds back a new alert.
+    package var groupWait = defaultGroupWait
+    /// The values of the label `severity` with which an alert pages; empty for all alerts.
+    package var severities: [String] = []
+
+    private static let defaultGroupWait = Duration.seconds(30)
+    package static let groupWaitRange = Duration.zero...Duration.seconds(3_600)
 }
 
 extension PrometheusSettings: CodecRepresentable {
@@ -24,7 +31,14 @@ extension PrometheusSettings: CodecRepresentable {
             Field<Bool>.flag("exporter", "Also scrape consul_exporter."),
             Field<Bool>.flag("scrape_clients", "Also scrape the client agents."),
             Field<String?>.optional(.text("token", "Its ACL token, and the exporter's. Default: the scenario's.")),
-            make: { rules, configuration, exporter, clients, token in
+            Field<Duration>.duration(
+                "group_wait",
+                in: groupWaitRange,
+                else: defaultGroupWait,
+                "The time for which an alert must fire until it pages, as in Alertmanager."
+            ),
+            Field<[String]>.texts("severities", upTo: 100, "The severities that page. Default: all."),
+            make: { rules, configuration, exporter, clients, token, groupWait, severities in
                 if clients, configuration != nil {
                     throw FakeConsulError("cannot be combined with config; list them there", field: "scrape_clients")
                 }
@@ -33,10 +47,17 @@ extension PrometheusSettings: CodecRepresentable {
                     configurationFile: configuration,
                     scrapesExporter: exporter,
                     scrapesClients: clients,
-                    token: token
+                    token: token,
+                    groupWait: groupWait,
+                    severities: severities
                 )
             },
-            parts: { ($0.ruleFiles, $0.configurationFile, $0.scrapesExporter, $0.scrapesClients, $0.token) }
+            parts: {
+                (
+                    $0.ruleFiles, $0.configurationFile, $0.scrapesExporter, $0.scrapesClients, $0.token, $0.groupWait,
+                    $0.severities
+                )
+            }
         )
     ]
 
@@ -46,8 +67,29 @@ extension PrometheusSettings: CodecRepresentable {
 }
 
 extension Scenario {
-    /// True if a condition is about alerts.
+    package var hasRuleFiles: Bool { prometheus?.ruleFiles.isEmpty == false }
+
+    /// True if a condition needs the rules of the simulated Prometheus.
     package var usesAlerts: Bool { (try? resolvedForAnyRun())?.alertConditions.isEmpty == false }
+
+    /// True if a verdict can depend on where a step falls between two scrapes of a monitor.
+    package var dependsOnScrapes: Bool {
+        usesAlerts
+            || declaresPrograms && (try? resolvedForAnyRun())?.conditions.contains { $1.measure.isAboutPages } == true
+    }
+
+    /// The seeds that a scenario with a monitor runs with by default.
+    package static let scrapeSeeds: ClosedRange<UInt64> = 1...4
+
+    /// Returns the part of a scrape interval by which the steps of a run are late. Any four seeds in a row fall into
+    /// different quarters.
+    package static func scrapePhase(of seed: UInt64) -> Double {
+        (Double((seed &- 1) % 4) + Double((seed &- 1) / 4 &* 618 % 1_000) / 1_000) / 4
+    }
+
+    package mutating func setRuleFiles(_ paths: [String]) {
+        prometheus = PrometheusSettings(ruleFiles: paths)
+    }
 
     /// Returns the location of a file that the scenario names.
     package func path(of file: String) -> String {

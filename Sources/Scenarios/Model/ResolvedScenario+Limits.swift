@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import FakeConsulLibC
 
 /// Rejects the files with programs that would meet a limit of the simulation.
 extension ResolvedScenario {
@@ -43,6 +44,51 @@ extension ResolvedScenario {
                 throw Limit.sharedMachines.error(problem, field: field)
             }
         }
+    }
+
+    /// A test must never page a real person.
+    func checkOutsideCalls(on testbed: Testbed) throws(FakeConsulError) {
+        guard !(testbed is EmbeddedTestbed) else { return }
+
+        if let index = scenario.receivers.firstIndex(where: { $0.host != nil }) {
+            let problem = "in real time, a call would reach the real \(scenario.receivers[index].host ?? "")"
+            throw Limit.pagesInRealTime.error(problem, field: "receiver[\(index)].host")
+        }
+        if let host = testbed.outsideHandlerHost(besides: scenario.receivers.map { $0.name.lowercased() }) {
+            throw Limit.pagesInRealTime.error("in real time, a watch would call the real \(host)", field: "config")
+        }
+
+        let handlers = scenario.watches.map {
+            ($0.list("args").map(\.text) + [$0.text("handler")]).joined(separator: " ")
+        }
+        let commands =
+            scenario.declaredPrograms.enumerated().map { ("program[\($0)]", $1.command) }
+            + handlers.map { ("config", $0) }
+        for (field, command) in commands {
+            if let service = pagingService(in: command) {
+                let problem = "in real time, this could page a real person, because it mentions \(service)"
+                throw Limit.pagesInRealTime.error(problem, field: field)
+            }
+        }
+    }
+
+    /// The hosts of paging services, and their receivers in Alertmanager's configuration.
+    private static let pagingServices =
+        ["pagerduty.com", "slack.com", "opsgenie.com", "victorops.com", "api.telegram.org", "api.pushover.net"]
+        + ["pagerduty", "slack", "opsgenie", "victorops", "telegram", "pushover", "email", "msteams", "discord", "sns"]
+        .map { $0 + "_configs" }
+
+    /// Searches a command, and the text files that it names.
+    private func pagingService(in command: String) -> String? {
+        let paths = command.split { " =<'\";".contains($0) }.prefix(100).map { scenario.path(of: String($0)) }
+        let files = paths.filter(isSmallFile).compactMap { try? Files.read($0) }.filter { !$0.contains(0) }
+        let texts = [command] + files.map { String(decoding: $0, as: UTF8.self) }
+        return Self.pagingServices.first { service in texts.contains { $0.contains(service) } }
+    }
+
+    private func isSmallFile(_ path: String) -> Bool {
+        var status = stat()
+        return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG && status.st_size <= 1 << 20
     }
 
     private func checkServicesInConfig() throws(FakeConsulError) {

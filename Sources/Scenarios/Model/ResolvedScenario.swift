@@ -41,7 +41,7 @@ struct ResolvedScenario {
         return all.compactMap { path, condition in condition.map { (path, $0) } }
     }
 
-    var alertConditions: [(path: String, condition: Condition)] { conditions.filter { $1.measure == .alerts } }
+    var alertConditions: [(path: String, condition: Condition)] { conditions.filter { scenario.needsRules(for: $1) } }
 
     /// The conditions that start a step or a load, or activate an expectation.
     var startConditions: [Condition] {
@@ -86,7 +86,7 @@ struct ResolvedScenario {
             program.readiness.isEmpty ? nil : try names.condition(program.readiness, at: "program[\(index)].ready")
         }
 
-        if let index = readiness.firstIndex(where: { $0?.measure == .alerts }) {
+        if let index = readiness.firstIndex(where: { $0.map(scenario.needsRules) == true }) {
             throw FakeConsulError("alerts start only after all programs are ready", field: "program[\(index)].ready")
         }
 
@@ -186,14 +186,16 @@ struct ResolvedScenario {
             try Self.at("load[\(index)].via") { () throws(FakeConsulError) in try validator.check(via) }
         }
 
-        let actions =
+        let all =
             scenario.given.enumerated().map { ("given[\($0)]", $1.action) }
             + scenario.steps.enumerated().map { ("step[\($0)]", $1.action) }
+        let actions = all.filter { scenario.receiver(crashedBy: $1) == nil }
 
         // Scaling comes first, because steps don't have to be in chronological order.
         for (path, action) in actions.filter(\.1.isScaling) + actions.filter({ !$1.isScaling }) {
             try Self.check(action, at: path, with: validator)
         }
+        try checkOutsideCalls(on: testbed)
         try checkLimits(of: actions, on: testbed, with: validator)
 
         for (index, expectation) in scenario.expectations.enumerated() {
@@ -215,7 +217,7 @@ struct ResolvedScenario {
     }
 
     private func checkAlerts() throws(FakeConsulError) {
-        if scenario.prometheus?.ruleFiles.isEmpty == false, alertConditions.isEmpty {
+        if scenario.hasRuleFiles, alertConditions.isEmpty {
             let reason = #"no condition uses these rules; add one, such as expect { never = "alerts > 0" }"#
             throw FakeConsulError(reason, field: "prometheus[0]")
         }
@@ -297,6 +299,10 @@ struct ResolvedScenario {
 }
 
 extension Scenario {
+    func needsRules(for condition: Condition) -> Bool {
+        condition.measure == .alerts || condition.measure == .pages && hasRuleFiles
+    }
+
     /// The actions of the setup and of the steps, with the number of times that each one runs.
     var actions: [(position: FaultFilter.Position, action: Action, times: Int)] {
         given.enumerated().map { (.given($0), $1.action, 1) }
@@ -333,6 +339,9 @@ extension Action {
 
 extension ResolvedScenario.Trigger {
     var enclosingStep: Int? { if case .during(let step) = self { step } else { nil } }
+
+    /// The step that it follows or accompanies.
+    var step: Int? { if case .afterStep(let step) = self { step } else { enclosingStep } }
 
     var condition: Condition? {
         if case .when(let condition) = self {

@@ -8,8 +8,8 @@ extension Scenario {
     package struct Source: Sendable {
         /// The file, or the name of a built-in scenario.
         package var name = ""
-        /// The arguments before that name in the command that reproduces a run.
-        package var subcommand = ["scenario", "run"]
+        /// The arguments of the command that reproduces a run, without the flags; nil for `scenario run NAME`.
+        package var arguments: [String]?
         /// The flags that have changed the scenario, for the command that reproduces a run.
         package var flags: [String] = []
         /// The values that a comparison has set, as `FIELD=VALUE`.
@@ -270,8 +270,6 @@ extension Scenario {
     package var title: String {
         String((source.name.split(separator: "/").last ?? "unnamed").split(separator: ".").first ?? "unnamed")
     }
-
-    package var isBuiltIn: Bool { Self.names.contains(source.name) }
 
     /// The names of the built-in scenarios.
     public static var names: [String] { BuiltInFile.names(in: "Library") }

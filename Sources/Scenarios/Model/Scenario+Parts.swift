@@ -173,7 +173,7 @@ extension Step: CodecRepresentable {
 /// - `errors of orders < 5%`, `requests of /v1/kv/* <= 100`, `requests of shop < 50/s`, `slowest of orders < 2s`
 /// - `outage of orders < 8s`: the longest time that any client of the load went without a successful response
 /// - `missing of web = 0`: the registrars of the load that have no passing instance
-/// - `calls of pager >= 1`, `calls of pager containing c2 and critical = 0`
+/// - `calls of pager >= 1`, `calls of pager containing c2 and critical = 0`, `pages = 0`
 /// - `instances of web >= 2`, `outdated of shop = 0`, `holders of jobs <= 1`, `value of config/color = "blue"`
 public struct Expect: Sendable {
     /// The time from which the expectation applies, relative to the start of the scenario.

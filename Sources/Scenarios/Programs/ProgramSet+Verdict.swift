@@ -38,6 +38,9 @@ extension ProgramSet {
 
     var haveUsedConsul: Bool { !replicas.isEmpty && testbed.journal.exposure.requests + testbed.exporterScrapes > 0 }
 
+    /// True if a program or a watch's script has got data from Consul, and so could have paged.
+    var haveMonitored: Bool { haveUsedConsul || watchScriptCount > 0 }
+
     /// The findings that don't change the verdict.
     var warnings: [String] {
         guard !replicas.isEmpty else { return [] }

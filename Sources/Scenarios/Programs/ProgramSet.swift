@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import FakeConsulLibC
 
 /// The user's programs in one run. It starts them in their order, and watches their output and their exits.
 final class ProgramSet {
@@ -41,6 +42,10 @@ final class ProgramSet {
     /// For each replica, the services that its agent had before any program started.
     private var foreignServices: [[String]] = []
     private var dateEncounter: LimitEncounter?
+    /// The number of times that a watch has started its script.
+    private(set) var watchScriptCount = 0
+    /// The latest failure of such a script.
+    private(set) var watchScriptError: String?
 
     /// A replica that has sent no request for this long may not use Consul.
     private static let firstRequestTimeout = Duration.seconds(5)
@@ -54,6 +59,11 @@ final class ProgramSet {
     var isVirtual: Bool { network != nil }
     /// A delay of up to a second, so that each seed's steps meet the programs' timers in another phase.
     var phaseShift: Duration { .milliseconds((testbed.seed &- 1) &* 618 % 1_000) }
+    /// A delay that moves the steps to another moment between two scrapes, for intervals of up to a minute.
+    var scrapeShift: Duration {
+        guard isVirtual, run.resolved.conditions.contains(where: { $1.measure.isAboutPages }) else { return .zero }
+        return .seconds(75) * Scenario.scrapePhase(of: testbed.seed)
+    }
     var expectsRules: Bool { scenario.expectations.contains { if case .rules = $0.assertion { true } else { false } } }
     private var network: ClientNetwork? { (testbed as? EmbeddedTestbed)?.socketNetwork }
     private var scenario: Scenario { run.scenario }
@@ -67,6 +77,7 @@ final class ProgramSet {
         startReceivers()
         testbed.exporterToken = scenario.prometheus?.token ?? scenario.token
         createReplicas()
+        testbed.runWatchScripts(with: run.ifAlive { [unowned self] in start($0) })
         probes = scenario.probes.map { ProbeRunner($0, of: self, in: run) }
     }
 
@@ -82,13 +93,14 @@ final class ProgramSet {
     }
 
     private func startReceivers() {
-        for receiver in run.receivers {
-            let record = synchronized { [weak run] (call: Request) in run?.record(call, in: receiver) }
-            let address = serve(at: receiver.name) { request, respond in
-                record(request)
-                respond(Response())
+        for log in run.receivers {
+            let handler: RequestHandler = { [weak run] call, respond in
+                run?.programs?.synchronized { [weak run] in respond(run?.record($0, in: log)) }(call)
             }
-            addresses.append("\(Self.addressVariable(of: receiver.name))=\(address)")
+            addresses.append("\(Self.addressVariable(of: log.name))=" + serve(at: log.name, handler))
+            if let host = log.receiver.host {
+                _ = serve(at: host, handler)
+            }
         }
     }
 
@@ -356,10 +368,46 @@ final class ProgramSet {
         }
     }
 
+    /// Runs a watch's script on the machine of its agent.
+    private func start(_ script: WatchScript) {
+        guard !run.isOver else { return }
+
+        watchScriptCount += 1
+        let input = context.folders[programs.count] + "/watch-\(watchScriptCount).json"
+        do {
+            try Files.replace(input, with: Array(script.input.utf8), syncs: false)
+        } catch {
+            return run.abort(because: error.message)
+        }
+
+        let command =
+            "exec \(script.arguments.map(ScenarioRun.quoted).joined(separator: " ")) <\(ScenarioRun.quoted(input))"
+        runScript(scenario.script(for: command), with: ["CONSUL_INDEX=\(script.index)"], at: script.agent) {
+            [self] status, output in
+            unlink(input)
+            let summary = "a watch's script " + ShellCommand.summary(status: status, output: output)
+            if ShellCommand.launchFailures.contains(status) {
+                return run.abort(because: summary)
+            }
+            // Consul only logs this. A script may well fail if `grep` finds nothing.
+            if status != 0, !output.isEmpty {
+                watchScriptError = summary
+            }
+            script.finish(status, output)
+        }
+    }
+
     /// Runs one of the scenario's own scripts.
-    func runScript(_ script: String, with own: [String] = [], completion: @escaping (Int32, String) -> Void) {
+    ///
+    /// - Parameter agent: the agent on its machine; nil for one that no fault affects.
+    func runScript(
+        _ script: String,
+        with own: [String] = [],
+        at agent: Int? = nil,
+        completion: @escaping (Int32, String) -> Void
+    ) {
         // In real time, the agent of a replica would attribute the script's requests to that.
-        let agent = run.unaffectedAgent(avoiding: isVirtual ? [] : replicas.map(\.agent))
+        let agent = agent ?? run.unaffectedAgent(avoiding: isVirtual ? [] : replicas.map(\.agent))
         let finish = synchronized(completion)
         let deadline = testbed.now + Self.commandTimeout
         var launch = ProgramLaunch(["/bin/sh", "-c", script], as: .setup, agent: agent) { [testbed] status, output in

@@ -161,6 +161,7 @@ extension ScenarioRun {
             ("all_events", .array((code?.timeline ?? []).map { .array([.seconds($0), .string($1), .string($2)]) })),
             ("watches", lines(Array(timeline.watchEvents.prefix(Self.maxNotifications)))),
             ("notifications", lines(Array(notifications.prefix(Self.maxNotifications)))),
+            ("charts", .array(alerts?.charts ?? [])),
             ("warnings", .array(warnings.map(JSONValue.string))),
             ("faults", .array(timeline.faults.map { band($0) })),
             ("links", .array(links.map(change))),

@@ -60,7 +60,13 @@ extension ScenarioRun: CustomStringConvertible {
         guard scenario.alertRules != nil || !scenario.receivers.isEmpty else { return [] }
 
         let end = violations.first?.at ?? duration
-        let shown = notifications.filter { $0.at <= end }.suffix(8) + notifications.filter { $0.at > end }.prefix(4)
+        // The heartbeats of another receiver must not push out the page in question.
+        let named = pageChecks.filter { !checks[$0.index].verdict.isPass }.map(\.condition)
+        let others = scenario.receivers.filter { receiver in
+            !named.isEmpty && !named.contains { $0.measure == .pages ? receiver.pages : $0.subject == receiver.name }
+        }
+        let all = notifications.filter { line in !others.contains { line.text.hasPrefix($0.name + " ") } }
+        let shown = all.filter { $0.at <= end }.suffix(8) + all.filter { $0.at > end }.prefix(4)
         let kinds = (scenario.alertRules == nil ? [] : ["alerts"]) + (scenario.receivers.isEmpty ? [] : ["calls"])
         let heading = "  The " + kinds.joined(separator: " and ")
         return [heading + (shown.isEmpty ? ": none" : ":")] + shown.map { "    \(Self.time($0.at))  \($0.text)" }
@@ -139,22 +145,6 @@ extension ScenarioRun: CustomStringConvertible {
         "raft_multiplier " + Set(multipliers).sorted().map(String.init).joined(separator: " and ")
     }
 
-    /// The steps that ran, in order.
-    package var executedSteps: [(at: Duration, what: String)] {
-        timeline.steps.map { ($0.at, scenario.steps[$0.step].what) }
-    }
-
-    /// The time from the last step, not counting `heal`, until all faults had ended; nil if no fault outlasted it.
-    package var finalOutage: Range<Duration>? {
-        let last = timeline.steps.last {
-            guard case .heal = scenario.steps[$0.step].action else { return true }
-            return false
-        }
-        let end = timeline.faults.compactMap { $0.to ?? healedAt }.max()
-        guard let start = last?.at, let end, start < end else { return nil }
-        return start..<end
-    }
-
     package var title: String {
         let source = scenario.source
         return ([source.name.isEmpty ? "Scenario" : source.name] + source.variedFields).joined(separator: " ")
@@ -168,8 +158,10 @@ extension ScenarioRun: CustomStringConvertible {
         let varied = scenario.source.variedFields.flatMap { ["-vary", $0] }
         let flags = (scenario.source.flags + varied + mode).map { " " + Self.quoted($0) }.joined()
         let schedule = hasChosenFaults ? faults.schedule.assignment + " " : ""
-        let subcommand = scenario.source.subcommand.map(Self.quoted).joined(separator: " ")
-        return schedule + "fake-consul \(subcommand) \(Self.quoted(name))\(source)\(flags) -seed \(seed)\(rest)"
+        let subcommand = (scenario.source.arguments ?? ["scenario", "run", name]).map(Self.quoted).joined(
+            separator: " "
+        )
+        return schedule + "fake-consul \(subcommand)\(source)\(flags) -seed \(seed)\(rest)"
     }
 
     /// Quotes a word for the shell, if necessary.

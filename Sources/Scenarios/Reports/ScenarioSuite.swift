@@ -15,12 +15,14 @@ package struct ScenarioSuite {
     package var junit: String { runs.count == 1 ? runs[0].junit : JUnit.xml(joining: runs.map(\.junit)) }
 
     /// The number of scenarios with each result: `3 scenarios: 2 passed, 1 failed`.
-    package var summary: String {
+    package var summary: String { counted(runs.count, "scenario") + ": " + counts }
+
+    var counts: String {
         let results = runs.map { $0.isAborted ? "could not run" : $0.verdict.name }
         let counts = ["passed", "failed", "inconclusive", "could not run"].filter(results.contains).map { result in
             "\(results.count { $0 == result }) \(result)"
         }
-        return counted(runs.count, "scenario") + ": " + counts.joined(separator: ", ")
+        return counts.joined(separator: ", ")
     }
 
     /// The command's exit status. An error takes precedence over a failure, and that over a lack of evidence.

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
+
 /// Appends spaces to a string until it has at least `width` characters.
 package func pad(_ text: String, to width: Int) -> String {
     text + String(repeating: " ", count: max(0, width - text.count))
@@ -37,4 +39,29 @@ package func wrapped(_ text: String, width: Int) -> [String] {
     }
 
     return lines
+}
+
+/// Formats a duration in whole seconds, without trailing zero units: `5m`.
+package func brief(_ duration: Duration) -> String {
+    var text = GoDuration.format(.seconds((duration.milliseconds + 500) / 1_000))
+    for ending in ["m0s", "h0m"] where text.hasSuffix(ending) {
+        text.removeLast(2)
+    }
+    return text
+}
+
+extension Verdict {
+    /// Combines the verdicts of several checks. The reason names those that did not pass.
+    package init(summarizing checks: [(name: String, verdict: Verdict)], _ noun: String, detail: String = "") {
+        let list = { (names: [String]) -> String? in
+            let shown = names.prefix(5).joined(separator: ", ") + (names.count > 5 ? ", ..." : "")
+            return names.isEmpty ? nil : "\(names.count) of \(counted(checks.count, noun)) (\(shown))"
+        }
+        self.init(
+            violation: list(checks.filter { $0.verdict.isFailure }.map(\.name)),
+            gaps: list(checks.filter { !$0.verdict.isPass }.map(\.name)).map { [$0] } ?? [],
+            evidence: Evidence(checks.count, noun, detail: detail),
+            otherwise: "there is no \(noun)"
+        )
+    }
 }

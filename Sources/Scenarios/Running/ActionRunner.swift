@@ -64,7 +64,17 @@ final class ActionRunner {
     ) {
         switch action {
         case .fault(let fault):
-            inject(Injection(fault, lifetime: time), of: step, done, injected)
+            guard let log = run.scenario.receiver(crashedBy: action).map({ run.receivers[$0] }) else {
+                return inject(Injection(fault, lifetime: time), of: step, done, injected)
+            }
+
+            let end = show("crash", log.name, in: step)
+            log.crashCount += 1
+            undo(step, after: time) {
+                end()
+                log.crashCount -= 1
+            }
+            done(nil)
         case .heal(let name):
             if let step = run.scenario.steps.firstIndex(where: { $0.name == name }) {
                 undo(step)

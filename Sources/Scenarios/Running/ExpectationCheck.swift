@@ -5,6 +5,7 @@ import FakeConsul
 /// Finds the windows of one expectation in a run, and asks the judge about them.
 final class ExpectationCheck {
     private unowned let run: RunningScenario
+    private let index: Int
     private let assertion: Expect.Assertion
     /// Nil for an assertion without a condition.
     private let expected: ResolvedScenario.ExpectedCondition?
@@ -21,6 +22,7 @@ final class ExpectationCheck {
 
     init(_ index: Int, in run: RunningScenario) {
         self.run = run
+        self.index = index
         assertion = run.scenario.expectations[index].assertion
         expected = run.resolved.expectations[index]
         source = expected.map { run.sources[$0.condition] }
@@ -68,13 +70,21 @@ final class ExpectationCheck {
         return window
     }
 
+    /// The end of the steps; nil until then. Without a duration, pages that are on their way get the time to arrive.
+    private var end: Duration? {
+        guard let end = run.stepsEndedAt, source is any PagingSource, run.scenario.duration == nil,
+            run.scenario.command == nil
+        else { return run.stepsEndedAt }
+        return if case .within? = expected?.mode { end } else { end + run.pagingTime }
+    }
+
     /// The window that decides the expectation, and another one in which a violation counts too.
     ///
     /// A scenario with a duration has only the first. Without one, it lasts until its jobs have finished, and its
     /// aftermath until the cluster has converged. Only the programs' own series outlast a healing of faults.
     private var windows: (main: Window?, other: Window?) {
-        let ofSteps = window(until: run.stepsEndedAt)
-        guard run.scenario.duration == nil, ofSteps?.isStep != true, let stepsEnd = run.stepsEndedAt else {
+        let ofSteps = window(until: end)
+        guard run.scenario.duration == nil, ofSteps?.isStep != true, let stepsEnd = end else {
             return (ofSteps, nil)
         }
 
@@ -85,7 +95,8 @@ final class ExpectationCheck {
         }
 
         // Nothing after the end counts towards a percentage.
-        let aftermath = source?.series.statistic?.neverFalls == false ? nil : window(until: run.convergedAt)
+        let aftermathEnd = run.convergedAt.map { max($0, stepsEnd) }
+        let aftermath = source?.series.statistic?.neverFalls == false ? nil : window(until: aftermathEnd)
         guard let main = window(until: jobsEnd ?? stepsEnd) else { return (aftermath, nil) }
         return (main, aftermath)
     }
@@ -93,7 +104,7 @@ final class ExpectationCheck {
     // MARK: Waiting
 
     /// True while the final healing has to wait for it.
-    var delaysHealing: Bool { isUndecided(in: window(until: run.stepsEndedAt)) }
+    var delaysHealing: Bool { isUndecided(in: window(until: end)) }
 
     /// True while the end of the run has to wait for it.
     var delaysEnd: Bool {
@@ -106,11 +117,18 @@ final class ExpectationCheck {
             window.end < Window.never, run.now < window.end + expectation.timeToDecide
         else { return false }
 
+        guard run.now >= window.end else { return true }
+
+        if usesRules {
+            run.alerts?.update()
+        }
         guard !Judge.isUndecided(expectation, source.series, in: window) else { return true }
 
         decidedEnds.append(window.end)
         return false
     }
+
+    private var usesRules: Bool { expected.map { run.scenario.needsRules(for: $0.condition) } ?? false }
 
     /// A request in the window can get the status that an assertion on the journal expects from the healing.
     func willHeal() {
@@ -131,6 +149,10 @@ final class ExpectationCheck {
             return Judgement(.inconclusive("never evaluated, because its start time or trigger did not come"))
         }
 
+        if usesRules, !decidedEnds.contains(main.end) {
+            run.alerts?.update()
+        }
+
         let judgement = judge(in: main, limits)
         guard judgement.verdict.isPass, let other else { return judgement }
 
@@ -141,6 +163,23 @@ final class ExpectationCheck {
         return counts && !isTooLow && (source != nil || other.end > main.end) ? second : judgement
     }
 
+    /// Nil unless it is about pages, and has started.
+    var pageCheck: PageCheck? {
+        guard let source = source as? any PagingSource, let expected, let window = windows.main else { return nil }
+        return PageCheck(
+            index: index,
+            condition: expected.condition,
+            expectation: expected.expectation,
+            window: window,
+            step: trigger.step,
+            pagingTime: run.pagingTime,
+            gapsOfMissingPage: gaps(of: source, for: expected.expectation, in: window, LimitLog(run)).filter {
+                $0.results.contains(.failureOfLowerLimit) && $0.effect == .inconclusive
+            },
+            pages: source.pages
+        )
+    }
+
     private func judge(in window: Window, _ limits: LimitLog) -> Judgement {
         guard let source, let expectation = expected?.expectation else {
             return limits.qualify(checkJournal(in: window), dependingOn: [.programs, .requests])
@@ -148,8 +187,19 @@ final class ExpectationCheck {
 
         var series = source.series
         series.hasEnded = true
-        series.gaps = limits.gaps(for: source.inputs, in: window) + source.gaps(for: expectation, in: window)
+        series.gaps = gaps(of: source, for: expectation, in: window, limits)
         return Judge.judge(expectation, series, in: window)
+    }
+
+    private func gaps(
+        of source: any SeriesSource,
+        for expectation: Expectation,
+        in window: Window,
+        _ limits: LimitLog
+    ) -> [Gap] {
+        let (own, ofLimits) = (source.gaps(for: expectation, in: window), limits.gaps(for: source.inputs, in: window))
+        // The first gap is shown, and a source of pages knows the cure for a limit.
+        return source is any PagingSource ? own + ofLimits : ofLimits + own
     }
 
     /// The journal has its own judge, which the Swift API and the control API share.

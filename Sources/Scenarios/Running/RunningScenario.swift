@@ -13,14 +13,8 @@ package final class RunningScenario {
         var warmUpTime = Duration.seconds(2)
         /// The time for which clients keep running after all faults are healed.
         var coolDownTime = Duration.seconds(10)
-        /// Prolongs the warm-up before the first step, for observers of the healthy cluster.
-        var extraWarmUpTime = Duration.zero
 
         static let withoutWarmUp = Timing(warmUpTime: .zero)
-
-        package static func withExtraWarmUp(of time: Duration) -> Timing {
-            Timing(extraWarmUpTime: time)
-        }
     }
 
     let resolved: ResolvedScenario
@@ -50,6 +44,8 @@ package final class RunningScenario {
     private lazy var checks = resolved.expectations.indices.map { ExpectationCheck($0, in: self) }
     /// The result of each expectation; empty until the run is over.
     private(set) var judgements: [Judgement] = []
+    /// The expectations about pages, for the control runs.
+    var pageChecks: [PageCheck] { hasBegun ? checks.compactMap(\.pageCheck) : [] }
     /// The failures besides those of expectations, such as violated invariants, and steps that did not run.
     private(set) var findings: [(violation: ScenarioRun.Violation, inputs: Limit.Inputs)] = []
     /// The times of the failures that don't count, because a gap or a limit can have caused them.
@@ -98,8 +94,10 @@ package final class RunningScenario {
         startedAt = testbed.now
         timeline = Timeline(testbed)
         receivers = resolved.scenario.receivers.map { ReceiverLog($0, for: resolved.conditions.map(\.condition)) }
-        for receiver in receivers {
-            testbed.addWebhook(at: receiver.name, ifAlive { [unowned self] in record($0, in: receiver) })
+        for log in receivers {
+            for host in [log.name, log.receiver.host].compactMap({ $0 }) {
+                testbed.addWebhook(at: host) { [weak self] in self?.record($0, in: log) ?? Response() }
+            }
         }
 
         programs = context.map { ProgramSet($0, in: self) }
@@ -170,7 +168,7 @@ package final class RunningScenario {
     private func warmUp() {
         // A command may run with a paused clock, so it must not wait for a warm-up that nothing needs.
         let isNeeded = !hasCodeUnderTest || !scenario.loads.isEmpty || !scenario.given.isEmpty || !receivers.isEmpty
-        let time = isNeeded ? timing.warmUpTime + timing.extraWarmUpTime : .zero
+        let time = isNeeded ? timing.warmUpTime : .zero
         startedAt = testbed.now + time + (hasOpenStart ? Field<Duration>.maxDuration : .zero)
         for load in resolved.starts.indices where resolved.starts[load] == nil {
             steps.start(load: load)
@@ -192,7 +190,9 @@ package final class RunningScenario {
             guard scenario.declaresPrograms else { return startAlerts() }
 
             steps.drawSchedules()
-            after(timing.warmUpTime + (programs?.phaseShift ?? .zero)) { [unowned self] in startAlerts() }
+            after(timing.warmUpTime + (programs.map { $0.phaseShift + $0.scrapeShift } ?? .zero)) { [unowned self] in
+                startAlerts()
+            }
         }
     }
 
@@ -202,7 +202,10 @@ package final class RunningScenario {
 
         do {
             alerts = AlertMonitor(try rules.makeEvaluator(for: scenario, on: testbed), in: self)
-            alerts?.evaluator.start(isHealthy: !timeline.hasActiveFaults) { [weak self] in self?.startCommand() }
+            alerts?.evaluator.start(
+                hasFaults: { [weak self] in self?.timeline.hasActiveFaults ?? true },
+                then: { [weak self] in self?.startCommand() }
+            )
         } catch {
             abort(because: error.reason)
         }
@@ -240,7 +243,7 @@ package final class RunningScenario {
             timeline.recordWatchEvent(text, of: agent, at: time)
         }
         steps.begin()
-        if resolved.startConditions.contains(where: { $0.measure == .alerts }) {
+        if resolved.startConditions.contains(where: scenario.needsRules) {
             alerts?.follow()
         }
         evaluate()
@@ -274,9 +277,9 @@ package final class RunningScenario {
         }
     }
 
-    func record(_ call: Request, in receiver: ReceiverLog) {
-        receiver.record(call, at: testbed.now)
-        changed()
+    func record(_ call: Request, in receiver: ReceiverLog) -> Response {
+        defer { changed() }
+        return receiver.record(call, at: testbed.now)
     }
 
     func recordStart(ofStep number: Int) {
@@ -327,7 +330,6 @@ package final class RunningScenario {
         stepsEndedAt = now
         isCutShort = isEarly
         hasHealedFaults = timeline.hasActiveFaults
-        alerts?.follow()
         for (what, reason) in isEarly ? [] : steps.unstarted {
             isIncomplete = true
             recordViolation(what, reason)

@@ -18,6 +18,19 @@ extension Scenario {
         recording file: String? = nil,
         isCancelled: () -> Bool = { false }
     ) throws(FakeConsulError) -> ScenarioRun {
+        var run = try runOnce(settings, recording: file, isCancelled: isCancelled)
+        try ControlRuns().check(&run) { control throws(FakeConsulError) in
+            try control.runOnce(settings, isCancelled: isCancelled)
+        }
+        return run
+    }
+
+    /// Runs the scenario without its control runs.
+    func runOnce(
+        _ settings: RunSettings,
+        recording file: String? = nil,
+        isCancelled: () -> Bool
+    ) throws(FakeConsulError) -> ScenarioRun {
         let target = try file.map { (file) throws(FakeConsulError) in try RecordingTarget(path: file) }
         let isObserved = target != nil || alertRules != nil
         let testbed = try makeTestbed(seed: settings.schedule.seed, recording: target, isObserved: isObserved)
@@ -131,7 +144,7 @@ extension Scenario {
     func rejectPartsOfTheCommand() throws(FakeConsulError) {
         guard alertRules != nil || !usesAlerts else {
             throw FakeConsulError(
-                "conditions on alerts only run with `fake-consul scenario run`, or with `alerts test`"
+                "conditions on alerts only run with `fake-consul scenario run`"
             )
         }
         guard programs.isEmpty else {

@@ -48,17 +48,27 @@ public struct ScenarioRun: Sendable {
     /// True if a check is undecided although there was something to observe, so that it may hide a violation.
     private(set) var lacksData: Bool
     /// The findings that don't change the verdict.
-    private(set) var warnings: [String]
+    var warnings: [String]
 
     /// The reason why the run was aborted or did not converge; nil otherwise.
     let problem: Ending?
     /// All failures with their times, in order.
-    let violations: [Violation]
+    var violations: [Violation] {
+        let texts = zip(scenario.expectations, checks).compactMap { expectation, check in
+            check.failedAt.map {
+                (what: expectation.text, text: "\(expectation.text) (\(check.verdict.reason))", at: $0)
+            }
+        }
+        return (texts + findings).sorted { $0.at < $1.at }
+    }
     /// Violated invariants, and steps that did not run.
     let findings: [Violation]
     /// The times whose chains of events the report shows: those of the first failures. Without a failure, it is
     /// the time of the first withdrawn failure, or else the run's end.
-    let explainedTimes: [Duration]
+    var explainedTimes: [Duration] {
+        violations.isEmpty ? [doubtedAt] : Array(violations.map(\.at).unique.prefix(Self.maxChains))
+    }
+    private let doubtedAt: Duration
     /// True if a step never ran, or a load never started.
     let isIncomplete: Bool
     /// After a search that has passed, each is from the run in which it came closest to failing.
@@ -71,6 +81,9 @@ public struct ScenarioRun: Sendable {
     let timeline: Timeline
     /// The calls of the receivers, and the changes of the alerts, in order.
     let notifications: [(at: Duration, text: String)]
+    var pageChecks: [PageCheck]
+    /// Nil without Prometheus rules.
+    let alerts: AlertSummary?
     let requests: [RequestEvent]
     /// The number of requests to Consul.
     let consulRequestCount: Int
@@ -99,17 +112,11 @@ public struct ScenarioRun: Sendable {
         seed = running.testbed.seed
         raftMultiplier = running.testbed.state.raftMultiplier
         self.problem = problem
-        let texts = zip(running.scenario.expectations, running.judgements).compactMap { expectation, check in
-            let what = expectation.text
-            return check.failedAt.map { (what: what, text: "\(what) (\(check.verdict.reason))", at: $0) }
-        }
-
         findings = running.findings.map(\.violation)
-        violations = (texts + findings).sorted { $0.at < $1.at }
-        explainedTimes =
-            violations.isEmpty
-            ? [running.withdrawnTimes.min() ?? running.now] : Array(violations.map(\.at).unique.prefix(Self.maxChains))
+        doubtedAt = running.withdrawnTimes.min() ?? running.now
         warnings = (running.warnings + running.coverageWarnings).unique
+        pageChecks = running.pageChecks
+        alerts = running.hasBegun ? running.alerts?.evaluator.summary(countingFrom: running.startedAt) : nil
         isIncomplete = running.isIncomplete
         checks = running.judgements
         builtInChecks = problem == nil ? running.invariantChecks + running.coverageChecks : []
@@ -119,7 +126,11 @@ public struct ScenarioRun: Sendable {
             || checks.contains { !$0.verdict.isPass && (hasOverflowed || $0.verdict.reason.contains("(limit: ")) }
         startedAt = running.startedAt
         timeline = running.timeline
-        notifications = (running.receivers.flatMap(\.events) + (running.alerts?.evaluator.events ?? []))
+        let countsPages = running.resolved.conditions.contains { $1.measure == .pages }
+        let pages = (countsPages ? running.alerts?.evaluator.pages ?? [] : []).map {
+            (at: $0.at, text: "page: " + $0.name)
+        }
+        notifications = (running.receivers.flatMap(\.events) + (running.alerts?.evaluator.events ?? []) + pages)
             .map { (at: $0.at - running.startedAt, text: $0.text) }
             .sorted { $0.at < $1.at }
         requests = running.clients.requests
@@ -131,7 +142,8 @@ public struct ScenarioRun: Sendable {
             }
         }
 
-        let code = CodeReport(running, focus: violations.first?.at ?? running.now)
+        let firstFailure = (running.judgements.compactMap(\.failedAt) + findings.map(\.at)).min()
+        let code = CodeReport(running, focus: firstFailure ?? running.now)
         self.code = code
         let simulated = running.clients.lookups + requests.count { $0.response == nil && !callers[$0.load] }
         consulRequestCount = simulated + (code?.requests.count { $0.response == nil } ?? 0)
@@ -146,7 +158,11 @@ public struct ScenarioRun: Sendable {
         exposure = running.testbed.journal.exposure
         traceHash = running.testbed.state.traceHash
         if !passed {
-            self.code?.explain(explainedTimes, of: running)
+            let times = explainedTimes
+            self.code?.explain(times, of: running)
+        }
+        if pageChecks.contains(where: { ControlRuns.kind(for: $0, in: self) != nil }) {
+            warnings.append(ControlRuns.absence)
         }
     }
 

@@ -30,6 +30,7 @@ package final class ScenarioRunner: Sendable {
     let isCancelled: @Sendable () -> Bool
     private let engine: Engine?
     private let loadRules: @Sendable (Scenario) throws -> Scenario
+    private let controls = ControlRuns()
     private let freeJobs: Locked<[Int]>
     private let jobEnded = ConditionVariable()
 
@@ -55,10 +56,18 @@ package final class ScenarioRunner: Sendable {
         return engine.map { scenario.startsProcesses && !$0.isVirtual ? 12 : 30 }
     }
 
-    /// Blocks until the run has ended. Several threads can call it at once.
+    /// Blocks until the run and its control runs have ended. Several threads can call it at once.
     package func run(_ scenario: Scenario, _ settings: RunSettings) throws(FakeConsulError) -> ScenarioRun {
         let scenario = try Result { try loadRules(scenario) }.mapError(Self.error).get()
-        guard let engine, scenario.startsProcesses else { return try scenario.run(settings, isCancelled: isCancelled) }
+        var run = try runOnce(scenario, settings)
+        try controls.check(&run) { control throws(FakeConsulError) in try runOnce(control, settings) }
+        return run
+    }
+
+    private func runOnce(_ scenario: Scenario, _ settings: RunSettings) throws(FakeConsulError) -> ScenarioRun {
+        guard let engine, scenario.startsProcesses else {
+            return try scenario.runOnce(settings, isCancelled: isCancelled)
+        }
 
         let count = scenario.probes.contains(where: \.readsSharedFile) ? engine.jobs : 1
         var jobs: [Int] = []

@@ -140,7 +140,7 @@ final class StepRunner {
         electionsBefore[number] = electionsBefore[number] ?? run.timeline.elections
         healed.remove(number)
         run.actions.onHeal(of: number) { [unowned self] in healed.insert(number) }
-        if !step.action.isFault || step.action.isRandomFaults {
+        if !step.action.isFault || step.action.isRandomFaults || scenario.receiver(crashedBy: step.action) != nil {
             recordEffect(of: number)
         }
 
@@ -239,8 +239,7 @@ final class StepRunner {
         let loads = resolved.starts.indices.filter { run.timeline.loads[$0] == nil }
         if steps.isEmpty, loads.isEmpty {
             let endOfSetup = scenario.given.compactMap(\.duration).max() ?? .zero
-            let aftermath = max(run.timing.coolDownTime, run.alerts?.evaluator.reactionTime ?? .zero)
-            return run.after(max(.zero, endOfSetup - run.now) + aftermath) { [self] in run.endSteps() }
+            return run.after(max(.zero, endOfSetup - run.now) + run.timing.coolDownTime) { [self] in run.endSteps() }
         }
 
         // Only a condition can block the remaining steps forever.

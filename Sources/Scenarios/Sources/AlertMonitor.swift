@@ -8,20 +8,26 @@ import FakeConsul
 package protocol AlertRules: Sendable {
     /// Throws if a selector is invalid, or fits none of the rules.
     func check(_ selector: String) throws(FakeConsulError)
+    /// Returns true if a rule selects this service by its name.
+    func mentions(service: String) -> Bool
     func makeEvaluator(for scenario: Scenario, on testbed: Testbed) throws(FakeConsulError) -> any AlertEvaluator
 }
 
 /// Scrapes the cluster of one run, and evaluates the rules.
 package protocol AlertEvaluator: AnyObject {
-    /// The time after which every rule has reacted to a change in the cluster.
-    var reactionTime: Duration { get }
+    /// The time after which every rule has reacted to a change in the cluster, and Alertmanager has sent its alert.
+    var pagingTime: Duration { get }
+    /// Selects the alerts with a severity that pages.
+    var pagingSelector: String { get }
+    /// The messages that Alertmanager would have sent for them so far.
+    var pages: [Page] { get }
     /// The changes of the alerts' states so far.
     var events: [(at: Instant, text: String)] { get }
 
     /// Starts to scrape, and continues when the scenario can begin.
     ///
-    /// - Parameter isHealthy: true to fill the rules' ranges first.
-    func start(isHealthy: Bool, then resume: @escaping () -> Void)
+    /// - Parameter hasFaults: returns true while a fault is active. If none is now, the rules' ranges are filled first.
+    func start(hasFaults: @escaping () -> Bool, then resume: @escaping () -> Void)
     /// Evaluates the rules on all complete scrapes, and returns the time up to which the alerts are known.
     func update() throws(FakeConsulError) -> Instant
     /// Returns the times of the evaluations so far, in order, optionally only those after a time.
@@ -34,18 +40,35 @@ package protocol AlertEvaluator: AnyObject {
     func obstacle(to selector: String) -> String?
     /// Returns the circumstances that can have kept some of them silent.
     func warnings(about selector: String, isMissing: Bool) -> [String]
+    /// Describes the alert that came closest to paging after a time.
+    func nearMiss(since time: Instant) -> String?
+    /// - Parameter origin: the time at which the scenario's clock has started.
+    func summary(countingFrom origin: Instant) -> AlertSummary
+}
+
+/// What the simulated Prometheus has seen in a run.
+package struct AlertSummary: Sendable {
+    /// The names of the alerts that have fired.
+    package var fired: Set<String> = []
+    /// For the name of an alert, the reason why it may not work, or can't be tested.
+    package var notes: [String: String] = [:]
+    /// Each job with its targets, as lines for a report.
+    package var targets: [String] = []
+    /// The charts of an HTML report; empty if there is none.
+    package var charts: [JSONValue] = []
+
+    package init() {}
 }
 
 /// Evaluates the rules of a run when their results are needed.
 ///
-/// Each update starts promtool. So unless a trigger waits for an alert, the first one is at the end of the steps.
+/// Each update starts promtool. So unless a trigger waits for an alert, there are only those that a verdict needs.
 final class AlertMonitor {
     let evaluator: any AlertEvaluator
     /// The time up to which the alerts are known.
     private(set) var knownUntil = Instant(nanoseconds: 0)
 
     private unowned let run: RunningScenario
-    private var isFollowing = false
 
     init(_ evaluator: any AlertEvaluator, in run: RunningScenario) {
         self.evaluator = evaluator
@@ -54,21 +77,20 @@ final class AlertMonitor {
 
     /// Catches up with the run, and keeps up with it from now on.
     func follow() {
-        guard !isFollowing else { return }
-
-        isFollowing = true
-        update()
-    }
-
-    private func update() {
         guard !run.isOver else { return }
 
+        update()
+        run.changed()
+        run.after(.seconds(1)) { [self] in follow() }
+    }
+
+    /// Catches up with the run.
+    func update() {
         do {
             knownUntil = try evaluator.update()
-            run.changed()
-            run.after(.seconds(1)) { [self] in update() }
         } catch {
-            run.abort(because: error.reason)
+            // The run may be in the middle of a decision.
+            run.after(.zero) { [run] in run.abort(because: error.reason) }
         }
     }
 }

@@ -3,7 +3,7 @@
 import FakeConsul
 
 /// The alerts that a selector matches, with a sample for each evaluation that changes them.
-final class AlertSource: SeriesSource {
+final class AlertSource: PagingSource {
     let inputs: Limit.Inputs = [.programs, .healthChecks]
 
     private unowned let run: RunningScenario
@@ -13,9 +13,28 @@ final class AlertSource: SeriesSource {
     /// The gap that was known when the samples were taken. Its alerts don't count as firing.
     private var knownGap: String?
 
-    init(_ condition: Condition, in run: RunningScenario) {
+    init(selecting selector: String, in run: RunningScenario) {
         self.run = run
-        selector = condition.subject
+        self.selector = selector
+    }
+
+    /// A page for each period in which a series has fired.
+    var pages: [Page] {
+        guard case .episodes(let samples) = series.samples else { return [] }
+
+        var pages: [Page] = []
+        for sample in samples.dropFirst() {
+            let time = run.startedAt + sample.at
+            for index in pages.indices
+            where pages[index].until == .latest && !sample.members.contains(pages[index].name) {
+                pages[index].until = time
+            }
+            for name in sample.members where !pages.contains(where: { $0.until == .latest && $0.name == name }) {
+                pages.append(Page(at: time, name: name, series: [name]))
+                pages[pages.count - 1].until = .latest
+            }
+        }
+        return pages
     }
 
     var series: Series {

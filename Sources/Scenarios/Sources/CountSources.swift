@@ -3,7 +3,7 @@
 import FakeConsul
 
 /// Turns the increases of a counter into events.
-private struct Counter {
+struct Counter {
     private var events: [RequestEvent] = []
 
     mutating func record(_ total: Int, at time: Duration) {
@@ -88,55 +88,12 @@ final class OutputSource: SeriesSource {
 
     /// A line after the window may only have been printed because another expectation has prolonged the faults.
     private func lateHealing(after window: Window) -> Gap? {
-        guard let end = run.stepsEndedAt, run.hasHealedFaults, run.healedAt ?? end > end else { return nil }
+        guard let end = run.stepsEndedAt, let healedAt = run.healedAt, run.hasHealedFaults, healedAt > end else {
+            return nil
+        }
 
         var gap = Gap(.failure, "the run had kept its faults for another expectation; test the two separately")
         gap.trial = min(max(end, window.end) + .nanoseconds(1), Window.never)..<Window.never
         return gap
-    }
-}
-
-/// The calls of a receiver.
-final class CallSource: SeriesSource {
-    let inputs: Limit.Inputs = [.programs, .healthChecks, .watches]
-
-    private unowned let run: RunningScenario
-    private let condition: Condition
-    private let receiver: ReceiverLog?
-    private var counter = Counter()
-
-    init(_ condition: Condition, in run: RunningScenario) {
-        self.run = run
-        self.condition = condition
-        receiver = run.receivers.first { $0.name == condition.subject }
-    }
-
-    var series: Series { counter.series(completeUntil: run.now) }
-
-    func record() {
-        let total = receiver?.count(for: condition) ?? 0
-        if run.hasRoom(forSamples: total) {
-            counter.record(total, at: run.sampleTime)
-        }
-    }
-
-    /// A watch can report a write before the step has got its response. That call still comes `after` the step.
-    func countingStart(after trigger: ResolvedScenario.Trigger, at now: Duration) -> Duration {
-        guard case .afterStep(let step) = trigger, !run.scenario.steps[step].takesTime else {
-            return trigger.countingStart(at: now)
-        }
-        return run.timeline.steps.first { $0.step == step }?.at ?? now
-    }
-
-    /// Silence only counts if a call was possible.
-    func gaps(for expectation: Expectation, in window: Window) -> [Gap] {
-        guard let reason = receiver?.lackOfCalls else { return [] }
-
-        // Unlike a watch, a correct monitor need not call at its start.
-        let advice = "; to test that path, add a step for which a page is due"
-        let silence =
-            run.programs?.haveUsedConsul == true
-            ? Gap(.passOfUpperLimit, reason + advice, effect: .warning) : Gap(.passOfUpperLimit, reason)
-        return [silence, Gap(.failureOfLowerLimit, reason, effect: .explanation)]
     }
 }

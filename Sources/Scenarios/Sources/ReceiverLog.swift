@@ -4,50 +4,84 @@ import FakeConsul
 
 /// The calls of one receiver in a run.
 final class ReceiverLog {
-    let name: String
+    let receiver: Receiver
     /// False during the setup, in which each watch makes its first call.
     var isCounting = false
+    /// The number of steps that keep it down.
+    var crashCount = 0
+    /// The calls that it has accepted.
+    private(set) var calls: [Page] = []
+    /// The times of the calls that it has rejected, and that reported a problem.
+    private(set) var rejections: [Instant] = []
+    private(set) var events: [(at: Instant, text: String)] = []
 
-    private let searchedTexts: Set<String>
+    private let conditions: [Condition]
     /// True after any call, including those during the setup.
     private var wasReached = false
-    private var calls: [(at: Instant, summary: String)] = []
-    /// For the texts of each condition, the number of calls that contain them.
-    private var counts: [[String]: Int] = [:]
+    /// For the text of each condition, the calls that it selects.
+    private var selected: [String: [Page]] = [:]
+    /// The paths that a condition reads, and that no call has had.
+    private var missingFields: Set<String>
 
-    private static let maxCalls = 100_000
+    static let noCalls = "nothing has ever called "
+    private static let maxEvents = 100_000
+
+    var name: String { receiver.name }
 
     init(_ receiver: Receiver, for conditions: [Condition]) {
-        name = receiver.name
-        for condition in conditions where condition.measure == .calls && condition.subject == receiver.name {
-            counts[condition.requiredTexts] = 0
+        self.receiver = receiver
+        var texts: Set<String> = []
+        self.conditions = conditions.filter {
+            $0.measure == .calls && $0.subject == receiver.name && texts.insert($0.text).inserted
         }
-        searchedTexts = Set(counts.keys.joined())
+        missingFields = Set(self.conditions.flatMap(\.requiredFields).map(\.path))
     }
-
-    var events: [(at: Instant, text: String)] { calls.map { ($0.at, "\(name) got \($0.summary)") } }
 
     var lackOfCalls: String? {
-        wasReached ? nil : "nothing has ever called http://\(name)/ or $\(ProgramSet.addressVariable(of: name))"
+        let addresses = receiver.host ?? "http://\(name)/ or $\(ProgramSet.addressVariable(of: name))"
+        return wasReached ? nil : Self.noCalls + addresses
     }
 
-    func record(_ request: Request, at time: Instant) {
+    /// Returns the reason why a condition has probably misspelled a field.
+    func lackOfField(in condition: Condition) -> String? {
+        guard calls.contains(where: \.reportsProblem) else { return nil }
+        return condition.requiredFields.first { missingFields.contains($0.path) }.map {
+            "no call of \(name) had the field \($0.path)"
+        }
+    }
+
+    /// Records a call, and returns the response.
+    func record(_ request: Request, at time: Instant) -> Response {
         wasReached = true
-        guard isCounting else { return }
+        let response = crashCount > 0 ? .text("the receiver is down", .serviceUnavailable) : receiver.response
+        guard isCounting else { return response }
 
         let text = "\(request.method.name) \(request.target) " + String(decoding: request.body, as: UTF8.self)
-        let found = searchedTexts.filter { text.contains($0) }
-        for texts in counts.keys where found.isSuperset(of: texts) {
-            counts[texts]? += 1
+        if events.count < Self.maxEvents {
+            let line = text.prefix(300).split { $0 <= " " }.joined(separator: " ")
+            let verb = crashCount > 0 ? "is down, and rejects" : "got"
+            events.append((time, "\(name) \(verb) " + line + (text.dropFirst(300).isEmpty ? "" : "...")))
         }
 
-        if calls.count < Self.maxCalls {
-            let line = text.prefix(300).split { $0 <= " " }.joined(separator: " ")
-            calls.append((time, line + (text.dropFirst(300).isEmpty ? "" : "...")))
+        let body = JSONValue.reading(request.body)
+        let call = Page(request, body: body, to: name, at: time)
+        guard crashCount == 0 else {
+            rejections += call.reportsProblem && rejections.count < Self.maxEvents ? [time] : []
+            return response
         }
+
+        calls.append(call)
+        missingFields = missingFields.filter { body?.texts(at: $0) == nil }
+        for condition in conditions
+        where condition.requiredTexts.allSatisfy({ text.contains($0) })
+            && condition.requiredFields.allSatisfy({ $0.matches(body) })
+        {
+            selected[condition.text, default: []].append(call)
+        }
+        return response
     }
 
-    func count(for condition: Condition) -> Int {
-        counts[condition.requiredTexts, default: 0]
+    func calls(for condition: Condition) -> [Page] {
+        selected[condition.text] ?? []
     }
 }

@@ -36,14 +36,14 @@ struct AlertSelector {
     }
 
     /// Throws unless it can match an alert under test.
-    func check(against test: AlertTest) throws(FakeConsulError) {
+    func check(against test: LoadedRules) throws(FakeConsulError) {
         guard !test.alerts.contains(where: { canMatch($0.rule) }) else { return }
 
         if !name.isEmpty {
             try test.file.requireAlert(name)
         }
         if let rule = test.file.alerts.first(where: canMatch) {
-            let reason = test.others.contains(rule.name) ? "it uses no metric of Consul" : "-alert doesn't list it"
+            let reason = test.others.contains(rule.name) ? "it uses no metric of Consul" : "it is skipped"
             throw FakeConsulError("\(rule.name) is not evaluated, because \(reason)")
         }
 

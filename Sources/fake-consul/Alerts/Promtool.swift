@@ -23,9 +23,11 @@ struct Promtool {
         }
     }
 
-    static func require() throws(FakeConsulError) {
+    /// Throws if promtool is not installed, or if Prometheus would not load a file.
+    static func requireAcceptance(of file: RuleFile) throws(FakeConsulError) {
+        let reason: String?
         do throws(IOError) {
-            _ = try Tool.run(["promtool", "--version"])
+            reason = try rejection(of: file)
         } catch {
             throw FakeConsulError(
                 """
@@ -34,6 +36,10 @@ struct Promtool {
                 https://prometheus.io/download/
                 """
             )
+        }
+
+        if let reason {
+            throw FakeConsulError("\(file.name): promtool rejects it: \(reason)")
         }
     }
 

@@ -392,34 +392,4 @@ struct Comparison: Sendable {
             self.number = 0
         }
     }
-
-    /// Returns two expressions for the highest and the lowest value so far.
-    ///
-    /// - Parameters:
-    ///   - length: the time to look back.
-    ///   - step: the time between two evaluations.
-    func extremes(over length: Duration, every step: Duration) -> [String] {
-        ["max", "min"].map {
-            "\($0)_over_time(\($0)(\(query))[\(length.milliseconds)ms:\(step.milliseconds)ms])"
-        }
-    }
-
-    /// Returns how close the values came to the threshold, assuming that the condition was never true.
-    func distance(to values: ClosedRange<Double>) -> Double {
-        switch sign {
-        case ">", ">=":
-            number - values.upperBound
-        case "<", "<=":
-            values.lowerBound - number
-        case "==":
-            values.contains(number)
-                ? 0
-                : min(
-                    abs(values.lowerBound - number),
-                    abs(values.upperBound - number)
-                )
-        default:
-            0
-        }
-    }
 }

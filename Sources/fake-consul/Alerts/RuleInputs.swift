@@ -86,17 +86,20 @@ struct RuleInputs: Sendable {
         var gaps = foreignMetrics.map {
             $0.contains(":")
                 ? "no rule records \($0); pass all your rule files"
-                : "\($0) is not simulated; test the expression without it"
+                : "\($0) is not simulated"
         }
 
         let catalog = MetricCatalog(scraping.release ?? .defaultRelease)
-        for name in selectors.compactMap(\.metric) where catalog.metric(ofSeries: name)?.isSimulated == false {
-            gaps.append("Consul has \(name), but it is not simulated; test the expression without it")
+        for selector in selectors {
+            let names = selector.metric.map { [$0] } ?? catalog.seriesNames.filter(selector.matches(name:)).sorted()
+            if let name = names.first, names.allSatisfy({ catalog.metric(ofSeries: $0)?.isSimulated == false }) {
+                gaps.append("Consul has \(name), but it is not simulated")
+            }
         }
 
         let functions = Set(rules.flatMap(\.query.functions))
         gaps += functions.intersection(Self.calendarFunctions).sorted().map {
-            "\($0)() depends on when the outage happens; test the expression without it"
+            "\($0)() depends on when the outage happens"
         }
 
         if !functions.isDisjoint(with: ["time", "timestamp"]),
@@ -115,9 +118,9 @@ struct RuleInputs: Sendable {
         for rule in rules.dropFirst() where (rule.interval ?? .zero) > Scraping.limits.upperBound {
             gaps.append("\(rule.name) goes stale between two evaluations; record it at least every 5m")
         }
-        if reactionTime + (rules[0].interval ?? .zero) > AlertTest.maxPeriod {
-            let limit = AlertReport.text(AlertTest.maxPeriod)
-            gaps.append("it needs a healthy period of more than \(limit); test it with a shorter `for` or range")
+        if reactionTime + (rules[0].interval ?? .zero) > LoadedRules.maxPeriod {
+            let limit = brief(LoadedRules.maxPeriod)
+            gaps.append("it needs a healthy period of more than \(limit)")
         }
         return gaps
     }
@@ -139,7 +142,7 @@ struct RuleInputs: Sendable {
                 let isOwn = ownLabels.contains(matcher.label)
                 var flags = values == [""] ? nil : Self.flags(toSet: matcher)
                 if flags == nil, scraping.otherJobs == nil, !isOwn, !values.isEmpty,
-                    matcher.label == "instance" || values == [""]
+                    ["instance", "job"].contains(matcher.label) || values == [""]
                 {
                     flags = "-prometheus"
                 }
@@ -148,13 +151,6 @@ struct RuleInputs: Sendable {
                 let found = values.subtracting([""]).sorted().prefix(5).joined(separator: ", ")
                 var reason = "no series of \(selector.metric ?? "Consul") has \(matcher.text)"
                 reason += found.isEmpty ? "" : " (found: \(found))"
-                // Consul replaces the slashes of a path.
-                let isMisspelled =
-                    matcher.value.contains("/")
-                    || values.contains { $0.lowercased() == matcher.value.lowercased() && !$0.isEmpty }
-                if flags == nil, isOwn, !isMisspelled || matcher.sign.hasPrefix("!") {
-                    flags = "a -scenario that produces it"
-                }
                 return Mismatch(reason: reason + (flags.map { "; add \($0)" } ?? ""), isAboutSite: flags != nil)
             }
         }
@@ -179,11 +175,7 @@ struct RuleInputs: Sendable {
     }
 
     private static func flags(toSet matcher: PromQL.Matcher) -> String? {
-        guard !matcher.sign.hasPrefix("!") else { return nil }
-
-        if matcher.namesMaintenanceCheck {
-            return "a -scenario that turns on maintenance mode"
-        }
+        guard !matcher.sign.hasPrefix("!"), !matcher.namesMaintenanceCheck else { return nil }
 
         let name = matcher.sign == "=" ? matcher.value : "NAME"
         switch matcher.label {
@@ -192,6 +184,12 @@ struct RuleInputs: Sendable {
         case "node", "member", "service_id", "check": return "-from, to test on a copy of your datacenter"
         default: return nil
         }
+    }
+}
+
+extension PromQL.VectorSelector {
+    func matches(name: String) -> Bool {
+        (metric == nil || metric == name) && matchers.allSatisfy { $0.label != "__name__" || $0.matches(name) }
     }
 }
 

@@ -32,7 +32,8 @@ extension RuleLint {
     }
 
     static func verdict(of checks: [Check]) -> Verdict {
-        Verdict(summarizing: checks.map { ($0.rule.name, $0.verdict) }, "rule", detail: "no problems found")
+        guard !checks.isEmpty else { return .inconclusive("no rule uses a metric of Consul; pass the files that do") }
+        return Verdict(summarizing: checks.map { ($0.rule.name, $0.verdict) }, "rule", detail: "no problems found")
     }
 
     private func gaps(in inputs: RuleInputs) -> [String] {
@@ -141,8 +142,8 @@ extension RuleLint {
             else {
                 return nil
             }
-            return "\(name) needs two samples, but \(metric) is scraped every \(AlertReport.text(interval)); "
-                + "use a range of \(AlertReport.text(interval * 4))"
+            return "\(name) needs two samples, but \(metric) is scraped every \(brief(interval)); "
+                + "use a range of \(brief(interval * 4))"
         }
     }
 
@@ -160,20 +161,4 @@ extension RuleLint {
 extension RelabelRule {
     /// True if the rule only keeps or drops whole metrics.
     fileprivate var filtersByName: Bool { sources == ["__name__"] && (action == .keep || action == .drop) }
-}
-
-extension Verdict {
-    /// Combines the verdicts of rules. The reason names those that did not pass.
-    init(summarizing checks: [(name: String, verdict: Verdict)], _ noun: String, detail: String) {
-        let list = { (names: [String]) -> String? in
-            let shown = names.prefix(5).joined(separator: ", ") + (names.count > 5 ? ", ..." : "")
-            return names.isEmpty ? nil : "\(names.count) of \(counted(checks.count, noun)) (\(shown))"
-        }
-        self.init(
-            violation: list(checks.filter { $0.verdict.isFailure }.map(\.name)),
-            gaps: list(checks.filter { !$0.verdict.isPass }.map(\.name)).map { [$0] } ?? [],
-            evidence: Evidence(checks.count, noun, detail: detail),
-            otherwise: "no \(noun) uses a metric of Consul; pass the files that do"
-        )
-    }
 }

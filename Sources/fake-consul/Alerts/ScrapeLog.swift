@@ -12,14 +12,10 @@ final class ScrapeLog {
         var metrics: Set<String>?
         /// The token of jobs without credentials.
         var defaultToken = ""
-    }
-
-    /// A time during which discovery had removed an agent from a job's targets.
-    struct Absence: Sendable {
-        let job: String
-        let agent: String
-        let from: Duration
-        var to: Duration
+        /// True if an idle cluster's exporter can be left alone, because its queries change none of these metrics.
+        var repeatsExporter = false
+        /// True if the same goes for its agents, because none of these metrics changes with time alone.
+        var repeatsAgents = false
     }
 
     /// What Prometheus could and could not see in a run.
@@ -30,18 +26,6 @@ final class ScrapeLog {
         var gaps: [String: String] = [:]
         /// For each job, the number of successful scrapes.
         var scrapes: [String: Int] = [:]
-        /// For each job, the servers that it scrapes before the fault.
-        var servers: [String: Set<String>] = [:]
-        var absences: [Absence] = []
-        var allServers: [String] = []
-        /// The leader before the fault.
-        var leader: String?
-    }
-
-    struct Sample {
-        let value: Double
-        /// True if it was scraped before the scenario began.
-        let isHealthy: Bool
     }
 
     /// The state of one target.
@@ -50,8 +34,10 @@ final class ScrapeLog {
         let destination: TargetMap.Destination
         /// The stored name of each exposed series; nil if it is dropped.
         var names: [String: String?] = [:]
-        /// The series of the latest scrape.
-        var latest: Set<String> = []
+        /// The values of the latest scrape.
+        var latest: [String: String] = [:]
+        /// The number of scrapes in a row that have succeeded with these values.
+        var repetitions = 0
         var status: Int?
 
         init(_ target: Scraping.Target, _ destination: TargetMap.Destination) {
@@ -73,8 +59,6 @@ final class ScrapeLog {
         var discoveries: [CatalogDiscovery] = []
         var relabeled: [LabelSet: Scraping.Target?] = [:]
         var scrapers: [Scraper] = []
-        /// The agents that are absent now, with their indexes in `Coverage.absences`.
-        var absent: [Int: Int] = [:]
 
         init(_ job: Scraping.Job) {
             self.job = job
@@ -82,6 +66,8 @@ final class ScrapeLog {
     }
 
     private static let maxListedTargets = 12
+    /// The time after which gossip and the caches of tokens have caught up with a change.
+    static let idleTime = Duration.seconds(60)
 
     /// The time between two positions in a series. It divides the intervals of all jobs.
     let step: Duration
@@ -98,10 +84,11 @@ final class ScrapeLog {
     private(set) var pendingScrapes: [Duration] = []
     /// For each agent that an exporter queries, the values that `consul_up` has had.
     private(set) var exporterStates: [Int: Set<Bool>] = [:]
-    private var lastPosition = 0
-    private var lastHealthyPosition = 0
-    /// The metrics of which relabelling has dropped or renamed a series.
-    private var droppedMetrics: Set<String> = []
+
+    /// The Raft indexes and the number of faults, and the time since which the cluster has been idle with those.
+    private var lastChange: (state: [UInt64], at: Instant) = ([], .latest)
+    /// Returns false while each scrape has to be sent, even if the cluster is idle.
+    var mayRepeat = { false }
 
     /// Starts the discovery of targets.
     init(_ testbed: Testbed, _ plan: Plan) throws(FakeConsulError) {
@@ -144,20 +131,6 @@ final class ScrapeLog {
         )
     }
 
-    /// Returns the values of a series in order, without NaN.
-    func samples(of labels: LabelSet) -> [Sample] {
-        guard let values = series[Self.name(of: labels)] else { return [] }
-        return (0...lastPosition).compactMap { position in
-            guard let value = values[position].flatMap({ Double($0) }), value.isFinite else { return nil }
-            return Sample(value: value, isHealthy: position <= lastHealthyPosition)
-        }
-    }
-
-    /// Returns true if the settings of Prometheus or of the agents keep series of this name from being stored.
-    func isFiltered(_ name: String, _ metric: Metric?) -> Bool {
-        droppedMetrics.contains(name) || name.hasPrefix("consul_") && metric.map(testbed.hides) == true
-    }
-
     // MARK: Targets
 
     private func currentScrapers(of pool: Pool) -> [Scraper] {
@@ -192,13 +165,8 @@ final class ScrapeLog {
 
     /// Records what is scraped in the healthy cluster.
     func recordHealthyState() {
-        lastHealthyPosition = lastPosition
-        coverage.allServers = map.agents([.servers]).map { testbed.agents[$0].name }
-        coverage.leader = testbed.state.leader(of: testbed.agents[0].datacenter).map { testbed.agents[$0].name }
         for pool in pools {
             let job = pool.job
-            let agents = pool.scrapers.compactMap(\.agent).map { testbed.agents[$0] }
-            coverage.servers[job.name] = Set(agents.filter(\.isServer).map(\.name))
             if let gap = gap(in: pool) {
                 coverage.gaps[job.name] = "job \(job.name): \(gap)"
             }
@@ -219,7 +187,7 @@ final class ScrapeLog {
                 lines.append("and \(pool.scrapers.count - Self.maxListedTargets) more")
             }
 
-            coverage.mapping.append("job \(job.name), every \(AlertReport.text(job.interval))\(note):")
+            coverage.mapping.append("job \(job.name), every \(brief(job.interval))\(note):")
             coverage.mapping += (lines.isEmpty ? ["no targets"] : lines).map { "  " + $0 }
         }
     }
@@ -244,12 +212,6 @@ final class ScrapeLog {
             if let service = discovery.settings.services.first(where: { discovery.instances[$0] == [] }) {
                 return "the catalog has no matching instance of \(service); add yours with -instances, -hcl or -from"
             }
-        }
-
-        let listed = plan.scraping.jobs.flatMap(\.staticTargets).filter { plan.scraping.corrections[$0.address] == nil }
-        let sites = Set(listed.compactMap { $0.labels["datacenter"] ?? $0.labels["dc"] })
-        if sites.count > 1, !pool.job.staticTargets.isEmpty {
-            return "the targets are in several datacenters; name their agents with -target, or exclude some with =none"
         }
 
         let filters = pool.job.relabeling.filter { $0.action == .keep || $0.action == .drop }
@@ -279,16 +241,21 @@ final class ScrapeLog {
         let targets = Set(current.map(\.target))
         for scraper in pool.scrapers where !targets.contains(scraper.target) {
             // Prometheus ends the series of a removed target only two intervals after its last scrape.
-            for name in scraper.latest {
+            for name in scraper.latest.keys {
                 series[name]?[position(of: time + job.interval)] = "stale"
             }
         }
 
-        recordAbsences(in: pool, present: Set(current.compactMap(\.agent)), at: time)
         pool.scrapers = current
         let timeout = min(job.timeout, job.interval)
+        let isIdle = checkIdleness() && (job.isExporter ? plan.repeatsExporter : plan.repeatsAgents)
         for scraper in current {
             let done: (ConsulResponse) -> Void = { [weak self] in self?.record($0, of: scraper, job, at: time) }
+            if isIdle, scraper.repetitions > 1 {
+                coverage.scrapes[job.name, default: 0] += 1
+                store(scraper.latest, of: scraper, at: time)
+                continue
+            }
             if scraper.agent != nil {
                 pendingScrapes.append(time)
             }
@@ -310,19 +277,6 @@ final class ScrapeLog {
         }
 
         testbed.after(job.interval) { [weak self] in self?.scrape(pool, at: time + job.interval) }
-    }
-
-    private func recordAbsences(in pool: Pool, present: Set<Int>, at time: Duration) {
-        pool.absent = pool.absent.filter { !present.contains($0.key) }
-        for index in pool.absent.values {
-            coverage.absences[index].to = time
-        }
-
-        for agent in Set(pool.scrapers.compactMap(\.agent)).subtracting(present).sorted() {
-            let name = testbed.agents[agent].name
-            pool.absent[agent] = coverage.absences.count
-            coverage.absences.append(Absence(job: pool.job.name, agent: name, from: time, to: time))
-        }
     }
 
     private func position(of time: Duration) -> Int {
@@ -356,12 +310,28 @@ final class ScrapeLog {
             }
         }
 
+        scraper.repetitions = isUp && samples == scraper.latest ? scraper.repetitions + 1 : 0
+        store(samples, of: scraper, at: time)
+    }
+
+    private func store(_ samples: [String: String], of scraper: Scraper, at time: Duration) {
         let position = position(of: time)
-        lastPosition = max(lastPosition, position)
-        for name in scraper.latest.union(samples.keys) {
-            series[name, default: [:]][position] = samples[name] ?? "stale"
+        for name in scraper.latest.keys where samples[name] == nil {
+            series[name]?[position] = "stale"
         }
-        scraper.latest = Set(samples.keys)
+        for (name, value) in samples {
+            series[name, default: [:]][position] = value
+        }
+        scraper.latest = samples
+    }
+
+    /// Returns true if nothing has happened for a while. A scrape then repeats its values, which is much faster.
+    private func checkIdleness() -> Bool {
+        let state = testbed.datacenters.map(testbed.state.index) + [UInt64(testbed.state.injectionCount)]
+        if state != lastChange.state || !mayRepeat() {
+            lastChange = (state, testbed.now)
+        }
+        return testbed.now - lastChange.at >= Self.idleTime
     }
 
     /// Adds the target's labels to a series, and relabels it. Returns nil if it is dropped, or no rule uses it.
@@ -384,10 +354,6 @@ final class ScrapeLog {
         }
 
         let stored = job.metricRelabeling.apply(to: labels)
-        if stored?["__name__"] != metric {
-            droppedMetrics.insert(metric)
-        }
-
         guard let stored, let name = stored["__name__"] else { return nil }
         return plan.metrics?.contains(name) == false ? nil : register(stored)
     }

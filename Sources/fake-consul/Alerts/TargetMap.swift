@@ -36,72 +36,85 @@ struct TargetMap {
 
         for (address, name) in scraping.namedAgents {
             let node = testbed.nodeName(aliased: name) ?? name
-            let agent = testbed.agents.firstIndex { $0.name == name } ?? nodes.first { $0.name == node }?.agent
+            let agent =
+                testbed.agents.firstIndex { [$0.name, "\($0.name).\($0.datacenter)"].contains(name) }
+                ?? nodes.first { $0.name == node }?.agent
             guard let agent else {
-                throw FakeConsulError("-target: \(name) is not an agent, servers, clients, exporter or none")
+                let names = testbed.agents.prefix(20).map(\.name).joined(separator: ", ")
+                throw FakeConsulError("-target: \(name) is not servers, clients, exporter, none or an agent: \(names)")
             }
             assigned[address] = agent
         }
 
         let targets = scraping.agentAddresses
         for target in targets where assigned[target.address] == nil && !target.isStated {
-            let agent = node(at: TargetAddress(target.address))
+            let agent = node(at: TargetAddress(target.address), in: target.datacenter)
             assigned[target.address] = agent
         }
 
         let guessed = targets.filter { $0.role == nil && assigned[$0.address] == nil }
         for target in targets where assigned[target.address] == nil {
             let taken = Set(assigned.values)
-            let agent = agents(target.role.map { [$0] } ?? [.servers, .clients]).first { !taken.contains($0) }
-            assigned[target.address] = agent
+            let candidates = agents(target.role.map { [$0] } ?? [.servers, .clients], in: target.datacenter)
+            assigned[target.address] = candidates.first { !taken.contains($0) }
         }
 
-        let servers = agents([.servers])
-        for (rank, group) in Dictionary(grouping: guessed, by: \.rank) where Set(group.map(\.job)).count > 1 {
-            if Set(group.map { servers.contains(assigned[$0.address] ?? -1) }).count > 1 {
-                ambiguous.formUnion(guessed.filter { $0.rank == rank }.map(\.address))
+        let groups = Dictionary(grouping: guessed) { "\($0.rank) \($0.datacenter ?? "")" }.values
+        for group in groups where Set(group.map(\.job)).count > 1 {
+            if Set(group.map { assigned[$0.address].map { testbed.agents[$0].isServer } == true }).count > 1 {
+                ambiguous.formUnion(group.map(\.address))
             }
         }
     }
 
-    /// Returns the agents of the first datacenter. Each datacenter has its own Prometheus, as in production.
-    func agents(_ roles: [Scraping.Role]) -> [Int] {
+    /// - Parameter datacenter: nil for the first one. Most datacenters have a Prometheus of their own.
+    func agents(_ roles: [Scraping.Role], in datacenter: String? = nil) -> [Int] {
         let all = testbed.agents
+        let datacenter = datacenter ?? all[0].datacenter
         return roles.flatMap { role in
-            all.indices.filter { all[$0].datacenter == all[0].datacenter && all[$0].isServer == (role == .servers) }
+            all.indices.filter { all[$0].datacenter == datacenter && all[$0].isServer == (role == .servers) }
         }
     }
 
     /// Returns the agent that a discovery or an exporter queries: the one on its host, or else a client agent.
     ///
     /// - Parameter number: distributes several exporters across the agents.
-    func agent(near address: String, of job: String = "", number: Int = 0) -> Int {
+    func agent(near address: String, of job: String = "", number: Int = 0, in datacenter: String? = nil) -> Int {
         let parts = TargetAddress(address)
         let stated = Scraping.Role(rawValue: scraping.corrections[address] ?? scraping.corrections[job] ?? "")
         let neighbors = assigned.filter { TargetAddress($0.key).host == parts.host }.values
-        let onHost = node(at: parts) ?? (neighbors.count == 1 ? neighbors.first : nil)
+        let onHost = node(at: parts, in: datacenter) ?? (neighbors.count == 1 ? neighbors.first : nil)
         if stated == nil, let agent = assigned[address] ?? assigned[job] ?? onHost {
             return agent
         }
 
         let isServer = (stated ?? Scraping.Role(suggestedBy: parts.host)) == .servers
-        let candidates = isServer ? agents([.servers]) : testbed.agents(for: nil)
+        let clients = isServer ? [] : agents([.clients], in: datacenter)
+        let candidates = clients.isEmpty ? agents([.servers], in: datacenter) : clients
         return candidates.isEmpty ? 0 : candidates[number % candidates.count]
     }
 
     /// - Parameter origin: the labels with which the target was discovered; nil for a static target.
     func destination(of target: Scraping.Target, in job: Scraping.Job, origin: LabelSet?) -> Destination {
         let address = TargetAddress(target.address)
+        let datacenter = origin == nil ? scraping.datacenter(of: target) : nil
         let hosts = (origin ?? [:]).filter { $0.key.hasPrefix("__meta_") && $0.key.contains("_address") }.values
         let source = nodes.first {
             $0.name == origin?["__meta_consul_node"]
                 && testbed.agents[$0.agent].datacenter == origin?["__meta_consul_dc"]
         }
-        let discovered = hosts.contains(address.host) ? source?.agent : node(at: address)
+        let discovered = hosts.contains(address.host) ? source?.agent : node(at: address, in: datacenter)
         let isStated = scraping.corrections[target.address] != nil || scraping.corrections[job.name] != nil
         let advice = "add -target \(target.address)=AGENT"
         if Self.otherPorts.contains(address.port), !scraping.ports.values.contains(address.port) {
             return .unreachable
+        }
+
+        if let datacenter, !testbed.datacenters.contains(datacenter), assigned[target.address] == nil {
+            let names = testbed.datacenters.joined(separator: ", ")
+            return .unknown(
+                "\(target.address) is in \(datacenter), but the datacenters are \(names); add it, or \(advice)"
+            )
         }
 
         if job.isExporter {
@@ -110,7 +123,7 @@ struct TargetMap {
             }
             let number = job.staticTargets.firstIndex(of: target) ?? 0
             let local = origin == nil || isStated ? nil : discovered
-            return .exporter(local ?? agent(near: target.address, of: job.name, number: number))
+            return .exporter(local ?? agent(near: target.address, of: job.name, number: number, in: datacenter))
         }
 
         guard isStated || target.path.hasSuffix(Scraping.agentPath) else {
@@ -139,9 +152,14 @@ struct TargetMap {
             ?? .unknown("the cluster has no agent for \(target.address); change its size, or \(advice)")
     }
 
-    private func node(at address: TargetAddress) -> Int? {
-        address.isLocal ? nil : nodes.first { address.names($0.name) || $0.address == address.host }?.agent
+    private func node(at address: TargetAddress, in datacenter: String?) -> Int? {
+        let candidates = nodes.filter { datacenter == nil || testbed.agents[$0.agent].datacenter == datacenter }
+        return address.isLocal ? nil : candidates.first { address.names($0.name) || $0.address == address.host }?.agent
     }
+}
+
+extension Scraping.Target {
+    fileprivate var datacenterLabel: String? { labels["datacenter"] ?? labels["dc"] }
 }
 
 extension Scraping.Role {
@@ -164,10 +182,22 @@ extension Scraping {
         let address: String
         let job: String
         let role: Role?
+        /// Nil unless the targets are in several.
+        let datacenter: String?
         /// True if the role comes from the user.
         let isStated: Bool
         /// Addresses with a lower rank get their agents first, and so are more likely to be servers.
         let rank: Int
+    }
+
+    /// The datacenters that the labels of the static targets name; empty unless there are several.
+    var datacenters: [String] {
+        let names = jobs.flatMap(\.staticTargets).compactMap(\.datacenterLabel).unique
+        return names.count > 1 ? names : []
+    }
+
+    func datacenter(of target: Target) -> String? {
+        datacenters.isEmpty ? nil : target.datacenterLabel
     }
 
     /// The corrections that name an agent.
@@ -198,6 +228,7 @@ extension Scraping {
                         address: target.address,
                         job: job.name,
                         role: role,
+                        datacenter: datacenter(of: target),
                         isStated: stated != nil,
                         rank: rank
                     )
@@ -211,13 +242,20 @@ extension Scraping {
 
     /// Returns the size of a cluster that has an agent for each static target.
     ///
-    /// - Parameter servers: the number of servers that the user has set.
-    func clusterSize(for scenario: Scenario, servers: Int?) -> (servers: Int, clients: Int) {
+    /// - Parameters:
+    ///   - servers: the number of servers that the user has set.
+    ///   - datacenter: one of `datacenters`; nil for the first.
+    func clusterSize(
+        for scenario: Scenario,
+        servers: Int?,
+        in datacenter: String? = nil
+    ) -> (servers: Int, clients: Int) {
         let highest = { (letter: Character) -> Int in
             namedAgents.compactMap { $0.value.first == letter ? Int($0.value.dropFirst()) : nil }.max() ?? 0
         }
         let named = namedAgents.filter { $0.value.hasPrefix("c") }.map(\.key)
-        let all = agentAddresses
+        let first = datacenters.first
+        let all = agentAddresses.filter { ($0.datacenter ?? first) == (datacenter ?? first) }
         let candidates = all.filter { $0.role != .clients && !named.contains($0.address) }
         let known = candidates.filter { $0.role == .servers }.count
         let likely = candidates.filter { $0.rank == candidates[0].rank && $0.job == candidates[0].job }.count

@@ -10,7 +10,7 @@ extension Subcommand {
 
     private static let lintAlerts: Subcommand = Subcommand("alerts lint", action: lint)
 
-    private static let testAlerts: Subcommand = Subcommand("alerts test", action: test)
+    private static let testAlerts: Subcommand = Subcommand("alerts test", action: AlertTestCommand.execute)
 
     private static func lint(_ call: CommandCall) throws {
         guard !call.arguments.isEmpty else { throw CommandError("Expected at least one rule file") }
@@ -52,125 +52,73 @@ extension Subcommand {
         }
     }
 
-    private static func test(_ call: CommandCall) throws {
-        guard !call.arguments.isEmpty else { throw CommandError("Expected at least one rule file") }
-
-        let file = RuleFile(merging: try call.arguments.map(readRules))
-        let cluster = try ClusterOptions(call)
-        let chosen = try call.names("scenario").map(ScenarioCommand.files)
-        var scenarios = try (chosen ?? Scenario.names).map(ScenarioCommand.read)
-        if scenarios.contains(where: \.usesAlerts) {
-            return try checkExpectations(of: scenarios, with: file, call)
-        }
-
-        let reports = try ReportFiles(call, json: \AlertReport.json, html: \.html, junit: \.junit)
-        var options = AlertTest.Options(try scraping(of: call, cluster, in: scenarios.count == 1 ? scenarios[0] : nil))
-        options.keepsCurves = reports.hasHTML
-        options.outage = try call.duration("outage", in: .zero...Duration.seconds(7_200))
-        options.servers = cluster.servers
-        options.requiredPercentage = try call.integer("share", in: 1...100) ?? options.requiredPercentage
-        options.checksEachScenario = call.values["scenario"] != nil
-
-        let defaultSeeds: ClosedRange<UInt64> = options.checksEachScenario ? 1...10 : 1...1
-        let seeds = try call.seeds() ?? cluster.seed.map { $0...$0 } ?? defaultSeeds
-        guard seeds.count <= 10_000 else { throw CommandError("-seeds: must be at most 10000 seeds") }
-
-        try cluster.announceCopy(for: call)
-        let namesDatacenter = (cluster.settings["datacenter"] ?? cluster.site?.originalServer["datacenter"]) != nil
-        if !options.checksEachScenario, cluster.datacenters != nil || namesDatacenter {
-            for scenario in scenarios where !scenario.datacenters.isEmpty {
-                Terminal.printError("Skipping \(scenario.source.name), which needs its own datacenters.")
-            }
-            scenarios.removeAll { !$0.datacenters.isEmpty }
-        }
-
-        scenarios = try cluster.applied(to: scenarios)
-        let test = try AlertTest(file, alerts: call.names("alert") ?? [], options)
-        var report = try ProgressReporter.show(Progress(total: scenarios.count * seeds.count, unit: "run")) {
-            try test.run(scenarios, seeds: seeds, progress: $0.record)
-        }
-
-        report.allowsInconclusive = call.allowsInconclusive
-        try reports.write(report)
-        Terminal.print(call.isOn("json") ? report.json : "\(report)")
-        try finish(with: report.verdict, call, options.scraping)
-    }
-
-    /// Runs scenarios that say themselves when alerts are due, as `scenario run` does.
-    private static func checkExpectations(of scenarios: [Scenario], with file: RuleFile, _ call: CommandCall) throws {
-        if let other = scenarios.first(where: { !$0.usesAlerts }) {
-            throw CommandError("\(other.source.name) has no condition on alerts; add one, or test it separately")
-        }
-        for flag in ["outage", "share"] where call.values[flag] != nil {
-            throw CommandError("-\(flag): a scenario with conditions on alerts runs as written")
-        }
-
-        let setup = [
-            "alert", "interval", "prometheus", "target", "job", "exporter", "disable-hostname", "scrape-clients",
-        ]
-        let flags = call.all.filter { setup.contains($0.flag) }.map { "-\($0.flag)=\($0.value)" }
-        var scenarios = scenarios
-        for index in scenarios.indices {
-            scenarios[index].source.subcommand = ["alerts", "test"] + call.arguments + flags + ["-scenario"]
-        }
-
-        let status = try ScenarioCommand.execute(scenarios, call, rules: file)
-        let scraping = try scraping(of: call, ClusterOptions(call), in: scenarios[0])
-        throw CommandError(status == 0 ? "" : assumptions(of: call, scraping), status: status)
-    }
-
-    /// Returns a scenario with the rules that its conditions need, and with agents that Prometheus can scrape.
+    /// Returns the rules that a scenario names, with the settings of its block `prometheus` and of the flags.
     ///
-    /// - Parameter file: the rules that replace the scenario's own.
-    static func loadingRules(
+    /// - Parameter isDescribed: false if there is no such block, so that the defaults are only assumptions.
+    static func loadRules(
         of scenario: Scenario,
-        _ file: RuleFile?,
         _ call: CommandCall,
-        _ cluster: ClusterOptions
-    ) throws -> Scenario {
-        guard scenario.usesAlerts else { return scenario }
-
-        let paths = (scenario.prometheus?.ruleFiles ?? []).map(scenario.path)
-        guard file != nil || !paths.isEmpty else {
-            let name = scenario.source.name
-            throw CommandError(
-                """
-                \(name) has conditions on alerts, but no rules. Add prometheus { rules = ["FILE"] }, or run:
-                fake-consul alerts test FILE -scenario \(name)
-                """
-            )
+        _ cluster: ClusterOptions,
+        skipping skipped: [String] = [],
+        isDescribed: Bool = true
+    ) throws -> LoadedRules {
+        let name = scenario.source.name
+        guard let settings = scenario.prometheus, scenario.hasRuleFiles else {
+            throw CommandError(#"\#(name) has conditions on alerts, but no rules. Add prometheus { rules = ["FILE"] }"#)
         }
 
-        if file == nil, let path = paths.first(where: { Files.realPath(of: $0) == nil }) {
+        let paths = settings.ruleFiles.map(scenario.path)
+        if isDescribed, let path = paths.first(where: { Files.realPath(of: $0) == nil }) {
             let advice = "list each rule file without wildcards, relative to the scenario's folder"
-            throw CommandError("\(scenario.source.name): \(path) does not exist; \(advice)")
+            throw CommandError("\(name): \(path) does not exist; \(advice)")
         }
 
-        var options = AlertTest.Options(try scraping(of: call, cluster, in: scenario))
+        var options = LoadedRules.Options(try scraping(of: call, cluster, in: scenario))
+        options.alternatives = isDescribed ? [] : alternatives(to: options.scraping, call)
         options.servers = cluster.servers
-        let rules = try file ?? RuleFile(merging: paths.map(readRules))
-        let test = try AlertTest(rules, alerts: call.names("alert") ?? [], options)
-        if let rejection = try Promtool.rejection(of: rules) {
-            throw CommandError("\(rules.name): promtool rejects it: \(rejection)")
+        options.skipped = skipped
+        options.groupWait = try call.duration("group-wait", in: PrometheusSettings.groupWaitRange) ?? settings.groupWait
+        options.severities = call.names("severity") ?? settings.severities
+        options.keepsCharts = call.names("report")?.contains { $0.hasSuffix(".html") } == true
+        return try LoadedRules(RuleFile(merging: paths.map(readRules)), options)
+    }
+
+    /// Returns the setups that the flags don't rule out.
+    private static func alternatives(
+        to scraping: Scraping,
+        _ call: CommandCall
+    ) -> [(flags: String, scraping: Scraping)] {
+        func isOpen(_ flags: String...) -> Bool { flags.allSatisfy { call.values[$0] == nil } }
+
+        var changes: [(flags: String, apply: (inout Scraping) -> Void)] = []
+        if isOpen("prometheus", "exporter") {
+            changes.append(("-exporter=true or =false", { $0.jobs.append(Scraping.exporterJob) }))
+        }
+        if !scraping.hidesHostname, isOpen("disable-hostname", "config-file", "config-dir") {
+            changes.append(("-disable-hostname=true or =false", { $0.hidesHostname = true }))
+        }
+        if isOpen("prometheus", "job") {
+            changes.append(("-job or -prometheus", { $0.assumesNames = true }))
         }
 
-        var scenario = test.withScrapableAgents(scenario)
-        scenario.alertRules = test
-        return scenario
+        return (changes.map { [$0] } + [changes]).map { changes in
+            var other = scraping
+            other.assumesNames = false
+            changes.forEach { $0.apply(&other) }
+            return (changes.map(\.flags).joined(separator: ", and "), other)
+        }
     }
 
     private static func finish(with verdict: Verdict, _ call: CommandCall, _ scraping: Scraping) throws {
         let status = verdict.exitStatus(allowingInconclusive: call.allowsInconclusive)
         if status != 0 {
             let advice = "To accept inconclusive results, add -allow-inconclusive."
-            let silence = #"To expect silence, write a scenario with expect { never = "alerts > 0" }."#
-            let hints = assumptions(of: call, scraping) + (call.values["scenario"] == nil ? "" : "\n" + silence)
-            throw CommandError(verdict.isFailure ? hints : advice, status: status)
+            throw CommandError(verdict.isFailure ? assumptions(of: call, scraping) : advice, status: status)
         }
     }
 
     /// Lists the assumptions about Prometheus and the agents, because a wrong assumption can make alerts fail.
-    private static func assumptions(of call: CommandCall, _ scraping: Scraping) -> String {
+    static func assumptions(of call: CommandCall, _ scraping: Scraping) -> String {
         var lines: [String] = []
         if call.values["prometheus"] == nil, call.values["job"] == nil {
             lines.append("If the job that scrapes Consul is not named consul, add -job or -prometheus.")
@@ -281,19 +229,11 @@ extension Subcommand {
 
 extension CommandCall {
     /// Reads a flag that takes a list, and can be repeated.
-    fileprivate func names(_ flag: String) -> [String]? {
+    func names(_ flag: String) -> [String]? {
         values[flag] == nil ? nil : list(flag).flatMap { $0.split(separator: ",").map(String.init) }
     }
 
-    fileprivate func integer(_ flag: String, in range: ClosedRange<Int>) throws -> Int? {
-        guard let number = try integer(flag) else { return nil }
-        guard range.contains(number) else {
-            throw CommandError("-\(flag): must be from \(range.lowerBound) to \(range.upperBound)")
-        }
-        return number
-    }
-
-    fileprivate func duration(_ flag: String, in range: ClosedRange<Duration>) throws -> Duration? {
+    func duration(_ flag: String, in range: ClosedRange<Duration>) throws -> Duration? {
         guard let text = values[flag] else { return nil }
         guard let duration = try? GoDuration.parse(text), range.contains(duration) else {
             let bounds = "\(GoDuration.format(range.lowerBound)) to \(GoDuration.format(range.upperBound))"

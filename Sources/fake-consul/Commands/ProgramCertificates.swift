@@ -13,17 +13,27 @@ struct ProgramCertificates {
         (folder.path + "/ca.pem", folder.path + "/agent.pem", folder.path + "/agent-key.pem")
     }
 
-    var variables: [String] { ["CONSUL_CACERT=" + files.authority] }
+    /// The variables with which programs trust the CA.
+    let variables: [String]
 
-    init(for cluster: ClusterOptions) throws {
+    /// Go, OpenSSL, curl, Python's requests and Node each read one of these.
+    private static let trustVariables = [
+        "SSL_CERT_FILE", "CURL_CA_BUNDLE", "REQUESTS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS",
+    ]
+
+    /// - Parameter hosts: the outside hosts that receivers stand for. The certificate is also valid for them.
+    init(for cluster: ClusterOptions, hosts: [String] = []) throws {
         let datacenter = cluster.settings["datacenter"]?.text ?? "dc1"
         // They are valid in virtual and in real time.
         let now = min(.simulationStart, WallClock().now)
-        let agent = try LoopbackCertificates(datacenters: [datacenter], now: now, days: 36_500)
+        let agent = try LoopbackCertificates(datacenters: [datacenter], hosts: hosts, now: now, days: 36_500)
         material.chain = [PEMBlock.first(in: agent.certificate)?.bytes ?? []]
         material.key = PEMBlock.first(in: agent.key)?.bytes ?? []
 
         folder = try TemporaryFolder(modeForRoot: 0o755)
+        variables = (["CONSUL_CACERT"] + (hosts.isEmpty ? [] : Self.trustVariables)).map { [folder] in
+            "\($0)=\(folder.path)/ca.pem"
+        }
         try Files.replace(files.authority, with: Array(agent.authority.utf8), syncs: false, mode: 0o644)
         try Files.replace(files.certificate, with: Array(agent.certificate.utf8), syncs: false, mode: 0o644)
         try Files.replace(files.key, with: Array(agent.key.utf8), syncs: false, mode: 0o600)

@@ -37,6 +37,31 @@ final class ProgramRuntime: Sendable {
         return true
     }
 
+    /// Prepares virtual time like `prepareVirtualTime`, but throws if it is not available.
+    static func requireVirtualTime(because reason: String) throws {
+        do throws(TracingError) {
+            try TracedRun.selfTest()
+        } catch {
+            throw CommandError("Virtual time \(error). \(reason)")
+        }
+        TracedRun.prepareProcess()
+    }
+
+    /// Returns the way in which the programs of scenarios run.
+    ///
+    /// - Parameter certificates: nil for real time.
+    func scenarioEngine(inVirtualTimeWith certificates: ProgramCertificates?) -> ScenarioRunner.Engine {
+        guard let certificates else {
+            // The runs share the machine's ports.
+            return .init(isVirtual: false, jobs: 1, variables: []) {
+                self.realTimeDriver(for: $0, jobs: 1, certificates: nil)
+            }
+        }
+        return .init(isVirtual: true, jobs: TracedRun.processors, variables: certificates.variables) {
+            [material = certificates.material] in self.virtualTimeDriver(for: $0, tls: material)
+        }
+    }
+
     func realTimeDriver(for cluster: Scenario, jobs: Int, certificates: ProgramCertificates?) -> ProgramDriver {
         let driver = RealTimeDriver(
             cluster,

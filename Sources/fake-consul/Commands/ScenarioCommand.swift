@@ -12,6 +12,8 @@ struct ScenarioCommand: Sendable {
     private let shrinks: Bool
     private let runtime: ProgramRuntime
     private let runner: ScenarioRunner
+    private let rules: RuleLoader
+    private let isVirtual: Bool
 
     /// Each run of a command takes real time.
     private static let maxShrinkRunsOfCommand = 12
@@ -21,16 +23,9 @@ struct ScenarioCommand: Sendable {
             _ = try call.requiredArgument("the name of a scenario, or a file")
         }
 
-        throw CommandError("", status: try execute(files(in: call.arguments).map(read), call))
-    }
-
-    /// Runs scenarios, and returns the exit status.
-    ///
-    /// - Parameter rules: the rule files of `alerts test`.
-    static func execute(_ scenarios: [Scenario], _ call: CommandCall, rules: RuleFile? = nil) throws -> Int32 {
         let cluster = try ClusterOptions(call)
-        let loadRules = { @Sendable in try Subcommand.loadingRules(of: $0, rules, call, cluster) }
-        let scenarios = try scenarios.map { scenario in
+        let rules = RuleLoader(call, cluster)
+        let scenarios = try files(in: call.arguments).map(read).map { scenario in
             try cluster.checkSize(source: scenario.copyOf, datacenters: scenario.datacenters)
             return try cluster.applied(to: scenario)
         }
@@ -38,33 +33,38 @@ struct ScenarioCommand: Sendable {
         for scenario in scenarios {
             // A mistake in the last file must not come after a long run.
             if scenarios.count > 1 {
-                try loadRules(scenario).check(hasCommand: call.command != nil)
+                try rules.addRules(to: scenario).check(hasCommand: call.command != nil)
             }
             try cluster.announceCopy(for: call, in: scenario)
         }
 
         let hasProcesses = call.command == nil && scenarios.contains(where: \.startsProcesses)
-        let isVirtual =
-            try hasProcesses && ProgramRuntime.prepareVirtualTime(for: call, otherwise: "Programs run in real time.")
-        let certificates = isVirtual ? try ProgramCertificates(for: cluster) : nil
+        var isVirtual = hasProcesses
+        if hasProcesses, !call.isOn("real-time"), scenarios.contains(where: \.mayPage) {
+            try ProgramRuntime.requireVirtualTime(because: "If your monitor can't page a real person, pass -real-time.")
+        } else if hasProcesses {
+            isVirtual = try ProgramRuntime.prepareVirtualTime(for: call, otherwise: "Programs run in real time.")
+        }
+        let certificates =
+            isVirtual ? try ProgramCertificates(for: cluster, hosts: scenarios.flatMap(\.receiverHosts)) : nil
         defer { certificates?.folder.remove() }
 
         let runtime = ProgramRuntime()
-        // In real time, the runs share the machine's ports.
-        let jobs = isVirtual ? TracedRun.processors : 1
-        let engine = ScenarioRunner.Engine(isVirtual: isVirtual, jobs: jobs, variables: certificates?.variables ?? []) {
-            isVirtual
-                ? runtime.virtualTimeDriver(for: $0, tls: certificates?.material)
-                : runtime.realTimeDriver(for: $0, jobs: jobs, certificates: nil)
-        }
-        let runner = ScenarioRunner(engine, isCancelled: runtime.isCancelled, loadRules: loadRules)
-        let shrinks = call.isOn("shrink", byDefault: call.values["seeds"] != nil && rules == nil)
-        let command = Self(call: call, seed: cluster.seed, shrinks: shrinks, runtime: runtime, runner: runner)
+        let engine = runtime.scenarioEngine(inVirtualTimeWith: certificates)
+        let command = Self(
+            call: call,
+            seed: cluster.seed,
+            shrinks: call.isOn("shrink", byDefault: call.values["seeds"] != nil),
+            runtime: runtime,
+            runner: ScenarioRunner(engine, isCancelled: runtime.isCancelled, loadRules: rules.addRules),
+            rules: rules,
+            isVirtual: isVirtual
+        )
         let status = try call.values["vary"] == nil ? command.run(scenarios) : command.compare(scenarios[0])
         if let signal = runtime.interruption {
             throw CommandError.interrupted(by: signal)
         }
-        return status
+        throw CommandError("", status: status)
     }
 
     private static func checkFlags(of call: CommandCall, for scenarios: [Scenario]) throws {
@@ -90,6 +90,9 @@ struct ScenarioCommand: Sendable {
             try reject(["record"], with: "programs or run steps")
         } else if scenarios.contains(where: \.usesAlerts) {
             try reject(["record"], with: "conditions on alerts")
+        }
+        if !scenarios.contains(where: \.usesAlerts) {
+            try reject(["prometheus", "target"], with: "a scenario without Prometheus rules")
         }
         if call.values["shard"] != nil, call.values["seeds"] == nil {
             throw CommandError("-shard: requires -seeds")
@@ -167,8 +170,9 @@ struct ScenarioCommand: Sendable {
         }
 
         let variables = SearchVariables.current.get().ignoring(["FAKE_CONSUL_SEED"])
-        let perform = { @Sendable (scenario: Scenario) throws -> ScenarioRun in
-            let settings = try variables.settings(orSeed: seed(of: scenario))
+        let perform = { @Sendable (job: (index: Int, seed: UInt64)) throws -> ScenarioRun in
+            let scenario = scenarios[job.index]
+            let settings = try variables.settings(orSeed: job.seed)
             var run =
                 try call.values["record"].map {
                     try scenario.run(settings, recording: $0, isCancelled: runtime.isCancelled)
@@ -177,12 +181,34 @@ struct ScenarioCommand: Sendable {
             run.notes = variables.reproductionNote.map { [$0] } ?? []
             return run
         }
-        guard scenarios.count > 1 || scenarios[0].startsProcesses else { return [try perform(scenarios[0])] }
+        let jobs = scenarios.indices.flatMap { index in
+            defaultSeeds(of: scenarios[index]).map { (index: index, seed: $0) }
+        }
+        guard jobs.count > 1 || scenarios[0].startsProcesses else { return [try perform(jobs[0])] }
 
         let memory = scenarios.map(\.minimumMemory).max() ?? 0
-        return try ProgressReporter.show(Self.progress(total: scenarios.count, unit: "scenario")) {
-            try Parallel.map(scenarios, bytesEach: memory, progress: $0.record, perform)
+        let progress = Self.progress(total: jobs.count, unit: jobs.count > scenarios.count ? "run" : "scenario")
+        let runs = try ProgressReporter.show(progress) {
+            try Parallel.map(jobs, bytesEach: memory, progress: $0.record, perform)
         }
+        return scenarios.indices.map { index in
+            let own = zip(jobs, runs).filter { $0.0.index == index }.map(\.1)
+            var run = own.first(where: \.verdict.isFailure) ?? own.first { !$0.passed } ?? own[0]
+            if own.count > 1, run.passed {
+                run.notes.append(
+                    "It passed with \(own.count) seeds, whose steps fall at different moments between two scrapes."
+                )
+            }
+            return run
+        }
+    }
+
+    /// With a monitor, one seed could pass by the luck of its timing.
+    private func defaultSeeds(of scenario: Scenario) -> ClosedRange<UInt64> {
+        let isChosen = (seed ?? scenario.seed) != nil || Environment["FAKE_CONSUL_SCHEDULE"] != nil
+        let isSlow = call.command != nil || scenario.startsProcesses && !isVirtual
+        return isChosen || isSlow || !scenario.dependsOnScrapes
+            ? seed(of: scenario)...seed(of: scenario) : Scenario.scrapeSeeds
     }
 
     private func shrink(_ scenario: Scenario, after run: ScenarioRun) throws {
@@ -201,7 +227,7 @@ struct ScenarioCommand: Sendable {
     /// Runs the scenario with each value of the `-vary` fields, prints a table of the results, and returns the status.
     private func compare(_ scenario: Scenario) throws -> Int32 {
         let reports = try ReportFiles(call, json: \ScenarioComparison.json, html: \.html, junit: \.junit)
-        let seeds = try call.seeds() ?? seed(of: scenario)...seed(of: scenario)
+        let seeds = try call.seeds() ?? defaultSeeds(of: scenario)
         let variations = try call.list("vary").map { text in
             if text.hasPrefix("seed=") {
                 throw CommandError("-vary: use -seeds to run several seeds")
@@ -385,7 +411,7 @@ struct ScenarioCommand: Sendable {
         run.hasTimeLimit = true
         run.keepsOutput = call.values["report"] != nil
         do {
-            try run.run(Subcommand.loadingRules(of: scenario, nil, call, ClusterOptions(call)), settings)
+            try run.run(rules.addRules(to: scenario), settings)
         } catch {
             try run.scenarioRun.map(onError)
             throw error

@@ -30,15 +30,11 @@ extension Subcommand {
         guard !call.arguments.isEmpty else { throw CommandError("Expected at least one scenario file") }
 
         let cluster = try ClusterOptions(call)
+        let loader = RuleLoader(call, cluster)
         var errors: [String] = []
         for file in try ScenarioCommand.files(in: call.arguments) {
             do {
-                var scenario = try cluster.applied(to: ScenarioCommand.read(file))
-                // A scenario without rules can get them from `alerts test`.
-                if scenario.prometheus?.ruleFiles.isEmpty == false {
-                    scenario = try loadingRules(of: scenario, nil, call, cluster)
-                }
-                try scenario.check()
+                try loader.addRules(to: cluster.applied(to: ScenarioCommand.read(file))).check()
             } catch {
                 errors.append("\(error)")
             }

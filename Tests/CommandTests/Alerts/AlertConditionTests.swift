@@ -20,20 +20,17 @@ struct AlertConditionTests {
     func run(
         _ scenario: String,
         rules: String = down,
+        flags: [String] = ["-seed", "1"],
         environment: [String: String] = [:]
     ) async throws -> BuiltCommand.Outcome {
         write(#"prometheus { rules = ["a.yml"] }"# + "\n" + scenario, rules)
-        return try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl"], environment: environment)
-    }
-
-    func alertsTest(_ scenario: String, _ flags: String...) async throws -> BuiltCommand.Outcome {
-        write(scenario, Self.down)
         return try await BuiltCommand.run(
-            ["alerts", "test", folder.path + "/a.yml", "-scenario", folder.path, "-seed", "1"] + flags
+            ["scenario", "run", folder.path + "/a.hcl"] + flags,
+            environment: environment
         )
     }
 
-    private func write(_ scenario: String, _ rules: String) {
+    func write(_ scenario: String, _ rules: String) {
         folder.write(Array(scenario.utf8), to: "a.hcl")
         folder.write(Array("groups: [{name: a, rules: [\(rules)]}]".utf8), to: "a.yml")
     }
@@ -79,7 +76,7 @@ struct AlertConditionTests {
         folder.write(Array(config.utf8), to: "p.yml")
         let scenario = """
             prometheus { rules = ["a.yml"]  config = "p.yml" }
-            clients = 1
+            datacenters = "east=3+1,north=1"
             duration = "30s"
             given { crash = "c1" }
             expect { never = "alerts > 0" }
@@ -87,7 +84,7 @@ struct AlertConditionTests {
         write(scenario, "{alert: Down, expr: consul_raft_peers < 1 or up == 0, for: 5m}")
         let outcome = try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl"])
         expectEqual(outcome.status, 3, "\(outcome)")
-        expect(outcome.output, contains: "the targets are in several datacenters")
+        expect(outcome.output, contains: "b:8500 is in west, but the datacenters are east, north")
     }
 
     @Test func faultInTheSetup_doesNotHideDeniedScrapes() async throws {

@@ -54,7 +54,10 @@ struct ScrapingTests {
 
         let corrected = try coverage(jobs, ["b": "servers", "x:8500": "c3"])
         expectEqual(corrected.gaps, [:])
-        expectEqual(corrected.servers["b"], ["s1", "s2", "s3"])
+        expectEqual(
+            corrected.mapping.suffix(3),
+            ["p:8500 = server s1", "q:8500 = server s2", "r:8500 = server s3"].map { "  " + $0 }[...]
+        )
         expectEqual(corrected.mapping[1], "  x:8500 = client agent c3")
         expectNil(try? coverage(jobs, ["unknown": "servers"]))
         expectNil(try? coverage(jobs, ["x:8500": "unknown"]))

@@ -16,7 +16,7 @@ struct CommonFlagsTests {
     private static let hasPromtool = TestSystem.hasProgram("promtool")
     static let commands =
         ["scenario run short.hcl", "exam -setup false"]
-        + (hasPromtool ? ["alerts test rules.yml -scenario short.hcl"] : [])
+        + (hasPromtool ? ["alerts test rules.yml -only election"] : [])
 
     private static let files = [
         "short.hcl": #"servers = 1  clients = 1  duration = "1s"  step { put = "a" } "#

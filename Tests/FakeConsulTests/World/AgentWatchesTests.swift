@@ -138,6 +138,7 @@ struct AgentWatchesTests {
             requests.append(
                 "\($0.method.name) \($0.target) \($0.headers[.contentType] ?? "") \(GoText.string($0.body))"
             )
+            return Response()
         }
 
         testbed.advance(by: .seconds(1))

@@ -21,6 +21,7 @@ extension AlertConditionTests {
         (#"expect { never = "alerts of A{job='consul'} > 0" }"#, "{alert: A, expr: min(up) == 0}", 3, "has job"),
         (due, "{alert: A, expr: consul_up == 0}", 2, "consul_exporter"),
         (due, "{alert: A, expr: up == 0 and on() hour() > 8}", 3, "hour()"),
+        (#"expect { during = "blip"  never = "pages > 0" }"#, "{alert: A, expr: up >= 0}", 3, "is still firing"),
         (silence, down, 2, "firing: Down"),
         (silence, "{alert: A, expr: consul_missing > 0}", 3, "A never fires"),
         (#"expect { never = "alerts of Down{node='s3'} > 0" }"#, down, 3, "no series of Down has node"),
@@ -48,18 +49,93 @@ extension AlertConditionTests {
         expectEqual(outcome.status, 0, "\(outcome)")
     }
 
-    @Test func alertsTest_keepsTheDurationsOfAFile() async throws {
-        let blip = #"step { crash = "s2"  for = "10s" }"# + "\n"
-        expectEqual(try await alertsTest(blip).status, 2)
-        expectEqual(try await alertsTest(blip + Self.silence).status, 0)
-        expect("\(try await alertsTest(blip, "-outage", "2m"))", contains: "Shorter faults were extended to 2m")
+    private static let election = #"step "election" { at = "10s"  pause = "leader"  for = "20s" }"# + "\n"
+    private static let candidates = "{alert: A, expr: 'sum(increase(consul_raft_state_candidate[5m])) > 0', for: 30s}"
+
+    @Test(arguments: ["alerts", "pages"], [#"during = "loss""#, #"after = "write""#, #"at = "31s""#])
+    func pageOfAnEarlierStep_doesNotCount(measure: String, trigger: String) async throws {
+        let scenario = """
+            clients = 2
+            step "write" { put = "a" }
+            step "loss" { crash = "machine:c2"  for = "3m" }
+            expect { \(trigger)  that = "\(measure) >= 1"  within = "2m" }
+            """
+        let outcome = try await run(Self.election + scenario, rules: Self.candidates)
+        expectEqual(outcome.status, 2, "\(outcome)")
+        expect(outcome.output, contains: "also comes in a control run without the step")
     }
 
-    @Test func alertsTest_fails_whenAnotherExpectationDoes() async throws {
-        expectEqual(try await alertsTest(Self.steps).status, 0)
+    @Test(arguments: ["alerts", "pages"])
+    func pageAfterASilentStep_failsIt(measure: String) async throws {
+        let scenario = """
+            step "loss" { crash = "s3"  for = "1m" }
+            expect { during = "election"  never = "\(measure) > 0" }
+            """
+        let outcome = try await run(Self.election + scenario, rules: Self.candidates)
+        expectEqual(outcome.status, 2, "\(outcome)")
+        expect(outcome.output, contains: "the step causes A, which arrives")
+    }
 
-        let outcome = try await alertsTest(Self.steps + #"expect { that = "no leader" }"#)
-        expectEqual(outcome.status, 2)
-        expect("\(outcome)", contains: "with seed 1: no leader")
+    @Test(arguments: [("70s", 2), ("5m", 0)] as [(String, Int32)])
+    func secondAlertOfAGroup_waitsForTheGroupInterval(limit: String, status: Int32) async throws {
+        let scenario = """
+            step { crash = "s2" }
+            step "loss" { at = "2m"  crash = "s3"  for = "6m" }
+            expect { during = "loss"  that = "pages >= 1"  within = "\(limit)" }
+            """
+        let outcome = try await run(scenario, rules: "{alert: A, expr: up == 0}")
+        expectEqual(outcome.status, status, "\(outcome)")
+    }
+
+    @Test func controlRun_worksForCalls_besideRules() async throws {
+        let scenario = """
+            receiver "pager" {}
+            config { watches = [{ type = "key"  key = "k"  handler_type = "http"  http_handler_config { path = "http://pager/" } }] }
+            step { put = "k" }
+            expect { that = "calls of pager >= 1"  within = "5s" }
+            """
+        let outcome = try await run(scenario + "\n" + Self.silence)
+        expectEqual(outcome.status, 0, "\(outcome)")
+    }
+
+    /// With the seed 1, no scrape falls into the pause.
+    @Test func defaultSeeds_findTheUnluckyMoment() async throws {
+        let scenario = #"step { at = "1s"  crash = "s2"  for = "5s" }"# + "\n" + Self.silence
+        let rule = "{alert: A, expr: up == 0}"
+        expectEqual(try await run(scenario, rules: rule).status, 0)
+        expectEqual(try await run(scenario, rules: rule, flags: []).status, 2)
+    }
+
+    @Test func labelThatSelectsNothing_isAGap_besideASoundRule() async throws {
+        let rules = Self.down + #", {alert: Peers, expr: 'consul_raft_peers{env="prod"} < 3'}"#
+        let scenario = #"config { telemetry { disable_hostname = true } } step { crash = "s2"  for = "10s" } "#
+        let outcome = try await run(scenario + Self.silence, rules: rules)
+        expectEqual(outcome.status, 3, "\(outcome)")
+        expect(outcome.output, contains: #"Peers: no series of consul_raft_peers has env="prod"; add -prometheus"#)
+    }
+
+    @Test(arguments: [
+        (#"datacenters = "east=3,west=3""#, "s2.west", "f", []), ("", "s2", "b", []),
+        (#"datacenters = "east=3,west=3""#, "s1", "c", ["-target", "c:8500=s1.east"]),
+    ])
+    func targets_followTheirDatacenterLabel(cluster: String, agent: String, host: String, flags: [String]) async throws
+    {
+        let config = """
+            global: {scrape_interval: 15s, evaluation_interval: 15s}
+            scrape_configs:
+            - job_name: consul
+              metrics_path: /v1/agent/metrics
+              static_configs:
+              - {targets: ['a:8500', 'b:8500', 'c:8500'], labels: {dc: east}}
+              - {targets: ['e:8500', 'f:8500', 'g:8500'], labels: {dc: west}}
+            """
+        folder.write(Array(config.utf8), to: "p.yml")
+        let scenario = """
+            \(cluster)
+            step "loss" { crash = "\(agent)"  for = "90s" }
+            expect { during = "loss"  that = "alerts of {instance='\(host):8500'} = 1" }
+            """
+        let outcome = try await run(scenario, flags: ["-seed", "1", "-prometheus", folder.path + "/p.yml"] + flags)
+        expectEqual(outcome.status, 0, "\(outcome)")
     }
 }

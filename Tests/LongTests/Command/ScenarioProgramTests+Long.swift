@@ -297,6 +297,75 @@ extension ScenarioProgramTests {
         expect(outcome.output, contains: "(limit: requests in real time)")
     }
 
+    /// It pages 50 seconds after it has missed the leader, and retries while the pager is down.
+    private static let slowMonitor = #"""
+        receiver "pager" { host = "events.pagerduty.com" }
+        program "app" {
+          command = <<END
+        while curl -sm1 localhost:8500/v1/kv/?keys\&consistent -o /dev/null; do sleep 1; done
+        sleep 50
+        until curl -sf -d '{"payload":{"severity":"critical"}}' https://events.pagerduty.com/v2/enqueue; do sleep 5; done
+        sleep 9999
+        END
+        }
+        step "election" { at = "10s"  pause = "leader"  for = "20s" }
+
+        """#
+
+    @Test(
+        arguments: [
+            (#"expect { never = "calls of pager > 0" }"#, 2, "failed at 6"),
+            (#"duration = "40s"  expect { never = "calls of pager > 0" }"#, 0, "(limit: late pages)"),
+            (#"expect { during = "election"  never = "pages > 0" }"#, 2, "the step causes"),
+            (#"expect { that = "calls of pager{payload.severity='critical'} = 1" }"#, 0, "not in a control run"),
+            (
+                #"step "loss" { crash = "s3"  for = "3m" } expect { during = "loss"  that = "calls of pager >= 1"  within = "2m" }"#,
+                2, #"also comes in a control run without the step "loss""#
+            ),
+            (
+                #"step "down" { crash = "pager"  for = "2m" } expect { at = "10s"  that = "calls of pager = 1" }"#,
+                0, "PASS"
+            ),
+            (
+                #"step "down" { crash = "pager"  for = "2m" } expect { during = "down"  never = "pages > 0" }"#, 3,
+                "was down"
+            ),
+        ] as [(String, Int32, String)]
+    )
+    func slowPage_belongsToItsStep(text: String, status: Int32, message: String) async throws {
+        try await file_getsItsVerdict(text: Self.slowMonitor + text, status: status, message: message)
+    }
+
+    @Test(arguments: [
+        #"receiver "pager" { host = "pager.example" } program "app" { command = "touch ran" }"#,
+        #"receiver "pager" {} program "app" { command = "touch ran" } config { watches = [{ type = "nodes"  "#
+            + #"handler_type = "http"  http_handler_config { path = "http://pager.example/" } }] }"#,
+        #"program "app" { command = "touch ran; : --config.file=alertmanager.yml" }"#,
+        #"config { watches = [{ type = "nodes"  handler = "touch ran; : alertmanager.yml" }] }"#,
+    ])
+    func realTime_refusesToCallAnOutsideHost(text: String) async throws {
+        write("receivers: [{name: a, pagerduty_configs: []}]", to: "alertmanager.yml")
+        let outcome = try await run(text, "-real-time")
+        expectEqual(outcome.status, 1, "\(outcome)")
+        expect(outcome.errors, contains: text.contains(".yml") ? "pagerduty_configs" : "the real pager.example")
+        expect(!FileManager.default.fileExists(atPath: folder.path + "/ran"))
+    }
+
+    @Test(arguments: [[], ["-real-time"]])
+    func watchScript_reachesAReceiver(flags: [String]) async throws {
+        let text = """
+            receiver "pager" {}
+            config { watches = [{ type = "key"  key = "k"  handler = "curl -s --data-binary @- $PAGER_ADDR/$CONSUL_INDEX" }] }
+            servers = 1
+            duration = "3s"
+            step { at = "1s"  put = "k" }
+            expect { that = "calls of pager{Key='k'} = 1"  within = "20s" }
+            """
+        write(text, to: "a.hcl")
+        let outcome = try await run([folder.path + "/a.hcl"] + flags)
+        expectEqual(outcome.status, 0, "\(outcome)")
+    }
+
     @Test func rules_reportEachViolation() async throws {
         let text = """
             program "app" { command = "while curl -s localhost:8500/v1/kv/a; do curl -s localhost:8500/v1/agent/check/pass/a; sleep 2; done" }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MIT
 
-import FakeConsul
 import FakeConsulTestSupport
 import Testing
 
+@testable import FakeConsul
 @testable import Scenarios
 
 struct ReceiverTests {
@@ -34,10 +34,104 @@ struct ReceiverTests {
         (#"that = "calls of pager containing 'POST /a' and \"Key\":\"k\" = 1""#, "passed"),
         (#"that = "calls of pager containing Key and 'a = b' = 1""#, "failed"),
         (#"that = "calls of pager >= 0""#, "inconclusive"),
+        (#"that = "calls of pager{Key='k', Flags=~'[0-9]'} containing POST = 1""#, "passed"),
+        (#"that = "calls of pager {Key != 'k'} = 0""#, "passed"),
+        (#"that = "calls of pager{Key='Flags'} = 1""#, "failed"),
+        (#"never = "calls of pager{Kye='k'} > 0""#, "inconclusive"),
+        (#"that = "pages = 1""#, "passed"),
     ])
     func callsOfAWatch_areCounted(_ expectation: String, _ verdict: String) throws {
         let run = try run(expectation)
         expectEqual(run.verdict.name, verdict, "\(run)")
+    }
+
+    @Test(arguments: [("k", "passed"), ("other", "failed")])
+    func call_onlyCounts_ifItsStepHasCausedIt(key: String, verdict: String) throws {
+        let text = """
+            servers = 1
+            receiver "pager" {}
+            step "write" { at = "1s"  put = "\(key)"  value = "new" }
+            step { at = "5s"  put = "k" }
+            expect { after = "write"  that = "calls of pager >= 1"  within = "10s" }
+            """
+        let run = try Scenario(parsing: Self.watch + "\n" + text).run()
+        expectEqual(run.verdict.name, verdict, "\(run)")
+        expect(run.description, contains: #"in a control run without the step "write""#)
+    }
+
+    @Test(arguments: [("{}", 1, "passed"), ("{}", 2, "failed"), ("{ pages = false }", 2, "passed")])
+    func lowerLimit_onlyCountsTheCallsOfItsStep_unlessTheyAreHeartbeats(
+        fields: String,
+        count: Int,
+        verdict: String
+    ) throws {
+        let text = """
+            servers = 1
+            receiver "pager" \(fields)
+            step "write" { at = "1s"  put = "k"  value = "new" }
+            step { at = "50s"  put = "k" }
+            expect { after = "write"  that = "calls of pager >= \(count)"  within = "1m" }
+            """
+        let run = try Scenario(parsing: Self.watch + "\n" + text).run()
+        expectEqual(run.verdict.name, verdict, "\(run)")
+    }
+
+    @Test(arguments: [
+        ("127.0.0.3 is down", "127.0.0.6 is down", 1), ("web-1 is down", "web-2 is down", 1),
+        ("up at 2026-01-05T10:00:00Z, load 0.5", "up at 2026-01-05T10:00:07Z, load 1", 0),
+    ])
+    func callOfAControlRun_isTheSame_ifOnlyItsMeasurementsDiffer(control: String, own: String, remaining: Int) throws {
+        let calls = try [control, own].map { text in
+            let request = try require(Request(method: "POST", target: "/", headers: [], body: Array(text.utf8)))
+            return Page(request, body: nil, to: "pager", at: .simulationStart)
+        }
+        expectEqual(calls.subtracting([calls[0]], from: .simulationStart).count, remaining)
+    }
+
+    @Test func watch_losesItsCall_whileTheReceiverIsDown() throws {
+        let text = Self.watch + "\n" + Self.steps + #" step { at = "1s"  crash = "pager"  for = "1m" }"#
+        let run = try Scenario(parsing: text + #" expect { that = "calls of pager = 1" }"#).run()
+        expectEqual(run.verdict.name, "failed")
+        expect(run.description, contains: "pager is down, and rejects POST /a")
+    }
+
+    @Test func receiver_standsForAnOutsideHost() throws {
+        let watch = Self.watch.replacing("http://pager", with: "https://pager.example")
+        let steps = Self.steps.replacing("{}", with: #"{ host = "pager.example" }"#)
+        let run = try Scenario(parsing: watch + "\n" + steps + #" expect { that = "calls of pager = 1" }"#).run()
+        expect(run.passed, "\(run)")
+    }
+
+    @Test func failure_listsOnlyTheCallsOfItsReceiver() throws {
+        let other = #"receiver "switch" {} expect { that = "calls of switch = 1" }"#
+        let run = try Scenario(parsing: [Self.watch, Self.steps, other].joined(separator: "\n")).run()
+        expect(run.description, contains: "The calls: none")
+    }
+
+    @Test(arguments: [
+        (
+            #"{"status":"firing","alerts":[{"status":"firing","labels":{"alertname":"A","node":"c2","job":"x"}}]}"#,
+            #"A{node="c2"}"#, true
+        ),
+        (#"{"status":"resolved","alerts":[{"status":"resolved","labels":{"alertname":"A"}}]}"#, "A", false),
+        (
+            #"{"payload":{"summary":"x","custom_details":{"firing":"Labels:\n - alertname = A\n - node = c2\nSource: a"}}}"#,
+            #"A{node="c2"}"#, true
+        ),
+        (#"{"event_action":"resolve","payload":{"summary":"x"}}"#, "x", false),
+        (#"{"attachments":[{"title":"[FIRING:1] A (c2)"}]}"#, "A (c2)", true),
+        (#"{"attachments":[{"title":"[RESOLVED] A"}]}"#, "[RESOLVED] A", false),
+        (#"[{"Node":"c2","CheckID":"serfHealth","Status":"critical"}]"#, "serfHealth on c2", true),
+        (#"[{"Status":"passing"}]"#, #"[{"Status":"passing"}]"#, false),
+        (#"{"attachments":[{"title":"Consul","fallback":"[RESOLVED] A"}]}"#, "Consul", false),
+        (#"{"message_type":"RECOVERY","title":"A"}"#, "A", false),
+        ("[]", "[]", false),
+    ])
+    func call_isNamed_andOnlyAProblemIsAPage(body: String, name: String, isPage: Bool) throws {
+        let request = try require(Request(method: "POST", target: "/", headers: [], body: Array(body.utf8)))
+        let call = Page(request, body: JSONValue.reading(request.body), to: "pager", at: .simulationStart)
+        expectEqual(call.name, name)
+        expectEqual(call.reportsProblem, isPage)
     }
 
     @Test func silence_isInconclusive_whenNothingCanCall() throws {
@@ -67,6 +161,8 @@ struct ReceiverTests {
         ("calls > 0", "calls needs a receiver"),
         ("calls of pager with c2 > 0", "calls of pager containing"),
         ("calls of pager containing 'c2 > 0", "the closing ' is missing"),
+        ("calls of pager{Key=k} > 0", "expected fields such as"),
+        ("calls of pager{Key=~'('} > 0", "invalid regular expression"),
         ("calls of pager in dc1 > 0", "no datacenter"),
         ("alerts > 0", "fake-consul scenario run"),
     ])

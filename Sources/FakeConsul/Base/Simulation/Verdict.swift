@@ -14,7 +14,7 @@ public enum Verdict: Hashable, Sendable, CustomStringConvertible {
         /// The number of observations, such as requests or evaluations. At least 1.
         package let count: Int
         /// The observations in a few words, such as `212 requests, 31 during the fault`.
-        package let summary: String
+        package var summary: String
 
         /// Returns nil if there are no observations.
         package init?(_ count: Int, _ noun: String, plural: String? = nil, detail: String = "") {

@@ -10,8 +10,8 @@ extension Cluster {
         // Reports to statsd already fill each interval, and must not depend on the time of day.
         let times = agent.configuration.telemetry.sendsMetrics ? [now] : intervalEnds + [now]
         let batchInterval = coordinateBatchInterval(at: agent)
-        let group = agent.server?.raft.membership.latest.servers.map(\.id) ?? []
-        let others: [ServerID?] = group.filter { $0 != agent.server?.id }
+        let contacts = agent.metrics.contacts
+        let others: [ServerID?] = contacts.map(\.peer)
         let format = logFormat(of: agent)
 
         for work in PeriodicWork.all where isWanted(work.event.metric) {
@@ -23,8 +23,9 @@ extension Cluster {
                 let key = MetricsKey(work.event, work.values + (peer.map { [$0.name] } ?? []))
                 let value = value(of: work, at: agent)
                 let delay = delay(of: work, to: peer, at: agent)
+                let contact = contacts.first { $0.peer == peer }?.time
                 for time in times {
-                    let count = total(of: work, at: agent, by: time, batchInterval: batchInterval)
+                    let count = total(of: work, with: contact, at: agent, by: time, batchInterval: batchInterval)
                     agent.metrics.raise(key, to: count, includesEvents: work.includesEvents, value: value, at: time) {
                         let isContact = work.event == .raftLastContact
                         return (isContact ? lastContact(of: agent, fraction: $0, at: time) : delay) / .milliseconds(1)
@@ -34,7 +35,26 @@ extension Cluster {
         }
     }
 
-    private func total(of work: PeriodicWork, at agent: Agent, by time: Instant, batchInterval: Duration?) -> Int {
+    /// Adds the work so far, before a fault changes the time that it takes.
+    func addPeriodicWork(before fault: Fault) {
+        switch fault {
+        case .slow, .slowDisk:
+            for agent in serverAgents where agent.configuration.isObserved && links[agent.machine] != .dead {
+                addPeriodicWork(of: agent)
+            }
+        default:
+            break
+        }
+    }
+
+    /// - Parameter contact: the time in contact with the peer; nil unless there is a series for each.
+    private func total(
+        of work: PeriodicWork,
+        with contact: Stopwatch?,
+        at agent: Agent,
+        by time: Instant,
+        batchInterval: Duration?
+    ) -> Int {
         func batches(while activity: Activity) -> Int {
             guard let batchInterval else { return 0 }
 
@@ -45,14 +65,14 @@ extension Cluster {
 
         switch work.frequency {
         case .every(let interval, let activity):
-            let duration = agent.metrics.duration(of: activity, at: time)
+            let duration = contact?.elapsed(at: time) ?? agent.metrics.duration(of: activity, at: time)
             // The first run is immediate, when the agent meets another member.
             let isFirst = duration > .zero && (activity == .inLAN || activity == .inWAN)
             return Int(duration.nanoseconds / interval.nanoseconds) + (isFirst ? 1 : 0)
         case .entry:
             return (agent.server?.entriesSinceStart(by: time) ?? 0) + batches(while: .replicating)
         case .ownEntry:
-            guard let raft = agent.server?.raft, raft.isLeader else { return 0 }
+            guard let raft = agent.server?.raft, raft.isLeader, contact?.isRunning != false else { return 0 }
             return max(0, Int(raft.log.lastIndex(by: time)) - Int(raft.firstOwnIndex) + 1) + batches(while: .leading)
         case .entryRead:
             return agent.server?.entriesRead(checkedAt: lastVerification(of: agent, before: time)) ?? 0

@@ -21,6 +21,8 @@ struct Metrics {
     /// The time at which each member was last seen to fail, by agent number.
     var failures: [Int: Instant] = [:]
     private var activities = [Stopwatch](repeating: Stopwatch(), count: Activity.allCases.count)
+    /// The time for which a leader has been in contact with each server that has ever followed it.
+    private(set) var contacts: [(peer: ServerID, time: Stopwatch)] = []
 
     /// Receives each new value, if the agent has a statsd server or a similar one.
     var onEvent: ((MetricsEvent) -> Void)?
@@ -46,6 +48,13 @@ struct Metrics {
 
     mutating func set(_ activity: Activity, _ isRunning: Bool, at now: Instant) {
         activities[activity.rawValue].set(isRunning, at: now)
+    }
+
+    mutating func setContacts(_ peers: [ServerID], at now: Instant) {
+        contacts += peers.filter { peer in !contacts.contains { $0.peer == peer } }.map { ($0, Stopwatch()) }
+        for index in contacts.indices {
+            contacts[index].time.set(peers.contains(contacts[index].peer), at: now)
+        }
     }
 
     /// Suspends or resumes all activities, because a frozen process does no periodic work.

@@ -192,7 +192,7 @@ enum Activity: Int, CaseIterable, Sendable {
     /// The agent is a server whose WAN port is enabled.
     case listeningOnWAN
     case leading
-    /// The server leads a group of several servers.
+    /// The server leads, and reaches at least one follower.
     case leadingOthers
     case following
     case replicating

@@ -174,6 +174,11 @@ package final class EmbeddedTestbed: Testbed {
         return address.text
     }
 
+    /// Returns the host to which `serve(at:_:)` has given an address; nil for any other address.
+    package func servedHost(at address: String) -> String? {
+        address.hasPrefix("127.0.254.") ? socketNetwork.hosts.first { $0.value == address }?.key : nil
+    }
+
     private func exporterListener(of agent: Int) -> ClientNetwork.Listener {
         let server = exporters[agent] ?? VirtualHandlerServer(on: socketNetwork, handler: exporter(of: agent))
         exporters[agent] = server

@@ -25,7 +25,7 @@ final class VirtualProbes {
 
     private static let limits = "only HTTP and TCP checks without TLS are simulated: run your program with -real-time"
     private static let handlerLimits =
-        "scripts and HTTPS need real time: use an HTTP handler, or fake-consul run"
+        "it is a script or uses HTTPS: use a plain HTTP handler, or a scenario with a receiver for that host"
 
     fileprivate var driver: any WorldDriver { network.driver }
 
@@ -152,7 +152,7 @@ extension VirtualProbes {
 
     private func start(_ call: HandlerCall, as id: ProbeID) {
         guard !isClosed, running[id] == nil, driver.world.watches.agent(awaiting: id) != nil else { return }
-        guard !driver.world.deliverToWebhook(call, as: id) else { return }
+        guard !driver.world.intercept(call, as: id) else { return }
         guard case .http(let request, let timeout) = call.handler else { return skip(call, as: id) }
 
         let context = Context<FetchResult>(by: call.agent, timeout: timeout, in: self) { probes, event in

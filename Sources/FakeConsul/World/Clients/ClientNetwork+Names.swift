@@ -27,6 +27,11 @@ extension ClientNetwork {
         hosts[name.lowercased()] = target
     }
 
+    /// The declared host names in order, with their current addresses.
+    package var declaredHosts: [(name: String, address: String)] {
+        hosts.keys.sorted().filter { IPAddress($0) == nil }.map { ($0, lookUp(VirtualAddress(host: $0, port: 0)).host) }
+    }
+
     /// Replaces a declared host name with its current address.
     func lookUp(_ address: VirtualAddress) -> VirtualAddress {
         guard !hosts.isEmpty, let found = hosts[address.host.lowercased()].flatMap(ipAddress) else { return address }

@@ -109,6 +109,7 @@ extension Cluster {
         fault.wholeMachines = Set(target.wholeMachines).intersection(target.agents)
 
         recordStart(of: fault)
+        addPeriodicWork(before: fault.fault)
         var state = self.state(of: fault)
         apply(fault)
         state.waitsFor = faults[fault.id]?.upgrade.waitsFor
@@ -136,6 +137,7 @@ extension Cluster {
     func undo(_ id: FaultID) {
         guard let fault = faults[id] else { return }
 
+        addPeriodicWork(before: fault.fault)
         let affected = fault.fault.isAppliedByCluster ? fault.agents : []
         let before = conditions(of: affected)
         faults.remove(id)

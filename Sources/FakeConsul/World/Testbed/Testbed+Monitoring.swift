@@ -6,11 +6,23 @@ extension Testbed {
     package static let exporterPort = 9_107
 
     /// Passes the calls of the agents' watches to this host to a closure.
-    package func addWebhook(at host: String, _ receive: @escaping (Request) -> Void) {
-        driver.world.webhooks[host.lowercased()] = { request in
-            receive(request)
-            return Response()
+    package func addWebhook(at host: String, _ respond: @escaping (Request) -> Response) {
+        driver.world.webhooks[host.lowercased()] = respond
+    }
+
+    /// Passes the calls of the watches' scripts to a closure. Those of production files never run.
+    package func runWatchScripts(with run: @escaping (WatchScript) -> Void) {
+        driver.world.runScript = run
+    }
+
+    /// The first host that a watch would really call: it is neither a webhook nor on this machine.
+    package func outsideHandlerHost(besides webhooks: [String]) -> String? {
+        let handlers = cluster.agents.flatMap { agent in
+            let own = agent.configuration.watches.dropFirst(agent.configuration.productionWatchCount)
+            return own.compactMap { try? ConfiguredWatch($0).handler }
         }
+        return handlers.filter { !$0.isOnLoopback }.compactMap { $0.url?.hostName.lowercased() }
+            .first { !webhooks.contains($0) }
     }
 
     /// Returns a consul_exporter that queries an agent. It uses the token of each scrape, or else `exporterToken`.

@@ -249,6 +249,7 @@ extension Cluster {
 
             if case .configuration = entry.kind, server.isLeader {
                 countPeers(of: server)
+                countContacts(of: agent)
             }
 
             // A single server commits at once, so the callback above may have applied further entries.

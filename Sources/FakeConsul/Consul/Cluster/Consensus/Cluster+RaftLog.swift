@@ -82,7 +82,7 @@ extension Cluster {
 
         let earlier = server.countedRole
         recordRole(role, of: agent, server, at: now)
-        agent.metrics.set(.leadingOthers, role == .leader && !others.isEmpty, at: now)
+        countContacts(of: agent)
 
         switch role {
         case .leader:
@@ -117,6 +117,18 @@ extension Cluster {
     func countStorage(of effect: RaftEffect<Command>, on agent: Agent) {
         guard case .persistVote(_, let votedFor) = effect, logFormat(of: agent) == .wal else { return }
         agent.metrics.count(.walStatistics, ["stable_sets"], by: votedFor == nil ? 1 : 3, at: now)
+    }
+
+    /// Records which followers get a server's heartbeats from now on.
+    func countContacts(of agent: Agent) {
+        guard agent.configuration.isObserved, let server = agent.server else { return }
+
+        let isLeading = server.countedRole == .leader && links[agent.machine] == .running
+        let peers = (isLeading ? server.raft.membership.latest.servers.map(\.id) : []).filter { id in
+            id != server.id && agentsByServerID[id].map { isReachable(agents[$0], by: agent) } == true
+        }
+        agent.metrics.setContacts(peers, at: now)
+        agent.metrics.set(.leadingOthers, !peers.isEmpty, at: now)
     }
 
     func countPeers(of server: Server) {

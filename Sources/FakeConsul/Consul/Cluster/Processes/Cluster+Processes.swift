@@ -204,6 +204,7 @@ extension Cluster {
         membership.topologyChanged(at: agent, join: joins.begin)
         linkQualitiesChanged()
         watchPeriodicCalls()
+        serverAgents.forEach(countContacts)
         if let agent, agent.configuration.isObserved {
             agent.metrics.setFrozen(links[agent.machine] == .frozen, at: now)
         }

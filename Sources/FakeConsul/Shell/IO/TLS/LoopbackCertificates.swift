@@ -9,7 +9,9 @@ package struct LoopbackCertificates: Sendable {
     package let key: String
 
     /// Creates certificates that are valid for some days, beginning one day before `now`.
-    package init(datacenters: [String], now: Instant, days: Int64) throws(CryptoError) {
+    ///
+    /// - Parameter hosts: further names for which the certificate is valid.
+    package init(datacenters: [String], hosts: [String] = [], now: Instant, days: Int64) throws(CryptoError) {
         let start = now.seconds - 86_400
         let validity = start..<start + days * 86_400
 
@@ -22,7 +24,7 @@ package struct LoopbackCertificates: Sendable {
         var (leaf, leafKey) = try Self.template(for: "fake-consul agent", validity)
         leaf.extendedKeyUsages = [.serverAuthentication, .clientAuthentication]
         leaf.authorityKeyID = root.subjectKeyID
-        leaf.alternativeNames.dnsNames = names + ["localhost", "consul.service.consul"]
+        leaf.alternativeNames.dnsNames = names + ["localhost", "consul.service.consul"] + hosts
         leaf.alternativeNames.ipAddresses = ["127.0.0.1", "::1"].compactMap { IPAddress($0) }
 
         authority = try root.signed(by: signer, issuer: root.subject).pem

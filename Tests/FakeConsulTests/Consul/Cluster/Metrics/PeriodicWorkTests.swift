@@ -61,6 +61,42 @@ struct PeriodicWorkTests {
         expectEqual(counts[0], counts[1])
     }
 
+    @Test func leaderThatWasElectedAlone_measuresItsLaterFollowers() throws {
+        try world.inject(.crash("s2,s3"), for: .seconds(60))
+        try world.inject(.recover("s1"))
+        world.advance(by: .seconds(60))
+        try world.inject(.restart("s2,s3", wipingData: true))
+        world.advance(by: .seconds(120))
+
+        expectEqual(world.leader?.name, "s1")
+        expectGreaterThan(try leaderMetric("raft.leader.lastContact_count"), 100)
+    }
+
+    @Test func unreachableFollower_getsNoHeartbeats() throws {
+        let leader = try require(world.leader)
+        let follower = try require(world.cluster.serverAgents.first { $0 !== leader })
+        let heartbeats = {
+            let labels = ["peer_id": follower.identity.nodeID]
+            return try world.cluster.metricValue(
+                named: "consul.raft.replication.heartbeat_count",
+                labels: labels,
+                of: leader
+            )
+        }
+
+        let before = try heartbeats()
+        try world.inject(.pause(.named(follower.name)), for: .seconds(3))
+        world.advance(by: .milliseconds(4_500))
+        expect(try heartbeats() - before, isIn: 9...11)
+    }
+
+    @Test func slowDisk_betweenTwoScrapes_isInTheCommitTime() throws {
+        let before = try leaderMetric("raft.commitTime_sum")
+        try world.inject(.slowDisk("leader", latency: .milliseconds(500)), for: .seconds(70))
+        world.advance(by: .seconds(140))
+        expect(try leaderMetric("raft.commitTime_sum") - before, isIn: 4_000...6_500)
+    }
+
     @Test func frozenAgent_doesNoPeriodicWork() throws {
         let counts = try (0..<2).map { _ in
             try world.inject(.pause("c1"), for: .seconds(30))

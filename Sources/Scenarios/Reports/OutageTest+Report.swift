@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+extension OutageTest {
+    package var verdict: Verdict {
+        Verdict(summarizing: rows.map { ($0.outage.name, verdict(of: $0)) }, "outage")
+    }
+
+    /// The heading, and a line for each outage.
+    package var table: [[String]] {
+        let texts = rows.map(text)
+        return [["outage", "due", "result"]]
+            + rows.enumerated().map { index, row in
+                let verdict = row.shown.verdict
+                let isRepeated = !verdict.isPass && !verdict.isFailure && texts.prefix(index).last == texts[index]
+                let result = "\(verdict.label)  \(isRepeated ? "for the same reason" : texts[index])"
+                return [row.outage.name, row.outage.isPageDue ? "page" : "silence", result]
+            }
+    }
+
+    /// The counts, and how the runs were performed.
+    package var summary: String {
+        let counts = ScenarioSuite(rows.map(\.shown)).counts
+        let seeds = rows.map(\.runs.count).min() ?? 0
+        var lines = ["\(counted(rows.count, "outage")): \(counts). Their targets were \(targets.text)."]
+        if seeds > 1 {
+            lines.append(
+                "Each began at \(seeds) or more moments between two scrapes, and the table shows the worst run."
+            )
+        }
+        if rows.contains(where: \.outage.isPageDue) {
+            lines.append("A page only counts if a control run without the outage lacks it.")
+        }
+        return lines.joined(separator: "\n")
+    }
+
+    private var allRuns: [ScenarioRun] { rows.flatMap { $0.runs + [$0.longRun].compactMap { $0 } } }
+
+    /// The names of the alerts that have fired in any run.
+    package var firedAlerts: Set<String> { Set(allRuns.flatMap { $0.alerts?.fired ?? [] }) }
+
+    /// Returns the reason why an alert may not work, if all runs have one.
+    package func note(about alert: String) -> String? {
+        let notes = allRuns.map { $0.alerts?.notes[alert] }
+        return notes.contains(nil) ? nil : notes.first ?? nil
+    }
+
+    /// Each job with its targets.
+    package var scrapeTargets: [String] { rows.first?.shown.alerts?.targets ?? [] }
+
+    /// The doubts about a monitor's calls. Those about rules are in their notes.
+    package var warnings: [String] {
+        rows.filter { $0.shown.alerts == nil }.flatMap { $0.shown.checks[0].warnings }.unique.filter(isRelevant)
+    }
+
+    /// That nothing has called a receiver in one run says little if other runs have pages.
+    private func isRelevant(_ remark: String) -> Bool {
+        !remark.hasPrefix(ReceiverLog.noCalls) || allRuns.allSatisfy { $0.pageChecks.first?.pages.isEmpty != false }
+    }
+
+    private func verdict(of row: Row) -> Verdict {
+        switch row.shown.verdict {
+        case .failed: .failed(text(of: row))
+        case .inconclusive: .inconclusive(text(of: row))
+        case .passed:
+            Verdict.Evidence(row.runs.count, "run", detail: text(of: row)).map { .passed($0) } ?? row.shown.verdict
+        }
+    }
+
+    private func text(of row: Row) -> String {
+        let (run, check) = (row.shown, row.shown.checks[0])
+        let count = row.runs.count { $0.verdict.name == run.verdict.name }
+        let share = count < row.runs.count ? ", in \(count) of \(row.runs.count) runs" : ""
+        // For example, the monitor has crashed.
+        guard run.verdict.name == check.verdict.name else { return run.verdict.reason + share }
+
+        let page = firstPage(of: run, isDue: row.outage.isPageDue)
+        switch (check.verdict, row.outage.isPageDue) {
+        case (.passed, true):
+            return page.map { "\($0.text) after \(brief($0.delay))" } ?? check.verdict.reason
+        case (.passed, false):
+            return "no page"
+        case (.failed, true):
+            if let longRun = row.longRun, let late = firstPage(of: longRun, isDue: true),
+                longRun.checks[0].verdict.isPass
+            {
+                return "late: \(late.text) after \(brief(late.delay)), and the limit is \(brief(deadline))\(share)"
+            }
+
+            let waited = row.longRun?.scenario.duration.map { $0 - start - .seconds(1) } ?? deadline
+            let causes = [row.longRun?.checks[0].remark, check.remark].compactMap { $0 }.filter(isRelevant)
+            return "no page within \(brief(waited))\(share)" + (causes.first.map { "; " + $0 } ?? "")
+        case (.failed, false):
+            let time = page.map { $0.delay < .zero ? " before it began" : " after \(brief($0.delay))" } ?? ""
+            return (page?.text ?? check.verdict.reason) + time + share
+        case (.inconclusive, _):
+            return (check.remark ?? check.verdict.reason) + share
+        }
+    }
+
+    private func firstPage(of run: ScenarioRun, isDue: Bool) -> (text: String, delay: Duration)? {
+        pages(of: run).first { !isDue || $0.delay >= .zero }
+    }
+
+    private func pages(of run: ScenarioRun) -> [(text: String, delay: Duration)] {
+        (run.pageChecks.first?.pages ?? []).map { ($0.text, $0.at - run.startedAt - start) }
+    }
+
+    // MARK: Files
+
+    /// The report of each outage's worst run.
+    package var html: String { ScenarioSuite(rows.map(\.shown)).html }
+
+    package var junit: String {
+        JUnit.xml(
+            "alerts test",
+            raftMultipliers: rows.map(\.shown.raftMultiplier),
+            isOfCopy: rows.contains { !$0.shown.scenario.copyOf.isEmpty },
+            allowsInconclusive: allowsInconclusive,
+            rows.map { JUnit.Check($0.outage.name, verdict(of: $0), details: $0.shown.description) }
+        )
+    }
+
+    package var json: String {
+        let outages = rows.map { row -> JSONValue in
+            [
+                "outage": .string(row.outage.name),
+                "due": row.outage.isPageDue ? "page" : "silence",
+                "verdict": .string(row.shown.verdict.name),
+                "reason": .string(text(of: row)),
+                "command": .string(row.shown.command),
+                "runs": .array(row.runs.map(json)),
+            ]
+        }
+        let report: JSONValue = [
+            "verdict": .string(verdict.name),
+            "reason": .string(verdict.reason),
+            "outages": .array(outages),
+            "fired": .array(firedAlerts.sorted().map(JSONValue.string)),
+        ]
+        return report.compact
+    }
+
+    private func json(of run: ScenarioRun) -> JSONValue {
+        let pages = (run.pageChecks.first?.pages ?? []).prefix(100).map { page -> JSONValue in
+            [
+                "after": .seconds(page.at - run.startedAt - start),
+                "name": .string(page.name),
+                "receiver": page.receiver.map(JSONValue.string) ?? .null,
+            ]
+        }
+        return ["seed": .number("\(run.seed)"), "verdict": .string(run.verdict.name), "pages": .array(pages)]
+    }
+}

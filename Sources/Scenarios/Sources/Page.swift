@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// A call of a receiver, an alert that fires, or an alert that Alertmanager would send.
+package struct Page: Sendable {
+    package var at: Instant
+    /// The time until which an alert has fired. For anything else, it equals `at`.
+    var until: Instant
+    /// A few words about its subject, such as `NodeDown{node="c2"}`.
+    let name: String
+    /// The hashes of the things that it reports. They are the same in another run that reports the same.
+    let subjects: Set<Int>
+    var receiver: String?
+    /// True if its format is unknown, so that its subject may also contain a random ID.
+    var isOpaque = false
+    /// False for a call that only says that nothing is wrong, or not any more.
+    var reportsProblem = true
+
+    /// Creates the page of some series of an alert.
+    package init(at time: Instant, name: String, series: [String]) {
+        at = time
+        until = time
+        self.name = name
+        subjects = Set(series.map(\.hashValue))
+    }
+
+    package func reports(anyOf series: Set<String>) -> Bool {
+        series.contains { subjects.contains($0.hashValue) }
+    }
+
+    /// The name with the receiver.
+    var text: String { name + (receiver.map { " to " + $0 } ?? "") }
+
+    /// Returns the name of an alert, with the labels that say where its problem is.
+    package static func name(ofAlerts alerts: [[String: String]]) -> String {
+        guard let labels = alerts.first else { return "" }
+
+        let places = ["service_name", "node", "member"].filter { labels[$0] != nil }
+        let shown = (places.isEmpty ? ["instance"] : places).compactMap { name in
+            labels[name].map { "\(name)=\(GoQuote.quote($0))" }
+        }
+        return (labels["alertname"] ?? "an alert") + (shown.isEmpty ? "" : "{\(shown.joined(separator: ","))}")
+            + (alerts.count > 1 ? " and \(alerts.count - 1) more" : "")
+    }
+}
+
+extension Page {
+    /// The fields with a title in the messages of PagerDuty, Slack, Opsgenie and others.
+    private static let titleFields = [
+        "payload.summary", "description", "attachments.0.title", "title", "summary", "message", "text", "content",
+    ]
+
+    /// Reads a call. It knows the bodies of Alertmanager's webhooks, of watches, and of the usual paging services.
+    init(_ request: Request, body: JSONValue?, to receiver: String, at time: Instant) {
+        if case .array(let alerts)? = body?["alerts"], body?["status"] != nil {
+            let firing = alerts.filter { $0.text("status") != "resolved" }
+            let labels = (firing.isEmpty ? alerts : firing).map { alert in
+                Dictionary((alert["labels"]?.members ?? []).map { ($0.name, $0.value.text) }) { $1 }
+            }
+            let series = alerts.map { $0.text("status") + ($0["labels"]?.compact ?? "") }
+            self.init(at: time, name: Self.name(ofAlerts: labels), series: series)
+            reportsProblem = !firing.isEmpty
+        } else {
+            let text = request.body.isEmpty ? request.target : String(decoding: request.body, as: UTF8.self)
+            let failing = body?.elements.first { $0.text("Status") == "critical" }
+            let title =
+                Self.titleFields.lazy.compactMap { body?.texts(at: $0)?.first }.first { !$0.isEmpty }
+                ?? failing.map { "\($0.text("CheckID")) on \($0.text("Node"))" } ?? text
+            let words = title.prefix(200).split { $0 <= " " }.drop { $0.hasPrefix("[FIRING:") }
+            let labels = Self.labels(in: body?.texts(at: "payload.custom_details.firing")?.first ?? "")
+            let name = labels.isEmpty ? words.joined(separator: " ").shortened(to: 60) : Self.name(ofAlerts: labels)
+            self.init(at: time, name: name, series: [Self.withoutNumbers(request.target + text)])
+
+            let isResolved =
+                ["event_action", "event_type"].contains { body?.text($0) == "resolve" }
+                || body?.text("message_type") == "RECOVERY" || request.rawPath.hasSuffix("/close")
+                || ["[RESOLVED]", "%5BRESOLVED%5D"].contains { text.contains($0) || request.target.contains($0) }
+                    && !text.contains("[FIRING")
+            let isHealthy =
+                if case .array(let checks)? = body { checks.allSatisfy { $0.text("Status") == "passing" } } else {
+                    false
+                }
+            isOpaque = true
+            reportsProblem = !isResolved && !isHealthy && body != .null
+        }
+        self.receiver = receiver
+    }
+
+    /// Reads Alertmanager's default details for PagerDuty, in which a line ` - name = value` follows `Labels:`.
+    private static func labels(in details: String) -> [[String: String]] {
+        details.split(separator: "Labels:\n").map { alert in
+            let lines = alert.split(separator: "\n").prefix { $0.hasPrefix(" - ") }
+            return Dictionary(lines.compactMap { String($0.dropFirst(3)).cut(at: " = ") }) { $1 }
+        }
+        .filter { $0["alertname"] != nil }
+    }
+
+    /// Removes times, indexes and measurements from a text, but not addresses, or names such as `web-2`.
+    private static func withoutNumbers(_ text: String) -> String {
+        let words = text.split { !$0.isLetter && !$0.isNumber && !"._-".contains($0) }
+        return words.filter { $0.first?.isLetter == true || IPAddress(String($0)) != nil }.joined(separator: " ")
+    }
+}
+
+extension [Page] {
+    /// Returns the pages that a control run lacks.
+    ///
+    /// - Parameter start: the time from which the two runs can differ.
+    func subtracting(_ control: [Page], from start: Instant) -> [Page] {
+        let (own, others) = (filter { $0.until >= start }, control.filter { $0.until >= start })
+        let (known, seen) = (Set(others.flatMap(\.subjects)), Set(own.flatMap(\.subjects)))
+        var remaining = own.filter { !$0.subjects.isSubset(of: known) }
+
+        // A call with a random ID has another text in each run, but about the same time.
+        for other in others where other.isOpaque && other.subjects.isDisjoint(with: seen) {
+            let distances = remaining.map { Swift.max($0.at - other.at, other.at - $0.at) }
+            if let nearest = distances.min(), nearest <= .seconds(30), let index = distances.firstIndex(of: nearest) {
+                remaining.remove(at: index)
+            }
+        }
+        return remaining
+    }
+}

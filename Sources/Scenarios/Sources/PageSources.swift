@@ -1,0 +1,167 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// A source whose samples count pages, so that a control run can tell which of them a step has caused.
+protocol PagingSource: SeriesSource {
+    /// The pages so far, in order.
+    var pages: [Page] { get }
+}
+
+/// The calls of a receiver.
+final class CallSource: PagingSource {
+    let inputs: Limit.Inputs = [.programs, .healthChecks, .watches]
+
+    private unowned let run: RunningScenario
+    private let condition: Condition
+    private let receiver: ReceiverLog?
+    private var counter = Counter()
+
+    init(_ condition: Condition, in run: RunningScenario) {
+        self.run = run
+        self.condition = condition
+        receiver = run.receivers.first { $0.name == condition.subject }
+    }
+
+    var pages: [Page] { receiver?.calls(for: condition) ?? [] }
+    var series: Series { counter.series(completeUntil: run.now) }
+
+    func record() {
+        if run.hasRoom(forSamples: receiver?.calls.count ?? 0) {
+            counter.record(pages.count, at: run.sampleTime)
+        }
+    }
+
+    func countingStart(after trigger: ResolvedScenario.Trigger, at now: Duration) -> Duration {
+        run.startOfCalls(after: trigger, at: now)
+    }
+
+    func gaps(for expectation: Expectation, in window: Window) -> [Gap] {
+        let ofField = receiver?.lackOfField(in: condition).map {
+            [Gap(.passOfUpperLimit, $0), Gap(.failureOfLowerLimit, $0, effect: .explanation)]
+        }
+        return (ofField ?? []) + run.gapsOfCalls(to: receiver.map { [$0] } ?? [], in: window)
+    }
+}
+
+/// Everything that would reach a person: the alerts that Alertmanager would send, and the calls that report a problem.
+final class PageSource: PagingSource {
+    let inputs: Limit.Inputs = [.programs, .healthChecks, .watches]
+
+    private unowned let run: RunningScenario
+    private let receivers: [ReceiverLog]
+
+    init(in run: RunningScenario) {
+        self.run = run
+        receivers = run.receivers.filter(\.receiver.pages)
+    }
+
+    private var knownUntil: Instant { min(run.testbed.now, run.alerts?.knownUntil ?? .latest) }
+
+    var pages: [Page] {
+        let all = (run.alerts?.evaluator.pages ?? []) + receivers.flatMap(\.calls).filter(\.reportsProblem)
+        return all.filter { $0.at <= knownUntil }.sorted { $0.at < $1.at }
+    }
+
+    var series: Series {
+        let events = run.hasBegun ? pages.map { RequestEvent(at: $0.at - run.startedAt) } : []
+        var series = Series(.events(events, .count), completeUntil: run.hasBegun ? knownUntil - run.startedAt : .zero)
+        series.isDelayed = true
+        return series
+    }
+
+    func record() {
+        _ = run.hasRoom(forSamples: receivers.reduce(0) { $0 + $1.calls.count })
+    }
+
+    func countingStart(after trigger: ResolvedScenario.Trigger, at now: Duration) -> Duration {
+        run.startOfCalls(after: trigger, at: now)
+    }
+
+    func gaps(for expectation: Expectation, in window: Window) -> [Gap] {
+        let ofCalls = run.gapsOfCalls(to: receivers, areAll: true, in: window)
+        guard let evaluator = run.alerts?.evaluator else { return ofCalls }
+
+        let nearMiss = evaluator.nearMiss(since: run.startedAt + window.start).map {
+            [Gap(.failureOfLowerLimit, $0, effect: .explanation)]
+        }
+        let ofRules = AlertSource(selecting: evaluator.pagingSelector, in: run).gaps(for: expectation, in: window)
+
+        // An alert that has paged can't page again for the step.
+        let isFiring = Set(evaluator.alerts(evaluator.pagingSelector, firing: true, at: run.startedAt + window.start))
+        let early = evaluator.pages.first { $0.at <= run.startedAt && $0.reports(anyOf: isFiring) }
+        let ofEarly =
+            run.scenario.given.contains(where: \.action.isFault)
+            ? nil
+            : early.map {
+                [Gap(.passOfUpperLimit, "\($0.name) has paged before the scenario began, and is still firing")]
+            }
+        return (ofEarly ?? []) + (nearMiss ?? []) + ofRules + ofCalls
+    }
+}
+
+extension RunningScenario {
+    private static let maxPagingTime = Duration.seconds(600)
+
+    /// The time after a step within which its pages arrive.
+    var pagingTime: Duration {
+        let ofCalls: Duration = testbed is EmbeddedTestbed ? Self.maxPagingTime : .seconds(120)
+        return max(receivers.isEmpty ? .zero : ofCalls, alerts?.evaluator.pagingTime ?? .zero)
+    }
+
+    /// A watch can report a write before the step has got its response. That call still comes `after` the step.
+    fileprivate func startOfCalls(after trigger: ResolvedScenario.Trigger, at now: Duration) -> Duration {
+        guard case .afterStep(let step) = trigger, !scenario.steps[step].takesTime else {
+            return trigger.countingStart(at: now)
+        }
+        return timeline.steps.first { $0.step == step }?.at ?? now
+    }
+
+    /// Silence only counts if a call was possible, and had the time to arrive.
+    ///
+    /// - Parameter areAll: true if a call to any other host could be a page too.
+    fileprivate func gapsOfCalls(to receivers: [ReceiverLog], areAll: Bool = false, in window: Window) -> [Gap] {
+        guard !receivers.isEmpty else { return [] }
+
+        let reasons = receivers.compactMap(\.lackOfCalls)
+        let isUnused = reasons.count == receivers.count
+        // The call that has not got through may have been the page.
+        var gaps = (programs?.encounters ?? []).filter { $0.limit == .outsideServer }.prefix(1).map {
+            let advice = ". If that is your pager, give a receiver that host"
+            return Gap(.tooLow, $0.text + advice, effect: isUnused || areAll ? .inconclusive : .warning)
+        }
+
+        let period = startedAt + window.start...startedAt + max(window.start, min(window.end, now))
+        if let down = receivers.first(where: { $0.rejections.contains(where: period.contains) }),
+            down.calls.last.map({ $0.at > period.lowerBound && $0.at < period.upperBound }) != true
+        {
+            gaps.append(Gap(.passOfUpperLimit, "\(down.name) was down, and has rejected a call"))
+        }
+        if let error = programs?.watchScriptError {
+            gaps += [
+                Gap(.passOfUpperLimit, error, effect: .warning), Gap(.failureOfLowerLimit, error, effect: .explanation),
+            ]
+        }
+
+        if isUnused {
+            // Unlike a watch, a correct monitor need not call at its start.
+            let advice = "; to test that path, add a step for which a page is due"
+            gaps.append(
+                programs?.haveMonitored == true
+                    ? Gap(.passOfUpperLimit, reasons[0] + advice, effect: .warning) : Gap(.passOfUpperLimit, reasons[0])
+            )
+            gaps.append(Gap(.failureOfLowerLimit, reasons[0], effect: .explanation))
+        }
+
+        let ends = timeline.faults.map { $0.to ?? Window.never } + timeline.steps.map(\.at)
+        if scenario.declaresPrograms, !window.isStep, let last = ends.max(), last < window.end,
+            window.end - last < Self.maxPagingTime
+        {
+            let text = "the scenario ended \(ScenarioRun.time(window.end - last)) after its last step, so a page may "
+            gaps.append(
+                Gap(.passOfUpperLimit, LimitEncounter(.latePages, text + "be on its way").text, effect: .warning)
+            )
+        }
+        return gaps
+    }
+}

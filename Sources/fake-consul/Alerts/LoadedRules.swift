@@ -1,0 +1,251 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+import Scenarios
+
+/// Rule files that promtool has accepted, with the Prometheus and the Alertmanager around them. All runs share them.
+struct LoadedRules: Sendable {
+    struct Options: Sendable {
+        var scraping: Scraping
+        /// The setups that the user may have instead, each with the flags that would say so.
+        var alternatives: [(flags: String, scraping: Scraping)] = []
+        /// The number of servers; nil for each scenario's own.
+        var servers: Int?
+        /// The names of the alerts to leave out.
+        var skipped: [String] = []
+        var groupWait = Duration.zero
+        /// The severities that page; empty for all.
+        var severities: [String] = []
+        var keepsCharts = false
+
+        init(_ scraping: Scraping = Scraping()) {
+            self.scraping = scraping
+        }
+    }
+
+    struct Alert: Sendable {
+        /// The index among all rules.
+        let number: Int
+        let rule: RuleFile.Rule
+        let inputs: RuleInputs
+        let warning: RuleLint.Warning?
+        /// The time between two evaluations.
+        let interval: Duration
+        /// The warning with its cure, if it only follows from what we assume about the user's setup.
+        let wrongAssumption: String?
+    }
+
+    /// The longest time that an alert under test may look back and wait.
+    static let maxPeriod = Duration.seconds(7_200)
+    /// The time for the first health checks and for discovery, between a scenario's setup and the first scrape.
+    static let settlingTime = Duration.seconds(20)
+    /// The agents' certificates expire just before the mesh's root, so that one scenario covers both.
+    private static let certificateLifetime = Duration.seconds(87_600 * 3_600 - 600)
+
+    /// Parts of the names of the agents' metrics that no read changes.
+    private static let subjectsWithoutRequests = [
+        "_raft_", "_autopilot_", "_isLeader", "_members_", "_serf_", "_expiry",
+    ]
+
+    let file: RuleFile
+    let options: Options
+    let catalog: MetricCatalog
+    /// The alerts under test.
+    let alerts: [Alert]
+    /// The names of the alerts that cannot fire here, because they monitor something other than Consul.
+    let others: [String]
+    /// True if the agents only have certificates because a rule reads their expiry, which is 0 without TLS.
+    let assumesCertificates: Bool
+
+    /// - Throws: `FakeConsulError` if promtool is not installed, or rejects the rules.
+    init(_ file: RuleFile, _ options: Options) throws {
+        try Promtool.requireAcceptance(of: file)
+
+        var options = options
+        options.scraping.assumesNames = false
+        assumesCertificates =
+            options.scraping.hasCertificates == nil
+            && file.rules.contains { $0.expression.contains("_agent_tls_cert_expiry") }
+        options.scraping.hasCertificates = assumesCertificates ? true : options.scraping.hasCertificates
+        self.file = file
+        self.options = options
+        let scraping = options.scraping
+        let lint = RuleLint([file], scraping)
+        let otherLints = options.alternatives.map { flags, other in
+            var other = other
+            other.hasCertificates = scraping.hasCertificates
+            return (flags: flags, lint: RuleLint([file], other))
+        }
+        catalog = lint.catalog
+
+        let rules = file.rules.enumerated().filter { $0.element.isAlert && !options.skipped.contains($0.element.name) }
+        let all = rules.map { number, rule in
+            let warnings = lint.check(rule).filter { $0.kind != .emptyLabel }
+            let other = otherLints.first { other in
+                !warnings.isEmpty && other.lint.check(rule).count { $0.kind != .emptyLabel } < warnings.count
+            }
+            return Alert(
+                number: number,
+                rule: rule,
+                inputs: RuleInputs(of: rule, in: file, scraping),
+                warning: warnings.first,
+                interval: min(rule.interval ?? scraping.evaluationInterval, Self.maxPeriod),
+                wrongAssumption: other.map { "\(warnings[0].reason); describe your setup with \($0.flags)" }
+            )
+        }
+
+        // A constant, as in a dead man's switch, says nothing about Consul.
+        let isTested = { (alert: Alert) in alert.inputs.concernsConsul && !alert.rule.query.selectors.isEmpty }
+        alerts = all.filter(isTested)
+        others = all.filter { !isTested($0) }.map(\.rule.name)
+        try checkSeverities()
+    }
+
+    private func checkSeverities() throws(FakeConsulError) {
+        let known = alerts.compactMap { $0.rule.labels["severity"] }.unique
+        guard !alerts.isEmpty, !known.contains(where: { $0.contains("{{") }),
+            let unknown = options.severities.first(where: { !known.contains($0) })
+        else { return }
+
+        let list = known.isEmpty ? "none has that label" : "the severities are " + known.joined(separator: ", ")
+        throw FakeConsulError(
+            "\(file.name) has no alert under test with the severity \(GoQuote.quote(unknown)); \(list)"
+        )
+    }
+
+    func assumeCertificates(for scenario: Scenario, on testbed: Testbed) {
+        guard options.scraping.hasCertificates ?? scenario.agesCertificates else { return }
+
+        let ofClients = options.scraping.usesAutoEncrypt ? .seconds(72 * 3_600) : Self.certificateLifetime
+        testbed.assumeCertificates(ofServers: Self.certificateLifetime, ofClients: ofClients)
+    }
+
+    /// Real faults are not aligned with scrapes, so each seed has its own time before the first step.
+    func healthyPeriod(seed: UInt64) -> Duration {
+        quietPeriod + longestInterval * (Scenario.scrapePhase(of: seed) + 0.1)
+    }
+
+    /// Returns true for a firing alert that Prometheus would not send to Alertmanager.
+    func isDropped(_ sample: Promtool.Sample) -> Bool {
+        guard !options.scraping.alertRelabeling.isEmpty, sample["alertstate"] == "firing" else { return false }
+        let labels = options.scraping.externalLabels.merging(sample.labels.map { ($0.name, $0.value) }) { $1 }
+        return options.scraping.alertRelabeling.apply(to: labels) == nil
+    }
+
+    /// The alerts that are fast enough to be tested. The others don't prolong the runs.
+    private var timedAlerts: [Alert] {
+        alerts.filter { $0.inputs.reactionTime + ($0.rule.interval ?? .zero) <= Self.maxPeriod }
+    }
+
+    var longestInterval: Duration {
+        (options.scraping.jobs.map(\.interval) + timedAlerts.map(\.interval)).max() ?? .zero
+    }
+
+    /// The longest time that a rule looks back or waits.
+    var reactionTime: Duration { timedAlerts.map(\.inputs.reactionTime).max() ?? .zero }
+
+    /// More than that. The cluster runs without faults for this long before the steps.
+    var quietPeriod: Duration { reactionTime + longestInterval * 4 }
+
+    /// The time after which the slowest alert has paged for a lasting outage, unless it waits for an average.
+    var longestWait: Duration {
+        (timedAlerts.map(\.rule.forDuration).max() ?? .zero) + longestInterval * 4 + options.groupWait
+    }
+
+    func plan(for scenario: Scenario, on testbed: Testbed) -> ScrapeLog.Plan {
+        let selectors = alerts.flatMap(\.inputs.selectors)
+        let names = selectors.compactMap(\.metric)
+        let token = scenario.prometheus?.token ?? scenario.token
+        let areKnown = names.count == selectors.count && !options.scraping.jobs.contains(where: \.renamesMetrics)
+        let ofAgents = names.filter { $0 != "up" && catalog.exporterMetric($0) == nil }
+        let telemetry = JSONValue.reading(Array(scenario.configuration.utf8))?["telemetry"]
+        let retention = (try? GoDuration.parse(telemetry?.text("prometheus_retention_time") ?? "")) ?? .zero
+        return ScrapeLog.Plan(
+            scraping: options.scraping,
+            token: token.isEmpty ? testbed.state.managementToken : token,
+            metrics: names.count == selectors.count ? Set(names) : nil,
+            defaultToken: scenario.prometheus?.token ?? "",
+            repeatsExporter: areKnown
+                && ofAgents.allSatisfy { name in Self.subjectsWithoutRequests.contains { name.contains($0) } },
+            repeatsAgents: areKnown && retention >= .seconds(86_400)
+                && ofAgents.allSatisfy { MetricFidelity(ofSeries: $0, catalog) == .health }
+        )
+    }
+
+    /// Gives the agents a management token, because the tokens in the user's configuration exist only in production.
+    private static func withWorkingTokens(_ configuration: String) -> String {
+        guard let settings = JSONValue.reading(Array(configuration.utf8)),
+            let acl = settings["acl"], acl["enabled"] == .bool(true)
+        else {
+            return configuration
+        }
+
+        let token = acl["tokens"]?["initial_management"] ?? .string(FakeConsul.managementToken)
+        let names = Set((acl["tokens"]?.members ?? []).map(\.name)).subtracting(["agent_recovery", "agent_master"])
+        let tokens = names.union(["initial_management", "agent"]).sorted().map { (name: $0, value: token) }
+        return settings.with("acl", acl.with("tokens", .object(tokens))).prettyJSON
+    }
+
+    /// Returns the settings that the servers lack. The others must not be repeated for all agents, because a site's
+    /// client agents can have their own.
+    private func missingTelemetry(in configuration: String) -> JSONValue {
+        let settings = JSONValue.reading(Array(configuration.utf8))
+        let server = settings?["simulation"]?["agent_settings"]?.elements.first
+        let configured = { (key: String) in settings?["telemetry"]?[key] ?? server?["telemetry"]?[key] }
+
+        var members: [(name: String, value: JSONValue)] = []
+        if configured("prometheus_retention_time") == nil {
+            members.append(("prometheus_retention_time", "24h"))
+        }
+        if server == nil || (configured("disable_hostname") == .bool(true)) != options.scraping.hidesHostname {
+            members.append(("disable_hostname", .bool(options.scraping.hidesHostname)))
+        }
+
+        return .object(members)
+    }
+
+    /// Returns the scenario with these rules, and with agents that Prometheus can scrape.
+    func added(to scenario: Scenario) -> Scenario {
+        var scenario = scenario
+        scenario.alertRules = self
+        scenario.consulVersion = options.scraping.release ?? scenario.consulVersion
+        scenario.configuration = missingTelemetry(in: scenario.configuration).asTelemetry(of: scenario.configuration)
+        if scenario.token.isEmpty {
+            scenario.configuration = Self.withWorkingTokens(scenario.configuration)
+        }
+        guard scenario.datacenters.isEmpty else { return scenario }
+
+        let names = scenario.copyOf.isEmpty ? options.scraping.datacenters : []
+        let sizes = names.map { options.scraping.clusterSize(for: scenario, servers: options.servers, in: $0) }
+        scenario.datacenters = zip(names, sizes).map { "\($0)=\($1.servers)+\($1.clients)" }.joined(separator: ",")
+        (scenario.servers, scenario.clients) = options.scraping.clusterSize(for: scenario, servers: options.servers)
+        return scenario
+    }
+}
+
+extension Scenario {
+    /// True if a step sets clocks ahead by more than a day.
+    fileprivate var agesCertificates: Bool {
+        steps.contains { step in
+            guard case .fault(.skewClock(_, let offset, _)) = step.action else { return false }
+            return offset > .seconds(86_400)
+        }
+    }
+}
+
+extension JSONValue {
+    fileprivate func with(_ name: String, _ value: JSONValue) -> JSONValue {
+        .object(members.filter { $0.name != name } + [(name, value)])
+    }
+
+    /// Returns a configuration with these settings in its `telemetry`.
+    fileprivate func asTelemetry(of configuration: String) -> String {
+        // A scenario can add its instances only to JSON.
+        if case .object(let members)? = JSONValue.reading(Array((configuration.isEmpty ? "{}" : configuration).utf8)) {
+            let others = JSONValue.object(members)["telemetry"]?.members.filter { self[$0.name] == nil } ?? []
+            let telemetry = JSONValue.object(others + self.members)
+            return JSONValue.object(members).with("telemetry", telemetry).prettyJSON
+        }
+        return configuration + "\ntelemetry = \(hcl)\n"
+    }
+}

@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+import Scenarios
+
+/// `fake-consul alerts test`.
+struct AlertTestCommand {
+    private let call: CommandCall
+    private let cluster: ClusterOptions
+    /// The monitor's cluster, with what the outages need.
+    private var monitor: Scenario
+    /// Nil if the monitor has no rule files.
+    private var rules: LoadedRules?
+
+    /// The flags that describe the simulated Prometheus and Alertmanager.
+    private static let ruleFlags = [
+        "severity", "group-wait", "interval", "prometheus", "target", "job", "exporter", "disable-hostname",
+        "scrape-clients",
+    ]
+
+    private var isOfRuleFiles: Bool { !call.arguments[0].hasSuffix(".hcl") }
+
+    static func execute(_ call: CommandCall) throws {
+        try Self(call).run()
+    }
+
+    private init(_ call: CommandCall) throws {
+        guard !call.arguments.isEmpty else {
+            throw CommandError("Expected Prometheus rule files, or a scenario file that describes a monitor")
+        }
+        guard call.arguments.count == 1 || !call.arguments.contains(where: { $0.hasSuffix(".hcl") }) else {
+            throw CommandError(
+                #"A scenario file must be the only argument. It can name rules: prometheus { rules = ["FILE"] }"#
+            )
+        }
+
+        self.call = call
+        cluster = try ClusterOptions(call)
+        monitor = Scenario("") {}
+        if isOfRuleFiles {
+            monitor.setRuleFiles(call.arguments)
+        } else {
+            monitor = try Scenario(contentsOf: call.arguments[0])
+        }
+
+        try cluster.checkSize(source: monitor.copyOf, datacenters: monitor.datacenters)
+        monitor = try cluster.applied(to: monitor).preparedForOutages()
+        let repeated = call.all.filter { Self.ruleFlags.contains($0.flag) || $0.flag == "deadline" }
+        let skipped = (call.names("skip") ?? []).filter { name in !Outage.all.contains { $0.name == name } }
+        monitor.source.arguments =
+            ["alerts", "test"] + call.arguments + repeated.map { "-\($0.flag)=\($0.value)" }
+            + skipped.map { "-skip=" + $0 }
+
+        if monitor.hasRuleFiles {
+            let rules = try Subcommand.loadRules(
+                of: monitor,
+                call,
+                cluster,
+                skipping: skipped,
+                isDescribed: !isOfRuleFiles
+            )
+            try check(skipped, "skip", among: rules.file.alerts.map(\.name))
+            guard !rules.alerts.isEmpty else {
+                let advice = "If the job that scrapes Consul has another name, pass -job or -prometheus"
+                throw CommandError(
+                    "\(rules.file.name) has no alert that uses a metric of Consul and isn't skipped. \(advice)"
+                )
+            }
+            monitor = rules.added(to: monitor)
+            self.rules = rules
+        } else if let flag = Self.ruleFlags.first(where: { call.values[$0] != nil }) {
+            throw CommandError(
+                "-\(flag): only applies to rule files. Your monitor's own files decide what it sends. "
+                    + "If a receiver reaches no person, give it pages = false"
+            )
+        } else {
+            try check(skipped, "skip", among: [])
+        }
+    }
+
+    /// Throws if a flag has a name that is neither an outage nor one of these alerts.
+    private func check(_ names: [String], _ flag: String, among alerts: [String]) throws {
+        let known = Outage.all.map(\.name) + alerts.unique
+        if let name = names.first(where: { !known.contains($0) }) {
+            let hint =
+                SpellingSuggestion.hint(for: name, among: known) ?? "; use " + known.prefix(40).joined(separator: ", ")
+            throw CommandError(
+                "-\(flag): unknown outage\(alerts.isEmpty ? "" : " or alert") \(GoQuote.quote(name))\(hint)"
+            )
+        }
+    }
+
+    private func selectOutages() throws -> [Outage] {
+        let only = call.names("only")
+        try check(only ?? [], "only", among: [])
+        let outages = Outage.all.filter {
+            only?.contains($0.name) != false && call.names("skip")?.contains($0.name) != true
+        }
+        guard !outages.isEmpty else { throw CommandError("No outage is left; check -only and -skip") }
+        return outages
+    }
+
+    private func run() throws {
+        var options = OutageTest.Options()
+        options.outages = try selectOutages()
+        options.deadline = try call.duration("deadline", in: .seconds(1)...LoadedRules.maxPeriod) ?? options.deadline
+        options.seeds = try call.seeds() ?? (cluster.seed ?? monitor.seed).map { $0...$0 }
+        options.longestWait = rules.map { $0.longestWait + .seconds(60) } ?? .zero
+        options.scrapeInterval = rules?.longestInterval ?? options.scrapeInterval
+
+        let seeds = options.seeds ?? Scenario.scrapeSeeds
+        guard seeds.count <= 1_000 else { throw CommandError("-seeds: must be at most 1000 seeds") }
+
+        let reports = try ReportFiles(call, json: \OutageTest.json, html: \.html, junit: \.junit)
+        try cluster.announceCopy(for: call, in: monitor)
+
+        if monitor.startsProcesses {
+            try ProgramRuntime.requireVirtualTime(because: "In real time, your monitor could page a real person.")
+        }
+        let runtime = ProgramRuntime()
+        let certificates =
+            monitor.startsProcesses ? try ProgramCertificates(for: cluster, hosts: monitor.receiverHosts) : nil
+        defer { certificates?.folder.remove() }
+
+        let runner = ScenarioRunner(
+            runtime.scenarioEngine(inVirtualTimeWith: certificates),
+            isCancelled: runtime.isCancelled
+        )
+        let result = Result { [monitor, options] in
+            try ProgressReporter.show(Progress(total: options.outages.count * seeds.count, unit: "run")) { reporter in
+                try runtime.handlingSignals {
+                    try OutageTest(monitor, options, with: runner, progress: reporter.record)
+                }
+            }
+        }
+        if let signal = runtime.interruption {
+            throw CommandError.interrupted(by: signal)
+        }
+
+        var test = try result.get()
+        test.allowsInconclusive = call.allowsInconclusive
+        try reports.write(test)
+        Terminal.print(call.isJSON ? test.json : report(of: test))
+        try call.requirePass(test.verdict)
+    }
+
+    // MARK: The report
+
+    private func report(of test: OutageTest) -> String {
+        var parts = [Terminal.table(test.table, gap: 2), [test.summary]]
+        parts += rules.map { paragraphs(about: $0, in: test) } ?? []
+        parts.append(test.warnings.map { "Warning: " + $0 })
+
+        if test.rows.count == 1 {
+            parts.append([test.rows[0].shown.description])
+        } else if let row = test.rows.first(where: \.shown.verdict.isFailure)
+            ?? test.rows.first(where: { !$0.shown.passed })
+        {
+            parts.append(["To see the events of an outage: " + row.shown.command])
+        }
+        return parts.filter { !$0.isEmpty }.map { $0.joined(separator: "\n") }.joined(separator: "\n\n")
+    }
+
+    private func paragraphs(about rules: LoadedRules, in test: OutageTest) -> [[String]] {
+        let fired = test.firedAlerts
+        let names = rules.alerts.map(\.rule.name).unique
+        func list(_ heading: String, _ names: [String]) -> [String] {
+            let rows = names.map { name in ["  " + name] + (test.note(about: name).map { [$0] } ?? []) }
+            return rows.isEmpty ? [] : [heading] + Terminal.table(rows)
+        }
+
+        var advice: [String] = []
+        let untested = names.filter { test.note(about: $0)?.hasPrefix(RuleEvaluator.untestable) == true }
+        if !untested.isEmpty {
+            advice.append(
+                "To test the other alerts alone, add -skip " + ScenarioRun.quoted(untested.joined(separator: ","))
+            )
+        }
+        if !rules.others.isEmpty {
+            advice.append(
+                "Left out, because they use no metric of Consul: "
+                    + rules.others.unique.prefix(20).joined(separator: ", ")
+            )
+        }
+        let severities = rules.alerts.compactMap { $0.rule.labels["severity"] }.unique
+        if rules.options.severities.isEmpty, severities.contains(where: { !["critical", "page"].contains($0) }) {
+            advice.append(
+                "Every severity counts as a page (\(severities.joined(separator: ", "))). To change that, add -severity."
+            )
+        }
+        if rules.assumesCertificates {
+            advice.append("The agents are assumed to have certificates. If they have none, pass their -config-file.")
+        }
+        if isOfRuleFiles, !test.verdict.isPass {
+            advice.append(Subcommand.assumptions(of: call, rules.options.scraping))
+        }
+
+        let hasConfiguration = rules.options.scraping.otherJobs != nil
+        return [
+            list("These alerts never fired:", names.filter { !fired.contains($0) }),
+            list(
+                "These alerts fired, but have a problem:",
+                names.filter { fired.contains($0) && test.note(about: $0) != nil }
+            ),
+            hasConfiguration ? test.scrapeTargets : [], advice.filter { !$0.isEmpty },
+        ]
+    }
+}

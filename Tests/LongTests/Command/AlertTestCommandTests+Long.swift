@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulTestSupport
+import Foundation
+import Testing
+
+@testable import CommandTests
+@testable import FakeConsulHarness
+
+extension AlertTestCommandTests {
+    private static let critical = #"{alert: Node, expr: 'consul_health_node_status{status="critical"} == 1'}"#
+    private static let page = "{alert: Page, expr: sum(up) < 1, labels: {severity: critical}}"
+    private static let sixHours = "{alert: Slow, expr: 'avg_over_time(up[6h]) < 0.5'}"
+
+    @Test(
+        arguments: [
+            // An alert that fires is not yet a page.
+            ("-only dead-server -exporter", critical, 2, "but group_wait is 30s"),
+            ("-only dead-server -exporter -group-wait 0s -interval 5s -seed 1", critical, 0, "Node{node="),
+            ("-only election -exporter", "{alert: A, expr: consul_raft_peers < 3}", 0, "no page"),
+            (
+                "-only dead-server -seed 1 -severity critical", down + ", " + page, 2,
+                #"but with the severity "warning""#
+            ),
+            // Only some moments are unlucky.
+            ("-only election -group-wait 0s", "{alert: A, expr: up == 0}", 2, " of 4 runs"),
+            ("-only dead-server -deadline 81s", down, 2, " of 16 runs"),
+            // Late, and missing
+            ("-only dead-server -seed 1", "{alert: A, expr: up == 0, for: 5m}", 2, "after 5m48s, and the limit is 2m"),
+            ("-only dead-server -seed 1 -deadline 6m", "{alert: A, expr: up == 0, for: 5m}", 0, "after 5m48s"),
+            ("-only dead-client -seed 1", down, 2, "no page within 10m"),
+            // The cause
+            ("-only dead-client -seed 1", "{alert: A, expr: up >= 1}", 2, "no page within"),
+            ("-only election -seed 1", "{alert: A, expr: up >= 1}", 2, "before it began"),
+            (
+                "-only election -seed 1", down + ", {alert: Watchdog, expr: vector(1)}", 0,
+                "no metric of Consul: Watchdog"
+            ),
+            // Gaps
+            ("-only election -seed 1", down + ", " + sixHours, 3, "add -skip Slow"),
+            ("-only election -seed 1 -skip Slow", down + ", " + sixHours, 0, "no page"),
+            ("-only dead-client -seed 1", critical, 3, "-exporter=true or =false"),
+            ("-only dead-client -seed 1 -exporter=false", critical, 2, "comes from consul_exporter"),
+            ("-only dead-server -seed 1", #"{alert: A, expr: 'up{job="consul-servers"} == 0'}"#, 3, "-prometheus"),
+            (
+                "-only election -seed 1 -disable-hostname",
+                "{alert: A, expr: consul_agent_tls_cert_expiry < 14 * 86400}", 0,
+                "assumed to have certificates"
+            ),
+            // The outages hit the user's own service.
+            (
+                "-only deployment -seed 1 -exporter -instances billing=2 -interval 5s -group-wait 5s",
+                #"{alert: A, expr: 'consul_health_service_status{status="critical"} == 1'}"#, 2, "billing"
+            ),
+            (
+                "-only critical-service -seed 1 -exporter -instances api=1,billing=2",
+                #"{alert: A, expr: 'consul_catalog_service_node_healthy{service_name="billing"} == 0'}"#, 0, "billing"
+            ),
+        ] as [(String, String, Int32, String)]
+    )
+    func rules_getTheirVerdict(flags: String, rules: String, status: Int32, text: String) async throws {
+        let outcome = try await run("a.yml " + flags, rules: rules)
+        expectEqual(outcome.status, status, "\(outcome)")
+        expect(outcome.output, contains: text)
+    }
+
+    private static let script = """
+        receiver "slack" { host = "hooks.slack.com" }
+        config { watches = [{ type = "checks"  state = "critical"  args = ["sh", "page.sh"] }] }
+        """
+
+    /// It pages when its agent's leader endpoint or the catalog fails, and sends a heartbeat with a random ID.
+    private static func poller(token: String = "$CONSUL_HTTP_TOKEN", heartbeat: String = "pager") -> String {
+        """
+        receiver "pager" {}
+        receiver "switch" { pages = false }
+        program "monitor" {
+          command = <<END
+        while sleep 10; do
+          curl -s -d "alive $(cat /proc/sys/kernel/random/uuid)" http://\(heartbeat)/
+          curl -sm5 -H "X-Consul-Token: \(token)" localhost:8500/v1/catalog/nodes | grep -q s1 || curl -s -d blind http://pager/
+        done
+        END
+        }
+
+        """
+    }
+
+    private static let acls =
+        #"config { acl { enabled = true  default_policy = "deny"  tokens { initial_management = "root"  agent = "root" } } }"#
+
+    @Test(
+        .enabled(if: TestSystem.permitsTracing, "needs Linux on x86-64, with ptrace and seccomp"),
+        .enabled(if: FileManager.default.isExecutableFile(atPath: "/usr/bin/curl"), "needs curl"),
+        arguments: [
+            ("dead-client", script, 0, "a check is critical to slack after"),
+            ("lost-quorum", script, 2, "no page within 10m"),
+            ("dead-client", script.replacing(#""sh", "page.sh""#, with: #""./missing""#), 1, "a watch's script exited"),
+            (
+                "dead-client", script.replacing(#"host = "hooks.slack.com""#, with: ""), 3,
+                "give a receiver that host"
+            ),
+            ("election", script.replacing(#"host = "hooks.slack.com""#, with: ""), 3, "needs hooks.slack.com"),
+            ("dead-client", script.replacing(#""sh", "page.sh""#, with: #""cat", "missing""#), 2, "No such file"),
+            // The pager's name resolves while the monitor's own agent is down.
+            ("rolling-restart", poller(heartbeat: "switch"), 2, "blind to pager"),
+            ("dead-client", poller(), 2, "also comes in a control run"),
+            ("lost-quorum,token-without-rights,deleted-token", poller(), 0, "blind to pager"),
+            ("deployment", poller(), 2, "before it began"),
+            ("deployment", poller(heartbeat: "switch"), 0, "no page"),
+            ("deleted-token", poller(token: "unknown", heartbeat: "switch"), 3, "denied before the outage"),
+            ("deleted-token", poller(token: "root", heartbeat: "switch") + acls, 3, "token is unknown"),
+        ] as [(String, String, Int32, String)]
+    )
+    func monitor_getsItsVerdict(outages: String, monitor: String, status: Int32, text: String) async throws {
+        let script =
+            #"grep -q critical && curl -s -d '{"text":"a check is critical"}' https://hooks.slack.com/services/a"#
+        folder.write(Array(script.utf8), to: "page.sh")
+        let outcome = try await run("a.hcl -seed 1 -only " + outages, monitor: monitor)
+        expectEqual(outcome.status, status, "\(outcome)")
+        expect(outcome.output + outcome.errors, contains: text)
+    }
+}
