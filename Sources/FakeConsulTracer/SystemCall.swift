@@ -17,6 +17,15 @@ struct SystemCall: Sendable {
         static func then(_ finish: @escaping (Int) throws -> Int) -> Self {
             .observe(PendingCall(finish: finish))
         }
+
+        /// The thread sleeps, and then makes the same call again.
+        static func restart(at time: Instant) -> Self {
+            .observe(
+                PendingCall(number: SYS_pause, deadline: time, restart: .always) { _ in
+                    PendingCall.Restart.always.rawValue
+                }
+            )
+        }
     }
 
     enum Handling {

@@ -11,12 +11,15 @@ final class TracedProgram: ProgramHandle {
     unowned let tracer: Tracer
     let launch: ProgramLaunch
     var random: SeededRandom
+    /// The end of its start, until which it can't listen.
+    let listensAt: Instant
 
     private(set) var hasStarted = false
     private(set) var isFrozen = false
     private(set) var isKilled = false
     private var mainID: pid_t?
-    private var processIDs: Set<pid_t> = []
+    /// The oldest is first.
+    private var processIDs: [pid_t] = []
     private var status: Int32?
     private var hasReportedExit = false
     /// The events that have arrived while it is frozen.
@@ -30,6 +33,7 @@ final class TracedProgram: ProgramHandle {
         self.launch = launch
         self.random = random
         self.tracer = tracer
+        listensAt = tracer.testbed.now + launch.startsIn
         output = ProgramOutput(onLine: launch.onLine)
     }
 
@@ -87,14 +91,14 @@ final class TracedProgram: ProgramHandle {
     }
 
     fileprivate func add(_ id: pid_t) {
-        processIDs.insert(id)
+        processIDs.append(id)
         if isKilled {
             ChildProcess.send(SIGKILL, to: id)
         }
     }
 
     fileprivate func remove(_ id: pid_t, status: Int32) {
-        processIDs.remove(id)
+        processIDs.removeAll { $0 == id }
         if id == mainID {
             mainID = nil
             self.status = status
@@ -103,9 +107,14 @@ final class TracedProgram: ProgramHandle {
 
     var hasChildren: Bool { mainID == nil && !processIDs.isEmpty }
 
-    /// Reports the exit of the first process, once. Its output must have been read.
+    /// Reports the exit of the main process, once. Its output must have been read.
     func reportExit() {
         guard let status, !hasReportedExit else { return }
+        if !isKilled, let oldest = processIDs.first, launch.outlivesMainProcess?(status) == true {
+            mainID = oldest
+            self.status = nil
+            return
+        }
 
         hasReportedExit = true
         launch.onExit(status, output.finish())
@@ -128,11 +137,14 @@ final class TracedProgram: ProgramHandle {
         heldEvents.takeAll().forEach(whenRunning)
     }
 
-    func terminate() {
-        guard let mainID else { return kill() }
+    func signalMainProcess(_ signal: Int32) {
+        guard hasStarted, mainID != nil else { return signal == SIGTERM || signal == SIGKILL ? kill() : () }
 
-        tracer.recordSignal()
-        ChildProcess.send(SIGTERM, to: mainID)
+        let send = { [self] in
+            tracer.recordSignal()
+            mainID.map { ChildProcess.send(signal, to: $0) }
+        }
+        signal == SIGKILL ? send() : whenRunning(send)
     }
 
     func kill() {

@@ -50,13 +50,15 @@ final class Tracer: ProgramHost {
     private var zombies: [pid_t] = []
     private var hasNewZombie = false
     private var result = RunRemarks()
+    /// The end of the first start of each replica with `starts_in`; `.latest` once it has tried to listen.
+    private var slowStarts: [String: Instant] = [:]
     private var ownEncounters: [LimitEncounter] = []
     private let logFile: Int32?
     private var isStopped = false
     /// The CPU time since the programs have last slept, and the real time and the CPU clocks at its last update.
     private var busy: (time: Duration, checkedAt: Duration, clocks: Duration?)?
     /// The program that was last found running in that time.
-    private var busyLaunch: ProgramLaunch?
+    private var busyProgram: TracedProgram?
     private lazy var inherited = simulation.environmentForPrograms
 
     private static let maxThreads = 4_000
@@ -91,7 +93,15 @@ final class Tracer: ProgramHost {
     var testbed: Testbed { simulation }
     var hasGaps: Bool { !(result.gaps + network.gaps + testbed.healthCheckGaps + testbed.watchGaps).isEmpty }
 
-    var encounters: [LimitEncounter] { ownEncounters + network.encounters }
+    var encounters: [LimitEncounter] {
+        let withoutPort = slowStarts.filter { $0.value < testbed.now }.keys.sorted().map {
+            LimitEncounter(
+                .startWithoutPort,
+                "\($0) never listened, so starts_in had no effect: let its command sleep first"
+            )
+        }
+        return ownEncounters + network.encounters + withoutPort
+    }
 
     func log(_ event: @autoclosure () -> String) {
         guard let logFile else { return }
@@ -111,7 +121,7 @@ final class Tracer: ProgramHost {
     // MARK: Programs
 
     func environment(at agent: Int) -> [String] {
-        inherited
+        ProgramLaunch.merge(["HOSTNAME=" + simulation.socketNetwork.machine(of: agent).name], over: inherited)
     }
 
     @discardableResult
@@ -124,6 +134,9 @@ final class Tracer: ProgramHost {
         launch.variables += ["HOSTNAME=" + simulation.socketNetwork.machine(of: launch.agent).name]
         let program = TracedProgram(launch, random: random, tracer: self)
         programs.append(program)
+        if launch.startsIn > .zero, let replica = launch["REPLICA"], slowStarts[replica] == nil {
+            slowStarts[replica] = program.listensAt
+        }
         if let limit = launch.limit {
             testbed.after(limit) { [weak program] in program?.killUnlessExited() }
         }
@@ -171,6 +184,12 @@ final class Tracer: ProgramHost {
         }
     }
 
+    func recordListening(of program: TracedProgram) {
+        if program.launch.role == .program, let replica = program.launch["REPLICA"] {
+            slowStarts[replica] = .latest
+        }
+    }
+
     func recordMissingServer(_ gap: String) {
         recordGap(gap, voiding: ClientRule.needingOtherServers)
         record(.outsideServer, gap)
@@ -178,14 +197,19 @@ final class Tracer: ProgramHost {
 
     /// Records a long computation, now that the clock is about to move.
     private func recordComputation(of time: Duration) {
-        guard let launch = busyLaunch.take(), launch.role == .program, time >= Self.longComputation else { return }
+        guard let program = busyProgram.take(), program.launch.role == .program, time >= Self.longComputation else {
+            return
+        }
+        // The file has said how long the start takes.
+        guard testbed.now >= program.listensAt else { return }
 
+        let launch = program.launch
         let name = launch["REPLICA"] ?? "a program"
         let text = "\(name) computed for \(time.roughText) of CPU time within one virtual instant"
         if testbed.state.hasPassingService(at: launch.agent) {
             record(.computingInService, text + ", while its service was passing: check that with -real-time")
         }
-        record(.computing, text + ": to take that time into account, let its command sleep first", lostTime: time)
+        record(.computing, text + ": if that was its start, set its starts_in", lostTime: time)
     }
 
     /// Ends a run that can't continue.
@@ -313,7 +337,7 @@ final class Tracer: ProgramHost {
 
         let clocks = IdleDetector.cpuTime(of: threads) + IdleDetector.time(of: CLOCK_THREAD_CPUTIME_ID)
         busy = (time + max(.zero, clocks - (earlierClocks ?? clocks)), now, clocks)
-        busyLaunch = idleDetector.suspect?.program.launch ?? busyLaunch
+        busyProgram = idleDetector.suspect?.program ?? busyProgram
         if time.milliseconds / 100 != (busy?.time ?? time).milliseconds / 100 {
             releaseClockReaders()
         }
@@ -471,6 +495,7 @@ final class Tracer: ProgramHost {
         threads.map(\.id).forEach(remove)
         // The programs' closures keep their run alive, and with it the tracer.
         programs = []
+        busyProgram = nil
         timers = []
     }
 }

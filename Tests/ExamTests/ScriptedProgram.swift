@@ -42,7 +42,7 @@ final class ScriptedProgram: ProgramHandle {
         }
     }
 
-    func terminate() {
+    func signalMainProcess(_ signal: Int32) {
         after(0, onTermination ?? { [self] in exit(143) })
     }
 

@@ -176,7 +176,10 @@ struct TracerTests {
     }
 
     @Test func terminate_reachesTheHandler() throws {
-        expectEqual(try run("trap 'sleep 3; exit 7' TERM; sleep 99 & wait", at: 5) { $1.terminate() }, "7 ")
+        expectEqual(
+            try run("trap 'sleep 3; exit 7' TERM; sleep 99 & wait", at: 5) { $1.signalMainProcess(SIGTERM) },
+            "7 "
+        )
     }
 
     @Test func kill_includesDetachedChildren() throws {

@@ -61,6 +61,9 @@ extension Tracee {
     func listenOnSocket() throws -> SystemCall.Action {
         guard let socket = channel as? StreamSocket else { return .proceed }
 
+        tracer.recordListening(of: program)
+        guard tracer.testbed.now >= program.listensAt else { return .restart(at: program.listensAt) }
+
         try socket.listen()
         return .result(0)
     }

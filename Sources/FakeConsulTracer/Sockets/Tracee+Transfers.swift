@@ -79,11 +79,7 @@ extension Tracee {
         tracer.recordNote(
             "the program checks a socket in a loop that never sleeps, so the tracer has slowed that loop down"
         )
-        return .observe(
-            PendingCall(number: SYS_pause, deadline: tracer.clock.time + BusyWait.delay, restart: .always) { _ in
-                PendingCall.Restart.always.rawValue
-            }
-        )
+        return .restart(at: tracer.clock.time + BusyWait.delay)
     }
 
     private func prepare(_ call: inout PendingCall, toReceive transfer: Transfer, from socket: InternetSocket) throws {

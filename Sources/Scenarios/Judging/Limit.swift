@@ -90,6 +90,11 @@ extension Limit {
             cure: "Use virtual time, or the variables such as `$CONSUL_HTTP_ADDR`, `$CONSUL_DNS_ADDR` and `$PORT`"
         )
     )
+    static let dateInRealTime = Limit(
+        "date in real time",
+        "In real time, and beside a Swift test's own code, a scenario can't set the date.",
+        .rejected(cure: "Remove `start_time`, or run the file in virtual time")
+    )
     static let pagesInRealTime = Limit(
         "outside hosts in real time",
         "In real time, a receiver can't intercept the calls to an outside host, so a test could page a real person. "
@@ -103,14 +108,14 @@ extension Limit {
     )
     static let sharedMachines = Limit(
         "instances on a program's machine",
-        "Simulated instances run on the machines of client agents, so a network fault may not separate them from a "
-            + "program.",
-        .rejected(cure: "Raise `clients`, and set the program's `agent` to a client agent without instances")
+        "With `datacenters`, in a copy, and outside a scenario's `instances` blocks, simulated instances get no machines "
+            + "of their own. A network fault may then not separate them from a program.",
+        .rejected(cure: "Give the program and the instances different client agents, with their field `agent`")
     )
     static let servicesInConfig = Limit(
         "services in config",
         "A service or a check in `config` is only registered on the first server, and not on a program's agent.",
-        .rejected(cure: "Let the program's command register it, for example with `consul services register`")
+        .rejected(cure: "Move it into a `service` block of the program")
     )
     static let agentSecurity = Limit(
         "security between agents",
@@ -145,11 +150,21 @@ extension Limit {
         "In virtual time, an agent can't run commands, fetch the keys of an auth method or query a metrics provider.",
         .obstacle
     )
-    static let date = Limit(
-        "date",
-        "In virtual time, a run starts on 2026-01-05, so newer certificates are not yet valid. The run notices a "
-            + "program or a probe that says so.",
-        .obstacle
+    static let processesInRealTime = Limit(
+        "processes in real time",
+        "In real time, a program takes its real time to start, and ends with its first process. A daemon that clears its "
+            + "environment, as nginx does, is left running.",
+        .noticed("The report says that `starts_in` has no effect, or that the program must stay in the foreground")
+    )
+    static let otherUser = Limit(
+        "other users",
+        "Only root can start a program as another user.",
+        .noticed("A warning says that the program runs as you")
+    )
+    package static let startWithoutPort = Limit(
+        "slow starts without a port",
+        "`starts_in` only delays the moment at which a program listens on a TCP port.",
+        .noticed("If it never listens, no expectation that depends on programs passes", .programs, .pass)
     )
     package static let computing = Limit(
         "computing takes no time",
@@ -256,8 +271,10 @@ extension Limit {
         ),
         Limit(
             "order of threads",
-            "In virtual time, a program has one CPU, and the kernel orders its threads.",
-            .harmless("Each such order is possible on a real machine. Two runs with one seed can differ")
+            "In virtual time, a program has one CPU. The kernel orders its threads, and chooses its process IDs.",
+            .harmless(
+                "Each such choice is possible on a real machine. A failure is run again, and the report says whether it has repeated"
+            )
         ),
         Limit(
             "random network faults in real time",
@@ -289,6 +306,11 @@ extension Limit {
             )
         ),
         Limit(
+            "certificates of probes",
+            "A probe with an `https://` URL accepts any certificate, as those of Kubernetes do.",
+            .harmless("It measures whether the server responds. A `command` with `curl` can test the certificate")
+        ),
+        Limit(
             "copies",
             "In a copy of a datacenter, checks keep their status, and there are no sessions or peerings.",
             .harmless("That is the setup that the file has asked for, and the run lists it at its start")
@@ -296,9 +318,15 @@ extension Limit {
     ]
 
     static let all =
-        [linksInRealTime, namesInRealTime, pagesInRealTime, clocksAndDisks, sharedMachines, servicesInConfig]
+        [
+            linksInRealTime, namesInRealTime, dateInRealTime, pagesInRealTime, clocksAndDisks, sharedMachines,
+            servicesInConfig,
+        ]
         + [agentSecurity, forwarding]
-        + [refusedCall, outsideServer, outsideCall, date, computing, computingInService, flood]
+        + [
+            refusedCall, outsideServer, outsideCall, processesInRealTime, otherUser, startWithoutPort, computing,
+            computingInService, flood,
+        ]
         + [skippedCheck, unknownTarget, watchHandlers, uncountedRequests, overload, capacity, busyProgram]
         + [metrics, controlRuns, latePages, sharedFiles, settings] + harmless
 }

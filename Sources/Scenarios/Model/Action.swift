@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import FakeConsulLibC
 
 /// The action of a step.
 ///
@@ -35,6 +36,43 @@ public enum Action: Sendable {
     case advance(Duration)
     /// Runs a command with `sh -c`, which must exit with status 0. Only `fake-consul scenario run` can do that.
     case run(String)
+    /// Sends a signal to the main process of replicas. Only a file can declare their program.
+    case signal(Signal, to: AgentSelector)
+
+    /// A signal for a program.
+    public enum Signal: String, Sendable, CaseIterable {
+        /// Most servers reload their configuration.
+        case hangUp = "SIGHUP"
+        /// The signal of Ctrl-C.
+        case interrupt = "SIGINT"
+        /// Ends a program. nginx finishes its requests first.
+        case quit = "SIGQUIT"
+        /// Asks a program to exit.
+        case terminate = "SIGTERM"
+        /// Ends a process at once.
+        case kill = "SIGKILL"
+        /// A signal whose meaning the program chooses.
+        case user1 = "SIGUSR1"
+        /// Another such signal.
+        case user2 = "SIGUSR2"
+        /// nginx and Gunicorn stop their workers.
+        case windowChange = "SIGWINCH"
+
+        var number: Int32 {
+            switch self {
+            case .hangUp: SIGHUP
+            case .interrupt: SIGINT
+            case .quit: SIGQUIT
+            case .terminate: SIGTERM
+            case .kill: SIGKILL
+            case .user1: SIGUSR1
+            case .user2: SIGUSR2
+            case .windowChange: SIGWINCH
+            }
+        }
+
+        var endsProgram: Bool { [.interrupt, .quit, .terminate, .kill].contains(self) }
+    }
 
     /// The status of a check.
     public enum Status: String, Sendable, CaseIterable {
@@ -114,6 +152,15 @@ extension Action: CodecRepresentable {
             } else {
                 nil
             }
+        },
+        Codec(
+            "signal",
+            "Sends a signal to the main process of a program",
+            Field<Signal>.choice("signal", "The signal."),
+            .selector("to", "A program, a replica, or the holder of a lock."),
+            make: { .signal($0, to: $1) }
+        ) {
+            if case .signal(let signal, let target) = $0 { (signal, target) } else { nil }
         },
     ]
 
@@ -256,7 +303,7 @@ extension Action: CodecRepresentable {
             fault.takesLifetime
         case .stop:
             true
-        case .heal, .put, .delete, .register, .deregister, .mark, .request, .save, .restore, .advance, .run:
+        case .heal, .put, .delete, .register, .deregister, .mark, .request, .save, .restore, .advance, .run, .signal:
             false
         }
     }
@@ -264,7 +311,7 @@ extension Action: CodecRepresentable {
 
 extension Field<String> {
     /// A request body: either a string, or a JSON value that is serialized to one.
-    fileprivate static func body(_ name: String, _ summary: String) -> Self {
+    static func body(_ name: String, _ summary: String) -> Self {
         Field<JSONValue>.value(name, else: .string(""), summary).converted { value in
             if case .string(let text) = value {
                 text

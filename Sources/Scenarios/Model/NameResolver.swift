@@ -62,6 +62,9 @@ struct NameResolver {
                 )
             }
         }
+        if let index = scenario.given.firstIndex(where: { if case .signal = $0.action { true } else { false } }) {
+            throw FakeConsulError("programs start after the setup; use a step", field: "given[\(index)].signal")
+        }
         if let index = programInCycle {
             throw FakeConsulError("circular dependency between programs", field: "program[\(index)].after")
         }
@@ -219,6 +222,12 @@ struct NameResolver {
             throw FakeConsulError("only suspends a load; " + advice, field: path + ".stop")
         case .stop(let name, _):
             try find(name, "load", among: loads, at: path + ".stop")
+        case .signal:
+            let target = action.json.text("to")
+            for name in target.hasPrefix("holder:") && scenario.declaresPrograms ? [] : target.split(separator: ",") {
+                let known = scenario.declaredPrograms.map(\.name) + scenario.declaredReplicaNames
+                try find(String(name), "program", among: known, at: path + ".to")
+            }
         case .request(let line, _, _, _) where Action.parts(of: line) == nil:
             throw FakeConsulError(
                 "must be a method and a path, such as PUT /v1/session/create",

@@ -35,6 +35,10 @@ package struct Probe: Sendable {
     let jsonPath: String?
     let requiredText: String
     let source: Source
+    /// The other parts of the request, if the source is a URL. The header's values and the body may have variables.
+    let method: String
+    let header: [(name: String, value: String)]
+    let body: String
 
     private static let maxConcurrentReadings = 1_000
 
@@ -127,6 +131,9 @@ extension Probe: CodecRepresentable {
             Field<String?>.optional(.text("json", "The path of the value in a JSON text, such as members.0.role.")),
             Field<String>.text("contains", else: "", "A text that the value must contain to pass."),
             Field<Source>.inlined,
+            Field<String>.text("method", else: "GET", "The method of the request."),
+            headerField,
+            Field<String>.body("body", "The body of the request: a string or any JSON value."),
             make: {
                 try Probe(
                     name: $0,
@@ -136,13 +143,47 @@ extension Probe: CodecRepresentable {
                     status: $4,
                     jsonPath: $5,
                     requiredText: $6,
-                    source: $7
+                    source: $7,
+                    method: $8,
+                    header: $9,
+                    body: $10
                 )
                 .validated()
             },
-            parts: { ($0.name, $0.target, $0.rate, $0.timeout, $0.status, $0.jsonPath, $0.requiredText, $0.source) }
+            parts: {
+                (
+                    $0.name, $0.target, $0.rate, $0.timeout, $0.status, $0.jsonPath, $0.requiredText, $0.source,
+                    $0.method, $0.header, $0.body
+                )
+            }
         )
     ]
+
+    /// As in Consul's checks, a field can have a list of values.
+    private static let headerField: Field<[(name: String, value: String)]> =
+        Field<JSONValue>.value("header", else: .object([]), "The header fields of the request.").converted { json in
+            let fields = json.members.map { name, value in
+                (
+                    name: name,
+                    value: (value.elements.isEmpty ? [value] : value.elements).map(\.text).joined(separator: ", ")
+                )
+            }
+            guard case .object = json,
+                fields.allSatisfy({ isToken($0.name) && !$0.value.isEmpty && !$0.value.contains(where: \.isNewline) })
+            else {
+                throw FakeConsulError(
+                    #"must be names with values, such as { Host = "shop.example.com" }"#,
+                    field: "header"
+                )
+            }
+            return fields
+        } back: { fields in
+            .object(fields.map { ($0.name, .string($0.value)) })
+        }
+
+    private static func isToken(_ text: String) -> Bool {
+        !text.isEmpty && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_.".contains($0)) }
+    }
 
     private func validated() throws -> Self {
         guard timeout <= rate.interval * Self.maxConcurrentReadings else {
@@ -150,9 +191,19 @@ extension Probe: CodecRepresentable {
             throw FakeConsulError(reason, field: "rate")
         }
 
+        guard Self.isToken(method), method == method.uppercased() else {
+            throw FakeConsulError("must be an HTTP method, such as POST", field: "method")
+        }
+        let requestFields = [("method", method != "GET"), ("header", !header.isEmpty), ("body", !body.isEmpty)]
+        if !readsURL, let (field, _) = requestFields.first(where: \.1) {
+            throw FakeConsulError("only applies to get", field: field)
+        }
+
         switch source {
-        case .url(let url) where !["/", ":", "http://"].contains(where: url.hasPrefix):
-            throw FakeConsulError("must be like /status, :8080/status or http://localhost:8080/status", field: "get")
+        case .url(let url) where !["/", ":", "http://", "https://"].contains(where: url.hasPrefix):
+            throw FakeConsulError("must be like /status, :8080/status or https://$HOST:$PORT/status", field: "get")
+        case .url where [301, 302, 303, 307, 308].contains(status):
+            throw FakeConsulError("a probe follows redirects; to see one, use a command with curl", field: "status")
         case .file where status != nil, .output where status != nil:
             throw FakeConsulError("only applies to get and command", field: "status")
         default:

@@ -19,6 +19,14 @@ package struct Program: Sendable {
     let readiness: String
     let restart: RestartPolicy.Condition
     let isJob: Bool
+    /// The time after each start during which it doesn't listen yet.
+    var startsIn = Duration.zero
+    /// The name of the user as whom it runs; empty for ours.
+    var user = ""
+    /// The files of which each replica gets a copy, with its variables.
+    var templates: [String] = []
+    /// The services that its agent registers, as in Consul's configuration files.
+    var services: [JSONValue] = []
     /// The words after `--`, if the program stands for those. It then has no `command`.
     var arguments: [String]?
     /// False if it may outlast the steps by more than the scenario's `convergence_timeout`.
@@ -44,10 +52,19 @@ extension Program: CodecRepresentable {
                 .selector("agent", "The agents on whose machines it runs. Default: a client agent for each replica.")
             ),
             Field<String?>.optional(.text("token", "Its CONSUL_HTTP_TOKEN. Default: the scenario's.")),
-            dependenciesField,
+            Field<[String]>.oneOrMore("after", "The programs that must be ready first."),
             Field<String>.text("ready", else: "", "The condition under which it is ready."),
             Field<RestartPolicy.Condition>.choice("restart", else: .never, "When it starts again after an exit."),
             Field<Bool>.flag("job", "It ends by itself, and must exit with status 0."),
+            Field<Duration>.duration(
+                "starts_in",
+                in: Duration.zero...Duration.seconds(3_600),
+                else: .zero,
+                "The time that it takes until it listens."
+            ),
+            Field<String>.text("user", else: "", "The user as whom it runs."),
+            Field<[String]>.oneOrMore("template", "The files to copy to $TMPDIR, with their variables replaced."),
+            servicesField,
             make: {
                 Program(
                     name: $0,
@@ -59,13 +76,17 @@ extension Program: CodecRepresentable {
                     dependencies: $6,
                     readiness: $7,
                     restart: $8,
-                    isJob: $9
+                    isJob: $9,
+                    startsIn: $10,
+                    user: $11,
+                    templates: $12,
+                    services: $13
                 )
             },
             parts: {
                 (
                     $0.name, $0.command, $0.replicas, $0.variables, $0.agents, $0.token, $0.dependencies, $0.readiness,
-                    $0.restart, $0.isJob
+                    $0.restart, $0.isJob, $0.startsIn, $0.user, $0.templates, $0.services
                 )
             }
         )
@@ -96,20 +117,33 @@ extension Program: CodecRepresentable {
             .object(variables.compactMap { $0.cut(at: "=") }.map { ($0, .string($1)) })
         }
 
-    private static let dependenciesField: Field<[String]> =
-        Field<JSONValue>.value("after", else: .array([]), "The programs that must be ready first.").converted { json in
+    private static let servicesField: Field<[JSONValue]> =
+        Field<JSONValue>.value("service", else: .array([]), "A service that its agent registers, as in Consul's files.")
+        .converted { json in
+            let blocks = if case .array(let elements) = json { elements } else { [json] }
+            guard blocks.allSatisfy({ if case .object = $0 { true } else { false } }) else {
+                throw FakeConsulError(#"must be a block, such as service { name = "web" }"#, field: "service")
+            }
+            return blocks
+        } back: { blocks in
+            blocks.count == 1 ? blocks[0] : .array(blocks)
+        }
+}
+
+extension Field<[String]> {
+    /// A text, or a list of texts.
+    fileprivate static func oneOrMore(_ name: String, _ summary: String) -> Self {
+        Field<JSONValue>.value(name, else: .array([]), summary).converted { json in
             if case .array(let names) = json { names.map(\.text) } else { [json.text] }
         } back: { names in
             names.count == 1 ? .string(names[0]) : .array(names.map(JSONValue.string))
         }
+    }
 }
 
 extension Scenario {
     /// The replicas of all programs. Their indexes identify them in a run.
     var replicaNames: [String] { programs.flatMap(\.replicaNames) }
-
-    /// The number of client agents, including those that the replicas need.
-    var clientCount: Int { max(clients, declaresPrograms ? replicaNames.count : 0) }
 
     /// The program that stands for the command after `--`.
     var command: Program? { programs.last.flatMap { $0.arguments == nil ? nil : $0 } }
@@ -164,17 +198,6 @@ extension Scenario {
     func replicas(named name: String) -> Range<Int>? {
         let names = programs.first { $0.name == name }?.replicaNames ?? [name]
         return replicaNames.firstIndex(of: names[0]).map { $0..<$0 + names.count }
-    }
-
-    /// Returns the agent of each replica. As long as there are enough, only those with `agent` share one.
-    func placeReplicas(on testbed: Testbed) -> [Int] {
-        let chosen: [Int?] = programs.flatMap { program -> [Int?] in
-            let agents = program.agents.map(testbed.agents(for:)) ?? []
-            return (0..<program.replicas).map { agents.isEmpty ? nil : agents[$0 % agents.count] }
-        }
-        let all = testbed.agents(for: nil)
-        let candidates = all.filter { !chosen.contains($0) } + all.filter { chosen.contains($0) }
-        return chosen.indices.map { chosen[$0] ?? candidates[chosen[..<$0].count { $0 == nil } % candidates.count] }
     }
 
     /// Returns a script that runs a shell command in the scenario's folder.

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-import FakeConsulLibC
 
 /// Rejects the files with programs that would meet a limit of the simulation.
 extension ResolvedScenario {
@@ -10,9 +9,12 @@ extension ResolvedScenario {
         on testbed: Testbed,
         with validator: StepValidator
     ) throws(FakeConsulError) {
+        let isVirtual = testbed is EmbeddedTestbed
+        guard isVirtual || scenario.startTime == nil else {
+            throw Limit.dateInRealTime.error("this run can't choose its date", field: "start_time")
+        }
         guard scenario.declaresPrograms else { return }
 
-        let isVirtual = testbed is EmbeddedTestbed
         if !isVirtual {
             try checkAddressesInRealTime()
         }
@@ -21,7 +23,8 @@ extension ResolvedScenario {
         let names = scenario.replicaNames
         let agents = scenario.placeReplicas(on: testbed)
         let placesItself = scenario.programs.flatMap { repeatElement($0.agents != nil, count: $0.replicas) }
-        let hosts = testbed.state.instances(since: testbed.now).map(\.agent)
+        let placed = scenario.servicesWithChosenAgents
+        let hosts = testbed.state.instances(since: testbed.now).filter { !placed.contains($0.service) }.map(\.agent)
         func name(at agent: Int) -> String {
             names[agents.firstIndex(of: agent) ?? 0]
         }
@@ -62,7 +65,9 @@ extension ResolvedScenario {
             ($0.list("args").map(\.text) + [$0.text("handler")]).joined(separator: " ")
         }
         let commands =
-            scenario.declaredPrograms.enumerated().map { ("program[\($0)]", $1.command) }
+            scenario.declaredPrograms.enumerated().map {
+                ("program[\($0)]", ($1.templates + [$1.command]).joined(separator: " "))
+            }
             + handlers.map { ("config", $0) }
         for (field, command) in commands {
             if let service = pagingService(in: command) {
@@ -81,14 +86,11 @@ extension ResolvedScenario {
     /// Searches a command, and the text files that it names.
     private func pagingService(in command: String) -> String? {
         let paths = command.split { " =<'\";".contains($0) }.prefix(100).map { scenario.path(of: String($0)) }
-        let files = paths.filter(isSmallFile).compactMap { try? Files.read($0) }.filter { !$0.contains(0) }
+        let files = paths.filter { Files.isRegular($0, upTo: 1 << 20) }.compactMap { try? Files.read($0) }.filter {
+            !$0.contains(0)
+        }
         let texts = [command] + files.map { String(decoding: $0, as: UTF8.self) }
         return Self.pagingServices.first { service in texts.contains { $0.contains(service) } }
-    }
-
-    private func isSmallFile(_ path: String) -> Bool {
-        var status = stat()
-        return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG && status.st_size <= 1 << 20
     }
 
     private func checkServicesInConfig() throws(FakeConsulError) {

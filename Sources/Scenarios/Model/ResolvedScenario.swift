@@ -236,6 +236,11 @@ struct ResolvedScenario {
             if testbed.state.hasInstances(of: program.name) || !testbed.agents(for: .named(program.name)).isEmpty {
                 throw FakeConsulError("is also the name of instances or an agent", field: "program[\(index)].name")
             }
+            do {
+                try program.checkSetup(in: scenario)
+            } catch {
+                throw FakeConsulError(error.reason, field: "program[\(index)].\(error.field)")
+            }
             guard let agents = program.agents else { continue }
             try Self.at("program[\(index)].agent") { () throws(FakeConsulError) in try validator.check(agents) }
         }

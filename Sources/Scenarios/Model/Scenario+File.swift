@@ -61,10 +61,19 @@ extension Scenario {
         do throws(LocatedDocument.Failure) {
             document = try LocatedDocument(
                 parsing: Array(text.utf8),
-                lists: ["instances", "given", "program", "probe", "receiver", "prometheus", "load", "step", "expect"]
+                lists: [
+                    "instances", "given", "program", "service", "probe", "receiver", "prometheus", "load", "step",
+                    "expect",
+                ]
             )
         } catch {
-            throw source.locate(error)
+            guard text.split(whereSeparator: \.isNewline).contains(where: { $0.hasPrefix("services:") }) else {
+                throw source.locate(error)
+            }
+            throw FakeConsulError(
+                "\(name.isEmpty ? "this" : name) is a Compose file, but a scenario runs programs without containers. "
+                    + "docs/guides/stacks.md shows how to describe its services"
+            )
         }
 
         source.document = document

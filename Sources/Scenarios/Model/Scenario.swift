@@ -22,6 +22,8 @@ public struct Scenario: Sendable {
     public var summary: String
     /// The seed for runs that are not given one; nil for 1. A shrunk scenario has the seed with which it fails.
     public var seed: UInt64?
+    /// The date and time at which the cluster starts; nil for `Instant.simulationStart`.
+    package var startTime: Instant?
     /// The number of servers, if there is one datacenter.
     public var servers: Int
     /// The number of client agents, if there is one datacenter.
@@ -103,6 +105,7 @@ extension Scenario: CodecRepresentable {
             "A scenario",
             .text("summary", else: "", "A description in a sentence or two."),
             Field.optional(.seed("The seed for scenario run without -seed or -seeds. Default: 1.")),
+            startTimeField,
             .integer("servers", in: serverRange, else: 3, "The number of servers."),
             .integer("clients", in: clientRange, else: 0, "The number of client agents."),
             .text(
@@ -145,6 +148,7 @@ extension Scenario: CodecRepresentable {
             make: {
                 summary,
                 seed,
+                startTime,
                 servers,
                 clients,
                 datacenters,
@@ -178,6 +182,7 @@ extension Scenario: CodecRepresentable {
                 ) {}
 
                 scenario.seed = seed
+                scenario.startTime = startTime
                 scenario.copyOf = copyOf
                 scenario.seedData = seedData
 
@@ -206,6 +211,7 @@ extension Scenario: CodecRepresentable {
             (
                 $0.summary,
                 $0.seed,
+                $0.startTime,
                 $0.servers,
                 $0.clients,
                 $0.datacenters,
@@ -230,8 +236,28 @@ extension Scenario: CodecRepresentable {
         }
     ]
 
+    private static let startTimeField: Field<Instant?> = .optional(
+        Field<String>.text("start_time", "The date and time at which a run starts. Default with programs: the present.")
+            .converted(parseStartTime, back: { Timestamp.rfc3339(nanoseconds: $0.nanoseconds) })
+    )
+
+    /// The years 2000 to 2089.
+    package static let startTimes =
+        Instant(nanoseconds: 946_684_800_000_000_000)..<Instant(nanoseconds: 3_786_912_000_000_000_000)
+
+    @Sendable package static func parseStartTime(_ text: String) throws -> Instant {
+        guard let time = (try? Timestamp.parseRFC3339(text)).map(Instant.init(nanoseconds:)), startTimes.contains(time)
+        else {
+            throw FakeConsulError(
+                "must be a time such as 2030-12-31T23:59:00Z, in the years 2000 to 2089",
+                field: "start_time"
+            )
+        }
+        return time
+    }
+
     /// The `instances` blocks. Those of one service in several datacenters get names such as `web@dc2`.
-    private var instanceGroups: [(name: String, value: JSONValue)] {
+    var instanceGroups: [(name: String, value: JSONValue)] {
         let blocks = instances.elements.isEmpty ? [instances] : instances.elements
         let blocksByName = Dictionary(grouping: blocks) { $0.text("name") }
         return blocks.map { block in
@@ -249,7 +275,13 @@ extension Scenario: CodecRepresentable {
             return configuration
         }
 
-        let groups = instanceGroups
+        let machines = ownMachinesOfInstances
+        let groups = instanceGroups.map { name, block in
+            let agents = machines[name]?.map { "c\($0)" }.joined(separator: ",")
+            return (
+                name: name, value: agents.map { JSONValue.object(block.members + [("agent", .string($0))]) } ?? block
+            )
+        }
         let config = JSONValue.reading(Array(configuration.utf8)) ?? .object([])
         return config.changing(["simulation", "instances"]) { configured in
             .object(groups.filter { configured[$0.name] == nil } + configured.members)

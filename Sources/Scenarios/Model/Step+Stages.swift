@@ -14,7 +14,7 @@ extension Step {
         case _ where times > 1 || hasStages: true
         case .fault(let fault): !fault.isInstantaneous
         case .stop, .advance, .run: true
-        case .heal, .put, .delete, .register, .deregister, .mark, .request, .save, .restore: false
+        case .heal, .put, .delete, .register, .deregister, .mark, .request, .save, .restore, .signal: false
         }
     }
 

@@ -180,7 +180,14 @@ final class ProbeRunner {
         case .url(let text):
             let host = target.usesLocalhost ? "http://127.0.0.1" : "http://${HOST}"
             let end = text.hasPrefix("/") ? ":${PORT}" + text : text
-            replica.read(.url(end.hasPrefix(":") ? host + end : end), within: probe.timeout, completion: completion)
+            let request = ProbeRequest(
+                page: replica.expanding(end.hasPrefix(":") ? host + end : end),
+                method: probe.method,
+                headers: probe.header.map { ($0, replica.expanding($1)) },
+                body: replica.expanding(probe.body),
+                timeout: probe.timeout
+            )
+            replica.fetch(request, completion: completion)
         case .file(let name):
             let path = absolute(name, of: target)
             guard Files.fingerprint(of: path) != target.oldFile else {
@@ -205,7 +212,6 @@ final class ProbeRunner {
 
         let sample = probe.test(reading)
         round.results[position] = (sample, run.testbed.now)
-        sample.failure.map(programs.checkDate)
         hasMatched = hasMatched || sample.failure == nil || sample.matchingLines > 0 && sample.hasExpectedStatus
         hasHadValue = hasHadValue || sample.value != nil
 

@@ -54,7 +54,7 @@ extension Scenario {
                 readDatacenter: DatacenterSource.read
             )
         }
-        return .forPrograms(configuration, seed: seed)
+        return .forPrograms(configuration, seed: seed, startTime: startTime)
     }
 }
 

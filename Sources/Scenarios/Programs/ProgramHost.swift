@@ -37,8 +37,8 @@ package protocol ProgramHandle: AnyObject {
     var hasChildren: Bool { get }
 
     func setFrozen(_ isFrozen: Bool)
-    /// Sends SIGTERM to the first process, as a container runtime does.
-    func terminate()
+    /// Sends a signal only to the main process, as a container runtime does.
+    func signalMainProcess(_ signal: Int32)
     func kill()
 }
 
@@ -62,6 +62,11 @@ package struct ProgramLaunch {
     /// The time after which it is killed.
     package var limit: Duration?
     package var onLine: ((String) -> Void)?
+    /// The time for which a call to `listen` waits. It only applies in virtual time.
+    package var startsIn = Duration.zero
+    /// Gets the exit status of the main process if others are left. If it returns true, the oldest of those becomes the
+    /// main process, as under systemd. It only applies in virtual time.
+    package var outlivesMainProcess: ((Int32) -> Bool)?
 
     package init(_ command: [String], as role: Role, agent: Int, onExit: @escaping (Int32, String) -> Void) {
         self.command = command

@@ -53,7 +53,11 @@ extension ProgramSet {
         let ofOutput = silent.prefix(1).map {
             "\($0) printed no line at all; if it buffers its output, let it flush that"
         }
-        guard haveUsedConsul else { return ofOutput + (command == nil ? [Self.noRequest] : []) }
+        guard haveUsedConsul else {
+            // A program whose agent registers it needs no requests.
+            let needsRequests = command == nil && run.scenario.programs.allSatisfy(\.services.isEmpty)
+            return ofOutput + (needsRequests ? [Self.noRequest] : [])
+        }
         return ofOutput + ruleWarnings
     }
 

@@ -35,13 +35,14 @@ final class ProgramSet {
     private let programs: [Program]
     /// The variables with the addresses of all replicas and receivers, such as `WORKER_1_ADDR`.
     private var addresses: [String] = []
-    /// The reason why a receiver or an exporter can't listen.
-    private var listenError: String?
+    /// The reason why a receiver, an exporter or a replica can't start.
+    private var setupError: String?
     private var startTimes: [String: Instant] = [:]
     private var readyPrograms: Set<String> = []
     /// For each replica, the services that its agent had before any program started.
     private var foreignServices: [[String]] = []
-    private var dateEncounter: LimitEncounter?
+    /// For each replica, the services that the file lets its agent register.
+    private var services: [[JSONValue]] = []
     /// The number of times that a watch has started its script.
     private(set) var watchScriptCount = 0
     /// The latest failure of such a script.
@@ -53,6 +54,8 @@ final class ProgramSet {
     private static let maxReadinessWait = Duration.seconds(30)
     /// A program may exit a few times until another one is up.
     private static let maxStarts = 15
+    /// The time within which a daemon leaves the process that has started it.
+    private static let maxDetachTime = Duration.seconds(5)
     private static let commandTimeout = Duration.seconds(600)
 
     var testbed: Testbed { context.host.testbed }
@@ -115,7 +118,7 @@ final class ProgramSet {
         do {
             return try context.host.serve(at: host, handler)
         } catch {
-            listenError = "\(error)"
+            setupError = "\(error)"
             return ""
         }
     }
@@ -135,25 +138,62 @@ final class ProgramSet {
             try? network?.declareHost(name, as: testbed.agents[agents[index]].name)
         }
 
-        replicas = programs.enumerated().map { index, program in
+        for (index, name) in names.enumerated() {
             let own =
-                ProgramLaunch.variables(ofReplica: names[index], at: locations[index])
+                ProgramLaunch.variables(ofReplica: name, at: locations[index])
                 + ["CONSUL_EXPORTER_ADDR=" + exporterAddress(at: agents[index])]
-            let defaults = own + variables(token: program.token, folder: context.folders[index])
-            let known = defaults + context.host.environment(at: agents[index])
-            return Replica(
-                names[index],
-                command: program.arguments
-                    ?? ["/bin/sh", "-c", scenario.script(for: ShellCommand.replacingTheShell(program.command))],
-                variables: ProgramLaunch.merge(
-                    program.variables.map { ShellCommand.expand($0, with: known) },
-                    over: defaults
-                ),
-                tokenRules: nil,
-                agent: agents[index],
-                on: context.host
-            )
+            addReplica(name, at: agents[index], host: locations[index].host, with: own)
         }
+    }
+
+    private func addReplica(_ name: String, at agent: Int, host: String, with own: [String]) {
+        let (program, folder) = (programs[replicas.count], context.folders[replicas.count])
+        let user = changeUser(of: program, in: folder)
+        let defaults = own + variables(token: program.token, folder: folder) + (user?.variables ?? [])
+        let inherited = context.host.environment(at: agent)
+        let variables = ProgramLaunch.merge(
+            program.variables.map { ShellCommand.expand($0, with: defaults + inherited) },
+            over: defaults
+        )
+
+        // In real time, the node's address is not that of the replica.
+        let number = replicas.count - indexes(of: program).lowerBound + 1
+        let ownServices = program.services(
+            ofReplica: number,
+            with: variables + inherited,
+            address: isVirtual ? nil : host
+        )
+        let others = zip(replicas, services).filter { $0.0.agent == agent }.flatMap(\.1)
+        services.append(ownServices)
+        do {
+            try program.checkServices(ownServices, besides: others)
+            try program.writeTemplates(to: folder, with: variables + inherited, in: scenario)
+        } catch {
+            setupError = error.reason
+        }
+
+        let command = ShellCommand.replacingTheShell(program.command)
+        let arguments = program.arguments ?? ["/bin/sh", "-c", scenario.script(for: user?.running(command) ?? command)]
+        replicas.append(
+            Replica(name, command: arguments, variables: variables, tokenRules: nil, agent: agent, on: context.host)
+        )
+    }
+
+    /// Gives a replica's folder to the program's user, and returns that; nil if it runs as ours.
+    private func changeUser(of program: Program, in folder: String) -> SystemUser? {
+        guard let user = try? program.otherUser() else { return nil }
+        guard geteuid() == 0 else {
+            run.warn(
+                LimitEncounter(
+                    .otherUser,
+                    "\(program.name) runs as you, and not as \(program.user), because you are not root"
+                ).text
+            )
+            return nil
+        }
+
+        _ = chown(folder, user.id, user.group)
+        return user
     }
 
     private func variables(token: String?, folder: String) -> [String] {
@@ -163,8 +203,8 @@ final class ProgramSet {
 
     /// Starts the programs and their probes, and continues when all are ready.
     func start(then resume: @escaping () -> Void) {
-        if let listenError {
-            return run.abort(because: listenError)
+        if let setupError {
+            return run.abort(because: setupError)
         }
 
         // The file says which exits are acceptable. A test suite alone may well break the rules on purpose.
@@ -179,6 +219,8 @@ final class ProgramSet {
 
         for (index, replica) in replicas.enumerated() {
             replica.delaysRestarts = false
+            replica.startsIn = isVirtual ? programs[index].startsIn : .zero
+            replica.outlivesMainProcess = { [weak self] in self?.continues(index, afterStatus: $0) ?? false }
             replica.onLine = synchronized { [unowned self] in record(line: $0, of: index) }
             replica.onExit = synchronized { [unowned self] in exited(index, wasTerminated: $0) }
         }
@@ -202,8 +244,17 @@ final class ProgramSet {
 
     private func launch(_ program: Program) {
         startTimes[program.name] = testbed.now
+        if !isVirtual, program.startsIn > .zero {
+            run.warn(
+                LimitEncounter(.processesInRealTime, "in real time, starts_in has no effect on \(program.name)").text
+            )
+        }
+
         do {
-            for replica in replicas[indexes(of: program)] {
+            for (replica, services) in zip(replicas[indexes(of: program)], services[indexes(of: program)]) {
+                for service in services {
+                    try testbed.configure(service: service, at: replica.agent)
+                }
                 try testbed.addProgram(replica.name, at: replica.agent, restart: program.restart.policy)
             }
         } catch {
@@ -221,7 +272,7 @@ final class ProgramSet {
             return
         }
 
-        let limit = max(scenario.convergenceTimeout, Self.maxReadinessWait * 2)
+        let limit = max(scenario.convergenceTimeout, Self.maxReadinessWait * 2) + program.startsIn
         if testbed.now - start > limit {
             run.abort(because: "\(program.name) is not ready after \(GoDuration.format(limit)): \(problem)")
         }
@@ -250,7 +301,8 @@ final class ProgramSet {
         let replica = replicas[index]
         guard let start = replica.runningSince else { return replica.hasFinished }
 
-        let uptime = testbed.now - start
+        let uptime = testbed.now - start - replica.startsIn
+        guard uptime >= .zero else { return false }
         guard uptime < Self.maxReadinessWait else { return true }
         guard replica.firstSuccess != nil || uptime >= Self.firstRequestTimeout else { return false }
         // The steps must not miss a job's work.
@@ -271,6 +323,13 @@ final class ProgramSet {
     /// Returns true if the replica is a job that has succeeded.
     func hasFinished(_ index: Int) -> Bool {
         programs[index].isJob && replicas[index].hasFinished
+    }
+
+    /// The time from which all running replicas with `starts_in` can listen; nil if there are none.
+    var endOfSlowStarts: Instant? {
+        replicas.filter { $0.hasProcess && $0.startsIn > .zero }.compactMap { replica in
+            replica.startedAt.map { $0 + replica.startsIn }
+        }.max()
     }
 
     /// The reason why the run can't end yet; nil if all jobs have ended.
@@ -296,18 +355,7 @@ final class ProgramSet {
     }
 
     /// The limits that the programs have met so far.
-    var encounters: [LimitEncounter] { context.host.encounters + [dateEncounter].compactMap { $0 } }
-
-    /// Notices an error about a certificate that is newer than the virtual date.
-    func checkDate(in message: String) {
-        guard isVirtual, dateEncounter == nil, message.contains("not yet valid") || message.contains("NotYetValid")
-        else {
-            return
-        }
-
-        let advice = "in virtual time, the date is 2026-01-05: issue it for an earlier date, or pass -real-time"
-        dateEncounter = LimitEncounter(.date, "a certificate was not yet valid, because " + advice, at: testbed.now)
-    }
+    var encounters: [LimitEncounter] { context.host.encounters }
 
     func record(_ phase: AgentPhase, of index: Int) {
         states[index].append((testbed.now, phase))
@@ -331,11 +379,30 @@ final class ProgramSet {
     }
 
     private func record(line: String, of index: Int) {
-        checkDate(in: line)
         log.record(line: line, of: replicas[index].name, at: testbed.now)
         for probe in probes {
             probe.record(line: line, of: index)
         }
+    }
+
+    /// Returns true if a replica goes on without its main process. Otherwise, its supervisor kills the others.
+    private func continues(_ index: Int, afterStatus status: Int32) -> Bool {
+        let (program, replica) = (programs[index], replicas[index])
+        guard replica.process?.isTerminating == false, !program.isJob else { return false }
+        if replica.isStoppingAfterSignal {
+            guard !program.restart.policy.restarts(afterStatus: Int(status)) else { return false }
+
+            let advice = "if that was only the shell, start the last command with exec"
+            run.warn("a signal has ended the main process of \(replica.name), but its others live on: \(advice)")
+            return true
+        }
+
+        // A later exit is not that of a daemon's start command, but the end of the program.
+        guard status == 0, let start = replica.startedAt, testbed.now - start < Self.maxDetachTime + program.startsIn
+        else { return false }
+
+        run.warn("the first process of \(replica.name) exited at its start, so the run takes its child for a daemon")
+        return true
     }
 
     private func exited(_ index: Int, wasTerminated: Bool) {
@@ -346,7 +413,11 @@ final class ProgramSet {
         }
         guard program.arguments == nil else { return commandExited(with: exit.status) }
 
-        if replica.hasLeftChildren {
+        if replica.hasLeftChildren, !isVirtual, !wasTerminated || replica.isStoppingAfterSignal {
+            let text =
+                "the first process of \(replica.name) exited before its children, which were killed: keep the program in the foreground, or use virtual time"
+            run.warn(LimitEncounter(.processesInRealTime, text).text)
+        } else if replica.hasLeftChildren, !replica.isStoppingAfterSignal {
             let advice = wasTerminated ? "start the last command with exec" : "keep the program in the foreground"
             run.warn("the first process of \(replica.name) exited before its children, which were killed: \(advice)")
         }
@@ -354,9 +425,12 @@ final class ProgramSet {
         let isInCrashLoop = run.isWarmingUp && !run.timeline.hasActiveFaults && replica.quickExits >= Self.maxStarts
         let couldNotStart = ShellCommand.launchFailures.contains(exit.status) || isInCrashLoop && exit.status != 0
         let isRestarted = program.restart.policy.restarts(afterStatus: Int(exit.status)) && !couldNotStart
-        guard !wasTerminated, !isRestarted, !program.isJob || exit.status != 0 else { return }
+        // After a signal, nothing would start a job again.
+        let isExcused = wasTerminated && !(program.isJob && replica.isStoppingAfterSignal)
+        guard !isExcused, !isRestarted, !program.isJob || exit.status != 0 else { return }
 
-        let advice = exit.status == 0 ? "; if it ends by itself, set job = true" : ""
+        let ofDaemons = isVirtual ? "" : ". If it is a daemon, end that, and keep it in the foreground in real time"
+        let advice = exit.status == 0 ? "; if it ends by itself, set job = true" + ofDaemons : ""
         if run.isWarmingUp, couldNotStart || !run.timeline.hasActiveFaults && !program.isJob {
             run.abort(because: "\(replica.name) could not start: it \(exit.summary)\(advice)")
         } else if run.convergedAt != nil, !run.isOver {

@@ -28,6 +28,8 @@ package final class Replica {
     package private(set) var process: ApplicationProcess?
     /// The latest start, or the end of the latest freeze; nil while the program doesn't run.
     package private(set) var runningSince: Instant?
+    /// The latest start; nil before the first.
+    private(set) var startedAt: Instant?
     package private(set) var lastExit: (at: Instant, status: Int32, summary: String)?
     package private(set) var hasLeftChildren = false
     /// The number of exits in a row that came soon after a start.
@@ -48,6 +50,10 @@ package final class Replica {
     var delaysRestarts = true
     /// If set, it gets the lines of the output in place of the timeline.
     var onLine: ((String) -> Void)?
+    /// The time after each start during which it can't listen yet.
+    var startsIn = Duration.zero
+    /// Decides whether it goes on, if its main process has exited with this status and others are left.
+    var outlivesMainProcess: ((Int32) -> Bool)?
     /// Called when the program has exited, unless a fault has killed it.
     var onExit: ((_ wasTerminated: Bool) -> Void)?
 
@@ -57,6 +63,8 @@ package final class Replica {
     private let testbed: Testbed
     private let variables: [String]
     private var handle: (any ProgramHandle)?
+    /// The time at which a step has last sent a signal that ends programs; `.latest` while a freeze holds it.
+    private var stopSignalTime: Instant?
     private var hasPatientRequest = false
     private var lastTrafficFailure: Instant?
     private var awaitsTrafficSuccess = false
@@ -69,6 +77,8 @@ package final class Replica {
     /// The limit for a file or a response.
     static let maxTextSize = 1 << 20
     private static let maxLines = 16
+    /// The time after a signal within which an exit counts as its result. It is also the grace period of `leave`.
+    private static let maxStopTime = Duration.seconds(30)
     private static let stateTimeout = Duration.seconds(5)
 
     /// - Parameters:
@@ -110,10 +120,11 @@ package final class Replica {
             let delay = quickExits < 3 || !delaysRestarts ? 0 : min(120, 5 * quickExits * quickExits)
             testbed.after(.seconds(delay)) { [weak self] in self?.launch(new) }
         } else if new.state != old?.state {
+            stopSignalTime = stopSignalTime.map { min($0, testbed.now) }
             handle?.setFrozen(new.state == .frozen)
             runningSince = new.state == .frozen ? nil : testbed.now
         } else if new.isTerminating {
-            handle?.terminate()
+            handle?.signalMainProcess(SIGTERM)
         }
     }
 
@@ -126,7 +137,20 @@ package final class Replica {
     /// Sends SIGTERM, without telling the cluster.
     func terminate() {
         handle?.setFrozen(false)
-        handle?.terminate()
+        handle?.signalMainProcess(SIGTERM)
+    }
+
+    /// True while it runs or is frozen.
+    var hasProcess: Bool { handle != nil }
+    /// True if a step has just sent a signal that ends programs.
+    var isStoppingAfterSignal: Bool { stopSignalTime.map { $0 >= testbed.now - Self.maxStopTime } ?? false }
+
+    func send(_ signal: Action.Signal) {
+        if signal.endsProgram {
+            stopSignalTime = process?.state == .frozen ? .latest : testbed.now
+        }
+        testbed.note("gets " + signal.rawValue, from: name, isEvidence: true)
+        handle?.signalMainProcess(signal.number)
     }
 
     /// Starts it without a process in the cluster, so that no fault hits it.
@@ -152,9 +176,13 @@ package final class Replica {
         launch.variables =
             variables + (tokenRules.map { ["CONSUL_HTTP_TOKEN=" + testbed.state.token(for: $0)] } ?? [])
         launch.sender = sender
+        launch.startsIn = startsIn
+        launch.outlivesMainProcess = outlivesMainProcess
+        stopSignalTime = nil
         launch.onLine = { [weak self] in self?.record(line: $0) }
         lines = []
         firstSuccess = nil
+        startedAt = testbed.now
         runningSince = testbed.now
         handle = host.start(launch)
     }
@@ -184,7 +212,7 @@ package final class Replica {
         lastExit = (testbed.now, status, "exits with status \(status)" + (reason.isEmpty ? "" : " (\(reason))"))
         quickExits = testbed.now - (runningSince ?? testbed.now) < Self.minUptime ? quickExits + 1 : 0
         hasLeftChildren = handle?.hasChildren == true
-        let wasTerminated = process?.isTerminating == true
+        let wasTerminated = process?.isTerminating == true || isStoppingAfterSignal
         if process == nil {
             runningSince = nil
         } else {
@@ -232,9 +260,7 @@ package final class Replica {
     func read(_ source: StateSource, within limit: Duration, completion: @escaping (Reading) -> Void) {
         switch source {
         case .url(let url):
-            host.fetch(ProbeRequest(page: expanding(url), timeout: limit), at: agent) {
-                completion(Reading(text: $0.page, status: $0.statusCode ?? 0, error: $0.summary))
-            }
+            fetch(ProbeRequest(page: expanding(url), timeout: limit), completion: completion)
         case .file(let path):
             completion(Reading(text: Self.read(expanding(path)), error: "a missing or special file, " + path))
         case .command(let script):
@@ -245,10 +271,15 @@ package final class Replica {
         }
     }
 
-    /// A pipe would block the simulation.
+    /// Sends a request from the replica's own machine.
+    func fetch(_ request: ProbeRequest, completion: @escaping (Reading) -> Void) {
+        host.fetch(request, at: agent) {
+            completion(Reading(text: $0.page, status: $0.statusCode ?? 0, error: $0.summary))
+        }
+    }
+
     private static func read(_ path: String) -> String? {
-        var status = stat()
-        guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG else { return nil }
+        guard Files.isRegular(path) else { return nil }
         return (try? Files.read(path, limit: maxTextSize)).map { String(decoding: $0, as: UTF8.self) }
     }
 

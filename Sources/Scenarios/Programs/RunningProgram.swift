@@ -126,9 +126,9 @@ final class RunningProgram: ProgramHandle {
         send(isFrozen ? SIGSTOP : SIGCONT)
     }
 
-    func terminate() {
+    func signalMainProcess(_ signal: Int32) {
         if let child, !hasExited {
-            ChildProcess.send(SIGTERM, to: child.id)
+            ChildProcess.send(signal, to: child.id)
         }
     }
 

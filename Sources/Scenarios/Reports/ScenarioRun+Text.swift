@@ -35,7 +35,7 @@ extension ScenarioRun: CustomStringConvertible {
             lines += ["  Events until \(Self.time(times[0])):"] + events
         }
         lines += passed || isAborted ? [] : notificationLines
-        let totals = [statistics] + (verdict.isFailure ? [] : notes)
+        let totals = [statistics] + (verdict.isFailure ? [repetition].compactMap { $0 } : notes)
         lines += isAborted ? [] : totals.map { "  " + $0 }
         lines += warnings.map { "  Warning: " + $0 }
         if verdict.isFailure {

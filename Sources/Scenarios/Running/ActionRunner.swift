@@ -104,6 +104,13 @@ final class ActionRunner {
             testbed.controlClock(.advance(by: time, .lapse), completion: run.ifAlive(done))
         case .run(let command):
             runCommand(command, of: step, done)
+        case .signal(let signal, let target):
+            let names = (try? testbed.targets(of: .pause(target))) ?? []
+            let replicas = (run.programs?.replicas ?? []).filter { names.contains($0.name) && $0.hasProcess }
+            replicas.forEach { $0.send(signal) }
+            done(
+                replicas.isEmpty ? "\(action.json.text("to")) is not running, so it can't get \(signal.rawValue)" : nil
+            )
         case .save(let name):
             send(ActionRequest("GET", "/v1/snapshot")) { [self] response in
                 snapshots[name] = response.body
@@ -330,7 +337,7 @@ final class ActionRunner {
             request.agent = to.flatMap { testbed.agents(for: $0).first }
             request.token = token
             return [request]
-        case .fault, .heal, .stop, .advance, .run, .save, .restore:
+        case .fault, .heal, .stop, .advance, .run, .signal, .save, .restore:
             return []
         }
     }

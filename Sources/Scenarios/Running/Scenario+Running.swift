@@ -192,6 +192,7 @@ extension Scenario {
                 seed: seed,
                 recording: recording,
                 isObserved: isObserved,
+                startTime: startTime,
                 readDatacenter: DatacenterSource.read
             )
         }
@@ -202,7 +203,8 @@ extension Scenario {
         // A source that can't be read is reported when the configuration is loaded.
         let copy = copyOf.isEmpty ? nil : try? DatacenterSource.read(copyOf)
         let counts = datacenters.split { ",=+".contains($0) }.compactMap { UInt16($0) }
-        let agents = copy?.agentCount ?? (datacenters.isEmpty ? servers &+ clients : counts.reduce(0) { $0 + Int($1) })
+        let agents =
+            copy?.agentCount ?? (datacenters.isEmpty ? servers &+ clientCount : counts.reduce(0) { $0 + Int($1) })
         let registered = actions.map { _, action, times in
             if case .register(_, let count, _) = action {
                 Double(count) * Double(times)

@@ -45,6 +45,8 @@ public struct ScenarioRun: Sendable {
     package var searchVerdict: Verdict?
     /// See `SharedSearch`.
     package var notes: [String] = []
+    /// A sentence that says whether a failure has repeated in a second run; nil if there was none.
+    package var repetition: String?
     /// True if a check is undecided although there was something to observe, so that it may hide a violation.
     private(set) var lacksData: Bool
     /// The findings that don't change the verdict.

@@ -155,7 +155,7 @@ extension Scenario {
         }
 
         let sizes = Self.sizes(of: consul.agents)
-        let needed = datacenters.isEmpty ? [(sizes[0].name, servers, clients)] : Self.sizes(in: datacenters)
+        let needed = datacenters.isEmpty ? [(sizes[0].name, servers, clientCount)] : Self.sizes(in: datacenters)
         let fits = needed.allSatisfy { name, servers, clients in
             sizes.contains { $0.name == name && $0.servers == servers && $0.clients >= clients }
         }

@@ -70,7 +70,8 @@ final class StagedStep {
 
             run.after(stage.duration ?? .zero) { [self] in
                 guard let target = stage.target else { return next() }
-                awaitRecovery(of: target, until: run.now + run.scenario.convergenceTimeout, then: next)
+                let startTime = run.programs?.replicas.first { $0.name == target }?.startsIn ?? .zero
+                awaitRecovery(of: target, until: run.now + startTime + run.scenario.convergenceTimeout, then: next)
             }
         }
         run.actions.perform(stage.action, of: number, for: stage.duration, done: awaitEnd, injected: injected)

@@ -239,7 +239,13 @@ final class StepRunner {
         let loads = resolved.starts.indices.filter { run.timeline.loads[$0] == nil }
         if steps.isEmpty, loads.isEmpty {
             let endOfSetup = scenario.given.compactMap(\.duration).max() ?? .zero
-            return run.after(max(.zero, endOfSetup - run.now) + run.timing.coolDownTime) { [self] in run.endSteps() }
+            return run.after(max(.zero, endOfSetup - run.now) + run.timing.coolDownTime) { [self] in
+                // The aftermath of a restart includes the program's start.
+                guard let end = run.programs?.endOfSlowStarts, end + run.timing.coolDownTime > run.testbed.now else {
+                    return run.endSteps()
+                }
+                run.after(end + run.timing.coolDownTime - run.testbed.now) { [self] in run.endSteps() }
+            }
         }
 
         // Only a condition can block the remaining steps forever.

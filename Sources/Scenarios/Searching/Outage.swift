@@ -205,7 +205,16 @@ extension Scenario {
         }
 
         monitor.slowDownStarts()
+        monitor.keepClientAgents()
         return monitor
+    }
+
+    /// Spreads the instances over the existing client agents, because the monitor's own files wouldn't know others.
+    private mutating func keepClientAgents() {
+        guard !ownMachinesOfInstances.isEmpty else { return }
+
+        let agents = JSONValue.string((1...clients).map { "c\($0)" }.joined(separator: ","))
+        instances = .array(instances.elements.map { $0.changing(["agent"]) { $0 == .null ? agents : $0 } })
     }
 
     /// A deployment only tests a monitor if its new instances are critical for a while.

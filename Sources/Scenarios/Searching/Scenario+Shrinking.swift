@@ -57,7 +57,7 @@ extension Scenario {
                 while attempts < maxAttempts, let kept = shrinker.nextCandidate() {
                     let edited = Set(paths).subtracting(kept.map { paths[$0] })
                     let json = file.applying(simplification.edit, at: edited)
-                    guard let simpler = try? Scenario(json, at: ""), (try? ResolvedScenario(simpler)) != nil else {
+                    guard let simpler = try? Scenario(json, at: ""), keepsMeaning(in: simpler) else {
                         continue
                     }
 
@@ -74,6 +74,14 @@ extension Scenario {
 
         // The kernel orders the threads of programs, so a candidate may have failed by chance.
         return startsProcesses ? accepted.dropFirst().last { fails($0, with: goal) } ?? accepted[0] : best
+    }
+
+    /// Returns false if a simpler scenario is invalid, or if a condition would read a key in place of a removed probe.
+    private func keepsMeaning(in simpler: Scenario) -> Bool {
+        guard let conditions = (try? ResolvedScenario(simpler))?.conditions.map(\.condition) else { return false }
+        return !conditions.contains {
+            $0.measure == .value && $0.probe == nil && probes.map(\.name).contains($0.subject)
+        }
     }
 
     /// Returns true if the expectation with this text asks for something to happen, such as a page.

@@ -45,6 +45,7 @@ struct AlertTestCommand {
 
         try cluster.checkSize(source: monitor.copyOf, datacenters: monitor.datacenters)
         monitor = try cluster.applied(to: monitor).preparedForOutages()
+        monitor = try ProgramRuntime.settingStartTime(of: monitor, for: call, isVirtual: true)
         let repeated = call.all.filter { Self.ruleFlags.contains($0.flag) || $0.flag == "deadline" }
         let skipped = (call.names("skip") ?? []).filter { name in !Outage.all.contains { $0.name == name } }
         monitor.source.arguments =

@@ -24,8 +24,8 @@ struct ProgramCertificates {
     /// - Parameter hosts: the outside hosts that receivers stand for. The certificate is also valid for them.
     init(for cluster: ClusterOptions, hosts: [String] = []) throws {
         let datacenter = cluster.settings["datacenter"]?.text ?? "dc1"
-        // They are valid in virtual and in real time.
-        let now = min(.simulationStart, WallClock().now)
+        // They are valid in real time, and for any start of a scenario.
+        let now = Scenario.startTimes.lowerBound
         let agent = try LoopbackCertificates(datacenters: [datacenter], hosts: hosts, now: now, days: 36_500)
         material.chain = [PEMBlock.first(in: agent.certificate)?.bytes ?? []]
         material.key = PEMBlock.first(in: agent.key)?.bytes ?? []

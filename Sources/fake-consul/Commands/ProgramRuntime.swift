@@ -47,6 +47,28 @@ final class ProgramRuntime: Sendable {
         TracedRun.prepareProcess()
     }
 
+    /// The next full minute. A new certificate is valid then, and timers have the same phase in each run.
+    private static let present = Instant(nanoseconds: 0) + .seconds((WallClock().now.seconds / 60 + 1) * 60)
+
+    /// Returns a scenario with the time of `-start-time`. By default, programs in virtual time get the present.
+    static func settingStartTime(of scenario: Scenario, for call: CommandCall, isVirtual: Bool) throws -> Scenario {
+        var time = isVirtual && scenario.startsProcesses && scenario.startTime == nil ? present : nil
+        do {
+            time = try call.values["start-time"].map(Scenario.parseStartTime) ?? time
+        } catch let error as FakeConsulError {
+            throw CommandError("-start-time: " + error.reason)
+        }
+        if time != nil || scenario.startTime != nil, scenario.hasRuleFiles, !scenario.startsProcesses {
+            throw CommandError("A start time has no effect on rule files. To test their dates, run a real Prometheus")
+        }
+        guard let time else { return scenario }
+
+        var scenario = scenario
+        scenario.startTime = time
+        scenario.source.flags.append("-start-time=" + Timestamp.rfc3339(nanoseconds: time.nanoseconds))
+        return scenario
+    }
+
     /// Returns the way in which the programs of scenarios run.
     ///
     /// - Parameter certificates: nil for real time.

@@ -60,7 +60,8 @@ struct ScenarioCommand: Sendable {
             rules: rules,
             isVirtual: isVirtual
         )
-        let status = try call.values["vary"] == nil ? command.run(scenarios) : command.compare(scenarios[0])
+        let dated = try scenarios.map { try ProgramRuntime.settingStartTime(of: $0, for: call, isVirtual: isVirtual) }
+        let status = try call.values["vary"] == nil ? command.run(dated) : command.compare(dated[0])
         if let signal = runtime.interruption {
             throw CommandError.interrupted(by: signal)
         }
@@ -131,7 +132,7 @@ struct ScenarioCommand: Sendable {
         if let command = call.command {
             runs = try run(scenarios, for: command) { try reports.write(ScenarioSuite($0)) }
         } else {
-            runs = try runtime.handlingSignals { try perform(scenarios) }
+            runs = try runtime.handlingSignals { try zip(perform(scenarios), scenarios).map(repeatingFailure) }
         }
         for index in runs.indices {
             runs[index].allowsInconclusive = call.allowsInconclusive
@@ -153,6 +154,24 @@ struct ScenarioCommand: Sendable {
             show("\(runs[0])\(replay)", isError: runs[0].isAborted)
         }
         return suite.exitStatus
+    }
+
+    /// Runs a failure with programs once more, because the seed doesn't decide everything that they do.
+    private func repeatingFailure(_ run: ScenarioRun, of scenario: Scenario) throws -> ScenarioRun {
+        guard isVirtual, scenario.startsProcesses, run.verdict.isFailure, !runtime.isCancelled() else { return run }
+
+        let second = try runner.run(scenario, run.settings)
+        guard !runtime.isCancelled() else { return run }
+
+        var run = run
+        if second.failures == run.failures {
+            run.repetition = "A second run had the same failure."
+        } else {
+            let result = second.verdict.isFailure ? "failed too, but not in the same way" : "did not fail"
+            run.repetition =
+                "A second run \(result). The programs depend on more than the seed, such as threads or process IDs."
+        }
+        return run
     }
 
     /// Standard output belongs to the command, if there is one.

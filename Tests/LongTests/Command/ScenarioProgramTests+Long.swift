@@ -170,7 +170,6 @@ extension ScenarioProgramTests {
         ),
         (#"program "app" { command = "sleep 8; curl -s localhost:8502" }"#, 3, "gRPC port"),
         (#"program "app" { command = "sleep 8; curl -s localhost:5432" }"#, 2, "unexpected exit"),
-        (#"program "app" { command = "sleep 8; echo certificate is not yet valid; exit 1" }"#, 3, "(limit: date)"),
         (
             #"config { disable_remote_exec = false } program "app" { command = "sleep 8; \#(BuiltCommand.path) exec true" }"#,
             3, "(limit: outside calls of an agent)"

@@ -44,7 +44,10 @@ struct LimitTests {
     @Test(arguments: [
         (#"step { skew_clock = "machine:app-1"  offset = "1h" }"#, "with `agent:NAME`"),
         (#"step { fill_disk = "machine:c1" }"#, "would not affect app-1"),
-        (#"instances "web" { count = 1 } step { partition = "app" }"#, "shares its machine with instances"),
+        (
+            #"datacenters = "dc1=3+1"  instances "web" { count = 1 } step { partition = "app" }"#,
+            "shares its machine with instances"
+        ),
         ("config { limits { rpc_max_conns_per_client = 1 } }", "limits.rpc_max_conns_per_client has no effect"),
         (#"config { services = [{ name = "web" }] }"#, "only apply to the first server"),
         (#"instances "web" { forward = "127.0.0.1:1" }"#, "Declare that server as a program"),
@@ -58,6 +61,8 @@ struct LimitTests {
         #"step { skew_clock = "agent:app-1"  offset = "1h" }"#,
         #"instances "web" { count = 1 } step { partition = "leader" }"#,
         #"instances "web" { count = 1 } step { crash = "app" }"#,
+        #"instances "web" { count = 1 } step { partition = "app" }"#,
+        #"instances "web" { agent = "c1" } step { partition = "app" }"#,
     ])
     func similarFile_isAccepted(text: String) throws {
         try Scenario(parsing: Self.program + text).check()

@@ -59,6 +59,6 @@ final class ScriptedCommand: ProgramHost, ProgramHandle {
 
     func fetch(_ request: ProbeRequest, at agent: Int, completion: @escaping (ProbeResult) -> Void) {}
     func setFrozen(_ isFrozen: Bool) {}
-    func terminate() {}
+    func signalMainProcess(_ signal: Int32) {}
     func kill() {}
 }

@@ -103,7 +103,7 @@ struct ScenarioVerdictTests {
         let scenarios = try Self.rows.map { try Self.scenario("\($0.correct)\nexpect { \($0.expectation) }") }
         let measures = try scenarios.compactMap { try ResolvedScenario($0).expectations[0]?.condition.measure }
         // The others are in `ScenarioProgramTests`, `ReceiverTests` and `AlertConditionTests`.
-        expectEqual(Set(measures + [.passing, .lines, .calls, .alerts]), Set(Condition.Measure.allCases))
+        expectEqual(Set(measures + [.passing, .lines, .calls, .alerts, .pages]), Set(Condition.Measure.allCases))
 
         let assertions = scenarios.map { $0.expectations[0].assertion.kindName }
         expectEqual(Set(assertions + ["rules", "command"]), Set(Expect.Assertion.names))

@@ -36,12 +36,27 @@ package struct ProbeRequest: Hashable, Sendable {
 }
 
 extension ProbeRequest {
-    /// Creates a request whose result has a `page`.
-    package init(page url: String, timeout: Duration) {
-        let headers = [("Accept", "*/*"), ("Accept-Encoding", "identity"), ("User-Agent", "fake-consul")]
+    /// Creates a request whose result has a `page`. Like a probe of Kubernetes, it accepts any certificate.
+    package init(
+        page url: String,
+        method: String = "GET",
+        headers: [(name: String, value: String)] = [],
+        body: String = "",
+        timeout: Duration
+    ) {
+        let own = headers.map { name, value in
+            let words = name.split(separator: "-").map { $0.prefix(1).uppercased() + $0.dropFirst().lowercased() }
+            return HTTPProbeHeader(name: words.joined(separator: "-"), values: [value])
+        }
+        let host = own.value("Host") ?? ""
         let probe = HTTPProbe(
             url: url,
-            headers: headers.map { HTTPProbeHeader(name: $0, values: [$1]) },
+            method: method,
+            headers: own.adding(defaults: [
+                ("Accept", "*/*"), ("Accept-Encoding", "identity"), ("User-Agent", "fake-consul"),
+            ]),
+            body: body,
+            tls: ProbeTLS(skipsVerification: true, serverName: host.cut(at: ":")?.0 ?? host),
             keepsPage: true
         )
         self.init(kind: .http(probe), timeout: timeout, outputMaxSize: 1 << 20)

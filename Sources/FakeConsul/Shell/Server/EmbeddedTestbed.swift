@@ -21,6 +21,7 @@ package final class EmbeddedTestbed: Testbed {
     ///   - configuration: settings from Consul's configuration files, in HCL or JSON.
     ///   - recording: the target of a recording, which `endRecording` completes.
     ///   - isObserved: false if the agents' logs and metrics will not be read.
+    ///   - startTime: nil for `Instant.simulationStart`.
     ///   - readDatacenter: reads the source of a copy.
     package convenience init(
         simulation: JSONValue,
@@ -28,10 +29,11 @@ package final class EmbeddedTestbed: Testbed {
         seed: UInt64,
         recording: RecordingTarget? = nil,
         isObserved: Bool = true,
+        startTime: Instant? = nil,
         readDatacenter: DatacenterCopy.Reader? = nil
     ) throws(FakeConsulError) {
         let loaded = try Self.configuration(configuration, simulation: simulation, readDatacenter: readDatacenter)
-        self.init(loaded, seed: seed, recording: recording, isObserved: isObserved)
+        self.init(loaded, seed: seed, recording: recording, isObserved: isObserved, startTime: startTime)
     }
 
     /// Loads a configuration, from which any number of clusters can start.
@@ -72,11 +74,15 @@ package final class EmbeddedTestbed: Testbed {
     }
 
     /// Starts a cluster for real programs, whose sockets the caller connects to `socketNetwork`.
-    package static func forPrograms(_ configuration: AgentConfiguration, seed: UInt64) -> EmbeddedTestbed {
+    package static func forPrograms(
+        _ configuration: AgentConfiguration,
+        seed: UInt64,
+        startTime: Instant? = nil
+    ) -> EmbeddedTestbed {
         var configuration = configuration
         configuration.vacateLocalhost()
 
-        let testbed = EmbeddedTestbed(configuration, seed: seed)
+        let testbed = EmbeddedTestbed(configuration, seed: seed, startTime: startTime)
         testbed.journal.assumeNoSockets()
         testbed.socketNetwork.startDNS()
         testbed.socketNetwork.defaultListener = { [weak testbed] port, agent in
@@ -111,7 +117,8 @@ package final class EmbeddedTestbed: Testbed {
         _ configuration: AgentConfiguration,
         seed: UInt64,
         recording: RecordingTarget? = nil,
-        isObserved: Bool = true
+        isObserved: Bool = true,
+        startTime: Instant? = nil
     ) {
         var settled = configuration
         settled.isObserved = isObserved || configuration.telemetry.sendsMetrics
@@ -125,7 +132,7 @@ package final class EmbeddedTestbed: Testbed {
         // Scenarios start with leaders, even if the configuration requests a cold start.
         plan.startsCold = false
         plan.recording = recording
-        embedded = EmbeddedWorld(plan, now: .simulationStart)
+        embedded = EmbeddedWorld(plan, now: startTime ?? .simulationStart)
         socketNetwork = ClientNetwork(on: embedded, hasLatency: true)
         probes = VirtualProbes(
             on: socketNetwork,

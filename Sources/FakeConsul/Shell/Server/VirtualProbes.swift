@@ -22,6 +22,7 @@ final class VirtualProbes {
     /// The first handler that could not run, with its agent.
     private var skippedHandler: String?
     private var isClosed = false
+    private lazy var tlsContexts = ProbeTLSContexts()
 
     private static let limits = "only HTTP and TCP checks without TLS are simulated: run your program with -real-time"
     private static let handlerLimits =
@@ -67,6 +68,9 @@ final class VirtualProbes {
             }
         }
 
+        // OpenSSL would verify the certificate of a check in real time. A fetch doesn't verify it.
+        context.tlsContexts = fetches[id] == nil ? nil : tlsContexts
+
         switch request.kind {
         case .http(let probe): running[id] = HTTPProbeRun(probe, request.outputMaxSize, context)
         case .tcp(let address, let tls): running[id] = TCPProbe(address, tls, context)
@@ -109,9 +113,6 @@ final class VirtualProbes {
     /// Ends a probe that can't run. Its check keeps its status, and its output says why.
     private func skip(_ id: ProbeID) {
         cancel(id)
-        guard fetches[id] == nil else {
-            return report(ProbeResult(status: .critical, output: "HTTPS is not simulated"), of: id)
-        }
         guard let purpose = driver.world.cluster.probes.purpose(of: id) else { return }
 
         let agent = driver.world.cluster.agents[purpose.agent]
@@ -196,6 +197,8 @@ private final class Context<Result>: TaskContext {
     let timeout: Duration
     let environment: (String) -> String? = { _ in nil }
     let gotPlainHTTP = false
+    /// Nil if the task may not use TLS.
+    var tlsContexts: ProbeTLSContexts?
 
     private let notify: (VirtualProbes, Event) -> Void
     private let agent: Int
@@ -203,6 +206,7 @@ private final class Context<Result>: TaskContext {
     private var probes: VirtualProbes?
     private var timer: EventID?
     private var socket: VirtualSocket?
+    private var session: TLSSession?
     private var source: VirtualAddress?
     private var target = ""
 
@@ -222,31 +226,41 @@ private final class Context<Result>: TaskContext {
 
     func connect(_ dial: Dial, failed: @escaping (String) -> Void, _ onEvent: @escaping (SocketStream.Event) -> Void) {
         guard let probes else { return }
-        guard dial.tls == nil else { return notify(probes, .needsTLS) }
+        guard dial.tls == nil || tlsContexts != nil else { return notify(probes, .needsTLS) }
 
-        let address: VirtualAddress
+        let parsed: HostPort
         do {
-            let parsed = try HostPort(dial.address, network: "tcp")
-            address = probes.network.lookUp(VirtualAddress(host: parsed.host, port: Int(parsed.port))).asDestination
+            parsed = try HostPort(dial.address, network: "tcp")
         } catch {
             return failed("dial tcp: " + error.message)
         }
+        do {
+            if let tls = dial.tls {
+                session = try tlsContexts?.session(tls, to: parsed.host, protocols: dial.protocols)
+            }
+        } catch {
+            return failed(error.message)
+        }
 
+        let ready = { [self] in
+            dial.firstBytes.map(send)
+            onEvent(.ready)
+        }
+        let address = probes.network.lookUp(VirtualAddress(host: parsed.host, port: Int(parsed.port))).asDestination
         target = address.text
         notify(probes, .dialing(address))
         socket = probes.network.connect(to: address, as: .init(agent: agent, isOwn: true)) { [self] event in
             switch event {
             case .connected(let from):
                 source = from
-                dial.firstBytes.map { socket?.send(.data($0)) }
-                onEvent(.ready)
+                session == nil ? ready() : flushSession()
             case .failed(let failure) where source == nil:
                 if failure == .refused {
                     notify(probes, .refused(address))
                 }
                 failed("dial tcp \(target): connect: \(failure.rawValue)")
             case .data(let bytes):
-                onEvent(.received(bytes))
+                receive(bytes, onHandshake: ready, onEvent)
             case .eof:
                 onEvent(.ended)
             case .failed(let failure):
@@ -256,12 +270,47 @@ private final class Context<Result>: TaskContext {
         }
     }
 
+    private func receive(_ bytes: [UInt8], onHandshake: () -> Void, _ onEvent: (SocketStream.Event) -> Void) {
+        guard let session else { return onEvent(.received(bytes)) }
+
+        let wasEstablished = session.isEstablished
+        var plaintext: [UInt8] = []
+        let progress = bytes.withUnsafeBytes { session.receive($0) { plaintext += $0 } }
+        flushSession()
+        if session.isEstablished, !wasEstablished {
+            onHandshake()
+        }
+        if !plaintext.isEmpty {
+            onEvent(.received(plaintext))
+        }
+
+        // The response may have ended the task, or redirected it to another connection.
+        guard self.session === session else { return }
+        switch progress {
+        case .inProgress: break
+        case .ended: onEvent(.ended)
+        case .failed(let reason): onEvent(.failed(TLSErrorMessages.failure(reason, session)))
+        }
+    }
+
+    private func flushSession() {
+        if let bytes = session?.takeOutput(), !bytes.isEmpty {
+            socket?.send(.data(bytes))
+        }
+    }
+
     func send(_ bytes: [UInt8]) {
-        socket?.send(.data(bytes))
+        if let session {
+            session.send(bytes)
+            flushSession()
+        } else {
+            socket?.send(.data(bytes))
+        }
     }
 
     func closeConnection() {
         socket.take()?.close()
+        session = nil
         source = nil
     }
 

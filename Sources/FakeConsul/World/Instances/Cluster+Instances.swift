@@ -9,10 +9,31 @@ extension Cluster {
             let agents = hosts[group.datacenter] ?? instanceHosts(in: group.datacenter)
             hosts[group.datacenter] = agents
 
-            for _ in 0..<group.count {
-                addInstance(of: group, at: agents[instances.all.count % agents.count], isRunning: true)
-            }
+            add(0..<group.count, of: group, among: agents, isRunning: true)
         }
+    }
+
+    /// Adds the instances at these positions of their group. They run beside `hosts`, unless the settings name agents.
+    private func add(
+        _ positions: Range<Int>,
+        of settings: InstanceSettings,
+        among hosts: [Int],
+        like model: Instance? = nil,
+        isRunning: Bool = false
+    ) {
+        let chosen = chosenHosts(of: settings, in: agents[hosts[0]].identity.datacenter)
+        for position in positions {
+            let agent = chosen.isEmpty ? hosts[instances.all.count % hosts.count] : chosen[position % chosen.count]
+            addInstance(of: settings, at: agent, like: model, isRunning: isRunning)
+        }
+    }
+
+    private func chosenHosts(of settings: InstanceSettings, in datacenter: String) -> [Int] {
+        guard !settings.agents.isEmpty else { return [] }
+
+        let own = agents.filter { $0.identity.datacenter == datacenter }
+        let numbers = Dictionary(own.map { (name(of: $0.number), $0.number) }) { first, _ in first }
+        return settings.agents.compactMap { numbers[$0] }
     }
 
     /// Deregisters the instances that only an earlier process has had, because no process of theirs exists any more.
@@ -142,12 +163,8 @@ extension Cluster {
 
         guard count > all.count else { return }
 
-        let settings = settings(of: group)
-        let model = members(of: group).first
         let hosts = instanceHosts(in: group.datacenter)
-        for _ in all.count..<count {
-            addInstance(of: settings, at: hosts[instances.all.count % hosts.count], like: model)
-        }
+        add(all.count..<count, of: settings(of: group), among: hosts, like: members(of: group).first)
     }
 
     // MARK: Processes

@@ -7,6 +7,42 @@ extension Testbed {
         driver.world.timeline?.noteOutput(line, from: source)
     }
 
+    /// Throws Consul's error if a configuration file could not have this service.
+    package static func check(service: JSONValue) throws(FakeConsulError) {
+        _ = try definitions(of: service)
+    }
+
+    private static func definitions(of service: JSONValue) throws(FakeConsulError) -> [JSONValue] {
+        do {
+            return try AgentConfiguration.development(JSONValue.object([("service", service)]).orderedJSON).services
+        } catch {
+            throw FakeConsulError(error.message)
+        }
+    }
+
+    /// Adds a service to an agent's configuration, so that the agent registers it now, and at each start.
+    ///
+    /// - Parameter service: as in a configuration file. Without a token, it gets one with all permissions.
+    package func configure(service: JSONValue, at number: Int) throws(FakeConsulError) {
+        let agent = cluster.agents[number]
+        let token = cluster.registrationToken(configured: service.text("token"), at: agent)
+        let members = service.members.filter { $0.name != "token" } + [("token", .string(token))]
+        let definitions = try Self.definitions(of: .object(members))
+        agent.configuration.services += definitions
+        guard cluster.links[agent.machine] != .dead else { return }
+
+        cluster.withLocal(of: agent) { local in
+            for definition in definitions {
+                local.load(.service(definition), at: now)
+            }
+            local.drainSignals(at: now)
+        }
+        driver.perform()
+        if let error = agent.local.definitionError {
+            throw FakeConsulError(error)
+        }
+    }
+
     /// Lets the instances of these services accept connections at any port. Real sockets are not affected.
     package func setServicesAtAnyPort(_ services: [String]) {
         cluster.instances.servicesAtAnyPort = services

@@ -6,6 +6,8 @@ package struct InstanceSettings: Sendable, Equatable {
     /// The datacenter in which the instances run; empty for the first one.
     package var datacenter = ""
     var count = 1
+    /// The names of the agents on whose machines the instances run; empty for the client agents in turn.
+    var agents: [String] = []
     /// The default is a rare port, so that the instances don't compete with the program under test.
     var port = 7380
     /// The address that all instances share, each with its own port. Nil if each has its own address.
@@ -45,7 +47,7 @@ package struct InstanceSettings: Sendable, Equatable {
         [
             Stanza.service.fields.filter { !["name", "id"].contains($0.name) },
             .ints("count", "status"),
-            .strings("datacenter", "forward", "starts_in", "body", "delay"),
+            .strings("datacenter", "agent", "forward", "starts_in", "body", "delay"),
         ]
     }
 
@@ -176,6 +178,20 @@ extension AgentConfiguration {
                     + datacenters.joined(separator: ", ")
             )
 
+            try reject(
+                if: !group.agents.isEmpty && !simulation.source.isEmpty,
+                name + "agent is not available in a copy"
+            )
+            let hasAgent = { (name: String) in
+                (name.cut(at: ".")?.1 ?? "") == group.datacenter && shape?.hasAgent(name) ?? (name == identity.nodeName)
+            }
+            if let unknown = group.agents.first(where: { !hasAgent($0) }) {
+                let example = group.datacenter.isEmpty ? "c1,c2" : "c1.\(group.datacenter)"
+                throw FormatError(
+                    name + "its datacenter has no agent \(GoQuote.quote(unknown)); use names such as \(example)"
+                )
+            }
+
             let isAgent = shape?.hasAgent(group.service) ?? (group.service == identity.nodeName)
             let isInstance = RequestMatch.service(of: group.service).map { services.contains(String($0)) } ?? false
             try reject(if: isAgent, name + "the name is already used by an agent")
@@ -211,6 +227,8 @@ extension InstanceSettings {
         service = parts[0]
         let chosen = (parts.dropFirst().first ?? tree.string("datacenter") ?? "").lowercased()
         datacenter = chosen == firstDatacenter ? "" : chosen
+
+        agents = (tree.string("agent") ?? "").split { ", ".contains($0) }.map(String.init)
 
         let reader = StanzaReader(tree, prefix: name, report: report)
         reader.read("count", into: &count)
@@ -258,7 +276,9 @@ extension InstanceSettings {
     /// Adds the service name, and a default check target and interval unless the stanza sets them.
     private func completed(_ tree: ConfigurationTree) -> ConfigurationTree {
         var service = tree
-        for key in ["count", "datacenter", "status", "forward", "body", "starts_in", "delay", "address", "port"] {
+        for key in [
+            "count", "datacenter", "agent", "status", "forward", "body", "starts_in", "delay", "address", "port",
+        ] {
             service[key] = nil
         }
 

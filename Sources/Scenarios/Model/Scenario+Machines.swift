@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// The machines on which replicas and simulated instances run.
+extension Scenario {
+    /// The number of client agents, including those that the replicas and the instances need.
+    var clientCount: Int {
+        max(clients, declaresPrograms ? replicaNames.count : 0, ownMachinesOfInstances.values.joined().max() ?? 0)
+    }
+
+    /// Returns the agent of each replica. As long as there are enough, only those with `agent` share one.
+    func placeReplicas(on testbed: Testbed) -> [Int] {
+        let chosen: [Int?] = programs.flatMap { program -> [Int?] in
+            let agents = program.agents.map(testbed.agents(for:)) ?? []
+            return (0..<program.replicas).map { agents.isEmpty ? nil : agents[$0 % agents.count] }
+        }
+        let all = testbed.agents(for: nil)
+        let candidates = all.filter { !chosen.contains($0) } + all.filter { chosen.contains($0) }
+        return chosen.indices.map { chosen[$0] ?? candidates[chosen[..<$0].count { $0 == nil } % candidates.count] }
+    }
+
+    /// The services whose `instances` block names their agents.
+    var servicesWithChosenAgents: [String] { instanceGroups.filter { $0.value["agent"] != nil }.map(\.name) }
+
+    /// For each other `instances` block, the numbers of its client agents, such as 3 for `c3`. They follow those of the
+    /// replicas.
+    ///
+    /// It is empty if the file decides which agents exist. The instances are then spread over those.
+    var ownMachinesOfInstances: [String: [Int]] {
+        guard instances != .null, datacenters.isEmpty, copyOf.isEmpty, declaresPrograms || clients == 0 else {
+            return [:]
+        }
+
+        let groups = instanceGroups
+        let choices = groups.map { $0.value.text("agent") } + programs.map { $0.json.text("agent") }
+        let taken = Set(choices.flatMap { $0.split { ", ".contains($0) } }.map(String.init))
+        var free = (1...Self.clientRange.upperBound).lazy.filter { !taken.contains("c\($0)") }
+            .dropFirst(declaredReplicaNames.count).makeIterator()
+
+        var machines: [String: [Int]] = [:]
+        for (name, block) in groups where block["agent"] == nil {
+            for _ in 0..<largestCount(of: name, in: block) {
+                guard let number = free.next() else { return [:] }
+                machines[name, default: []].append(number)
+            }
+        }
+        return machines
+    }
+
+    private func largestCount(of service: String, in block: JSONValue) -> Int {
+        actions.reduce(max(1, Int(block.text("count")) ?? 1)) { largest, part in
+            if case .fault(.scale(service, let count, _)) = part.action { max(largest, count) } else { largest }
+        }
+    }
+}
