@@ -1,5 +1,7 @@
-# The settings that both members share. patroni.hcl adds each one's name and address.
 scope: orders
+name: ${REPLICA}
+consul: { host: "${CONSUL_HTTP_ADDR}" }
+restapi: { listen: "${HOST}:${PORT}" }
 watchdog: { mode: "off" }
 
 bootstrap:
@@ -7,8 +9,9 @@ bootstrap:
   initdb: [no-sync]
 
 postgresql:
-  data_dir: data
-  pgpass: pgpass
+  listen: ${HOST}:5432
+  data_dir: ${TMPDIR}/data
+  pgpass: ${TMPDIR}/pgpass
   authentication:
     superuser: { username: postgres }
     replication: { username: replicator }
