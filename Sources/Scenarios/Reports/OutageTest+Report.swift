@@ -32,10 +32,18 @@ extension OutageTest {
         if rows.contains(where: \.outage.isPageDue) {
             lines.append("A page only counts if a control run without the outage lacks it.")
         }
+        if let time = rows.first(where: { !$0.outage.isPageDue })?.shown.pageChecks.first?.pagingTime {
+            lines.append("Silence lasts until \(brief(time)) after the outage.")
+        }
         return lines.joined(separator: "\n")
     }
 
     private var allRuns: [ScenarioRun] { rows.flatMap { $0.runs + [$0.longRun].compactMap { $0 } } }
+
+    /// The time for which the test has waited in vain for a page; nil if no page is missing.
+    package var longestWait: Duration? {
+        rows.compactMap(\.longRun).first { $0.checks[0].verdict.isFailure }.map { $0.duration - start }
+    }
 
     /// The names of the alerts that have fired in any run.
     package var firedAlerts: Set<String> { Set(allRuns.flatMap { $0.alerts?.fired ?? [] }) }

@@ -15,12 +15,20 @@ struct PageCheck: Sendable {
     let pagingTime: Duration
     /// The gaps that would concern the failure if a page were missing.
     let gapsOfMissingPage: [Gap]
+    /// The description of a server that the programs have needed, but that the simulation lacks.
+    let missingServer: String?
     /// After the control run of an expected page, only those that its step has caused.
     var pages: [Page]
 
     /// The time by which an expected page is due.
     var deadline: Duration {
         if case .within(let limit) = expectation.mode { window.start + limit } else { window.end }
+    }
+
+    /// Returns true if both count alerts, both count pages, or both count the calls of one receiver.
+    func hasSameDestination(as other: PageCheck) -> Bool {
+        guard condition.measure == other.condition.measure else { return false }
+        return condition.measure != .calls || condition.subject == other.condition.subject
     }
 
     /// What the pages must meet that its step has caused. Of an exact number, or of firing alerts, one is enough.
@@ -57,6 +65,8 @@ final class ControlRuns: Sendable {
 
     static let absence = LimitEncounter(.controlRuns, "no control run has checked which step a page belongs to").text
     private static let maxOutcomes = 100
+    /// The same page may come this much later in a control run.
+    private static let tolerance = Duration.seconds(30)
 
     /// Returns what a control run has to check before an expectation can pass; nil if there is nothing.
     static func kind(for check: PageCheck, in run: ScenarioRun) -> Kind? {
@@ -69,12 +79,9 @@ final class ControlRuns: Sendable {
             let all = steps.indices.filter { !steps[$0].action.isWait }
             let current = all.filter { run.isActive(step: $0, in: check.window.start..<check.deadline) }
             let causes = step.map { [$0] } ?? (current.isEmpty ? all : current)
-            let isHeartbeat =
-                check.condition.measure == .calls
-                && run.scenario.receivers.contains { $0.name == check.condition.subject && !$0.pages }
             // An alert that still fires after a repair has an earlier cause.
             let isLeftOver = check.condition.measure == .alerts && step.map { steps[$0].action.isHeal } == true
-            return causes.isEmpty || isHeartbeat || isLeftOver || !check.expectation.mode.mayBeFalse
+            return causes.isEmpty || isLeftOver || !check.expectation.mode.mayBeFalse
                 ? nil : .cause(steps: causes)
         }
 
@@ -85,7 +92,9 @@ final class ControlRuns: Sendable {
         guard run.scenario.receiver(crashedBy: steps[step].action) == nil else { return nil }
 
         // During an outage, such an expectation only rules out one kind of message, which may be right afterwards.
-        let isOutage = run.pageChecks.contains { $0.step == step && $0.window.isStep && !$0.expectation.acceptsZero }
+        let isOutage = run.pageChecks.contains {
+            $0.step == step && $0.window.isStep && !$0.expectation.acceptsZero && $0.hasSameDestination(as: check)
+        }
         let end = check.window.end
         let isKnown =
             run.duration >= end + check.pagingTime && check.condition.measure == .calls
@@ -104,7 +113,7 @@ final class ControlRuns: Sendable {
             switch Self.kind(for: check, in: run) {
             case .cause(let steps)?: try checkCause(of: position, steps, &run, perform)
             case .silence(let step)?: try checkSilence(of: check, step, &run, perform)
-            case nil: break
+            case nil: try checkUnwantedPages(of: check, &run, perform)
             }
         }
     }
@@ -118,8 +127,9 @@ final class ControlRuns: Sendable {
         let check = run.pageChecks[position]
         let end = check.deadline
 
-        // A page of the control run may come a little later.
-        let length = max(end, check.window.graceEnd.map { min($0, run.duration) } ?? end) + .seconds(30)
+        let length = max(end, check.window.graceEnd.map { min($0, run.duration) } ?? end) + Self.tolerance
+        guard try !isHeartbeat(check, in: run, for: length, perform) else { return }
+
         let control = try outcome(of: check, in: run, without: steps, for: length, perform)
         let name =
             "a control run without "
@@ -151,13 +161,45 @@ final class ControlRuns: Sendable {
 
         let page =
             check.pages.first { page in page.until >= start && !own.contains { $0.at == page.at } } ?? check.pages.last
-        let advice = page?.isOpaque == true ? "; if that is a heartbeat, give its receiver pages = false" : ""
+        let mayBeHeartbeat =
+            page?.isOpaque == true && run.scenario.receivers.contains { $0.name == page?.receiver && $0.pages }
+        let advice = mayBeHeartbeat ? "; if that is a heartbeat, give its receiver pages = false" : ""
         let reason = "\(page?.text ?? "the page") also comes in \(name)\(advice)"
         result = Judgement(.failed(reason), at: result.failedAt ?? end)
         result.remark = reason
         // Another page may be missing only because of a limit.
         result.apply(check.gapsOfMissingPage)
         run.checks[check.index] = result
+    }
+
+    /// Returns true if the calls reach no person, and also come without any step. They then need no cause.
+    private func isHeartbeat(
+        _ check: PageCheck,
+        in run: ScenarioRun,
+        for length: Duration,
+        _ perform: Perform
+    ) throws(FakeConsulError) -> Bool {
+        let receiver = run.scenario.receivers.first { $0.name == check.condition.subject }
+        guard check.condition.measure == .calls, receiver?.pages == false else { return false }
+
+        let control = try outcome(of: check, in: run, without: Array(run.scenario.steps.indices), for: length, perform)
+        return control.pages.contains { $0.at > run.startedAt + check.window.start }
+    }
+
+    /// Withdraws a failure if its pages may only report that a server is missing from the simulation.
+    private func checkUnwantedPages(
+        of check: PageCheck,
+        _ run: inout ScenarioRun,
+        _ perform: Perform
+    ) throws(FakeConsulError) {
+        guard let server = check.missingServer, check.expectation.acceptsZero, run.checks[check.index].verdict.isFailure
+        else { return }
+
+        let (steps, length) = (Array(run.scenario.steps.indices), run.duration + Self.tolerance)
+        let control = try outcome(of: check, in: run, without: steps, for: length, perform)
+        if check.pages.subtracting(control.pages, from: run.startedAt).isEmpty {
+            run.checks[check.index].apply([Gap(.failure, "the page also comes without any step, and " + server)])
+        }
     }
 
     private func checkSilence(

@@ -176,6 +176,7 @@ final class ExpectationCheck {
             gapsOfMissingPage: gaps(of: source, for: expected.expectation, in: window, LimitLog(run)).filter {
                 $0.results.contains(.failureOfLowerLimit) && $0.effect == .inconclusive
             },
+            missingServer: run.programs?.encounters.first { $0.limit == .outsideServer }?.text,
             pages: source.pages
         )
     }

@@ -16,6 +16,8 @@ package struct Page: Sendable {
     var isOpaque = false
     /// False for a call that only says that nothing is wrong, or not any more.
     var reportsProblem = true
+    /// The labels of the alerts in a message of Alertmanager.
+    fileprivate var alerts: (firing: [[String: String]], resolved: [[String: String]]) = ([], [])
 
     /// Creates the page of some series of an alert.
     package init(at time: Instant, name: String, series: [String]) {
@@ -55,15 +57,20 @@ extension Page {
     init(_ request: Request, body: JSONValue?, to receiver: String, at time: Instant) {
         if case .array(let alerts)? = body?["alerts"], body?["status"] != nil {
             let firing = alerts.filter { $0.text("status") != "resolved" }
-            let labels = (firing.isEmpty ? alerts : firing).map { alert in
+            let resolved = alerts.filter { $0.text("status") == "resolved" }
+            let labels = { (alert: JSONValue) in
                 Dictionary((alert["labels"]?.members ?? []).map { ($0.name, $0.value.text) }) { $1 }
             }
-            let series = alerts.map { $0.text("status") + ($0["labels"]?.compact ?? "") }
-            self.init(at: time, name: Self.name(ofAlerts: labels), series: series)
+            let reported = firing.isEmpty ? resolved : firing
+            let series = reported.map { $0.text("status") + ($0["labels"]?.compact ?? "") }
+            self.init(at: time, name: Self.name(ofAlerts: reported.map(labels)), series: series)
+            self.alerts = (firing.map(labels), resolved.map(labels))
             reportsProblem = !firing.isEmpty
         } else {
             let text = request.body.isEmpty ? request.target : String(decoding: request.body, as: UTF8.self)
-            let failing = body?.elements.first { $0.text("Status") == "critical" }
+            // A watch of a service has the checks inside each instance.
+            let checks = (body?.elements ?? []).flatMap { $0["Checks"]?.elements ?? [$0] }
+            let failing = checks.first { $0.text("Status") == "critical" }
             let title =
                 Self.titleFields.lazy.compactMap { body?.texts(at: $0)?.first }.first { !$0.isEmpty }
                 ?? failing.map { "\($0.text("CheckID")) on \($0.text("Node"))" } ?? text
@@ -78,9 +85,10 @@ extension Page {
                 || ["[RESOLVED]", "%5BRESOLVED%5D"].contains { text.contains($0) || request.target.contains($0) }
                     && !text.contains("[FIRING")
             let isHealthy =
-                if case .array(let checks)? = body { checks.allSatisfy { $0.text("Status") == "passing" } } else {
+                if case .array? = body { checks.allSatisfy { $0.text("Status") == "passing" } } else {
                     false
                 }
+            alerts = (labels, Self.labels(in: body?.texts(at: "payload.custom_details.resolved")?.first ?? ""))
             isOpaque = true
             reportsProblem = !isResolved && !isHealthy && body != .null
         }
@@ -104,6 +112,18 @@ extension Page {
 }
 
 extension [Page] {
+    /// The calls of one receiver that report a problem. When an alert resolves, Alertmanager also repeats the others of
+    /// its group, which is no new page.
+    var reportingProblems: [Page] {
+        var firing: Set<[String: String]> = []
+        return filter { call in
+            let onlyResolves = !call.alerts.resolved.isEmpty && firing.isSuperset(of: call.alerts.firing)
+            firing.formUnion(call.alerts.firing)
+            firing.subtract(call.alerts.resolved)
+            return call.reportsProblem && !onlyResolves
+        }
+    }
+
     /// Returns the pages that a control run lacks.
     ///
     /// - Parameter start: the time from which the two runs can differ.

@@ -59,7 +59,7 @@ final class PageSource: PagingSource {
     private var knownUntil: Instant { min(run.testbed.now, run.alerts?.knownUntil ?? .latest) }
 
     var pages: [Page] {
-        let all = (run.alerts?.evaluator.pages ?? []) + receivers.flatMap(\.calls).filter(\.reportsProblem)
+        let all = (run.alerts?.evaluator.pages ?? []) + receivers.flatMap(\.calls.reportingProblems)
         return all.filter { $0.at <= knownUntil }.sorted { $0.at < $1.at }
     }
 
@@ -96,7 +96,28 @@ final class PageSource: PagingSource {
             : early.map {
                 [Gap(.passOfUpperLimit, "\($0.name) has paged before the scenario began, and is still firing")]
             }
-        return (ofEarly ?? []) + (nearMiss ?? []) + ofRules + ofCalls
+        return (ofEarly ?? []) + (nearMiss ?? []) + ofRules + ofCalls + gapsOfUnsentAlerts(of: evaluator, in: window)
+    }
+
+    /// A `duration` can end the scenario while Alertmanager still holds a page back.
+    private func gapsOfUnsentAlerts(of evaluator: any AlertEvaluator, in window: Window) -> [Gap] {
+        guard let duration = run.scenario.duration, !window.isStep, window.end >= duration else { return [] }
+
+        let end = min(knownUntil, run.startedAt + duration)
+        let sent = evaluator.pages.filter { $0.at <= end }
+        let old = evaluator.alerts(evaluator.pagingSelector, firing: true, at: run.startedAt)
+        return [true, false].compactMap { isFiring in
+            let alerts = evaluator.alerts(evaluator.pagingSelector, firing: isFiring, at: end)
+            let unsent = alerts.first { alert in !old.contains(alert) && !sent.contains { $0.reports(anyOf: [alert]) } }
+            return unsent.map {
+                let text = "\($0) was \(isFiring ? "firing" : "pending") at the end, so a page may be on its way"
+                return Gap(
+                    .passOfUpperLimit,
+                    text + ": remove the duration",
+                    effect: isFiring ? .inconclusive : .warning
+                )
+            }
+        }
     }
 }
 
@@ -127,7 +148,7 @@ extension RunningScenario {
         let isUnused = reasons.count == receivers.count
         // The call that has not got through may have been the page.
         var gaps = (programs?.encounters ?? []).filter { $0.limit == .outsideServer }.prefix(1).map {
-            let advice = ". If that is your pager, give a receiver that host"
+            let advice = ". If that is your pager, give a receiver that host. Receivers take no e-mail"
             return Gap(.tooLow, $0.text + advice, effect: isUnused || areAll ? .inconclusive : .warning)
         }
 

@@ -189,6 +189,12 @@ struct AlertTestCommand {
                 "Every severity counts as a page (\(severities.joined(separator: ", "))). To change that, add -severity."
             )
         }
+        if let wait = test.longestWait, wait < rules.reactionTime {
+            let time = brief(rules.reactionTime)
+            advice.append(
+                "A rule looks back for \(time), so a missing page may only be late. To see that, add -deadline \(time)."
+            )
+        }
         if rules.assumesCertificates {
             advice.append("The agents are assumed to have certificates. If they have none, pass their -config-file.")
         }

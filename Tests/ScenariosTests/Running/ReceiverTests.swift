@@ -59,8 +59,8 @@ struct ReceiverTests {
         expect(run.description, contains: #"in a control run without the step "write""#)
     }
 
-    @Test(arguments: [("{}", 1, "passed"), ("{}", 2, "failed"), ("{ pages = false }", 2, "passed")])
-    func lowerLimit_onlyCountsTheCallsOfItsStep_unlessTheyAreHeartbeats(
+    @Test(arguments: [("{}", 1, "passed"), ("{}", 2, "failed"), ("{ pages = false }", 2, "failed")])
+    func lowerLimit_onlyCountsTheCallsOfItsStep(
         fields: String,
         count: Int,
         verdict: String
@@ -169,5 +169,24 @@ struct ReceiverTests {
     func mistake_isAnError(_ condition: String, _ message: String) {
         let error = #expect(throws: FakeConsulError.self) { try run("never = \"\(condition)\"") }
         expect(error?.description ?? "", contains: message)
+    }
+
+    private static func message(_ statuses: String...) -> String {
+        let alerts = statuses.enumerated().map { #"{"status": "\#($1)", "labels": {"node": "s\#($0)"}}"# }
+        return #"{"status": "firing", "alerts": [\#(alerts.joined(separator: ","))]}"#
+    }
+
+    @Test(arguments: [
+        ([message("firing", "firing"), message("firing", "resolved")], 1),
+        ([message("firing"), message("resolved", "firing"), message("firing", "resolved")], 3),
+        ([#"[{"Checks": [{"Status": "passing"}]}]"#], 0),
+        ([#"[{"Checks": [{"Status": "passing"}, {"Status": "critical"}]}]"#], 1),
+    ])
+    func call_isAPage_onlyIfItReportsAProblem(bodies: [String], count: Int) throws {
+        let calls = try bodies.map { text in
+            let request = try require(Request(method: "POST", target: "/", headers: [], body: Array(text.utf8)))
+            return Page(request, body: JSONValue.reading(request.body), to: "pager", at: .simulationStart)
+        }
+        expectEqual(calls.reportingProblems.count, count)
     }
 }
