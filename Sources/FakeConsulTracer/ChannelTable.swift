@@ -15,7 +15,7 @@ final class ChannelTable {
     /// It keeps closed channels, whose errors and addresses a program can still ask for.
     private var byInode: [ino_t: Channel] = [:]
     /// The sockets to which the programs connect: one for streams, and one for messages.
-    private var listeners: [(descriptor: Int32, type: Int32, address: SocketAddress)] = []
+    private var listeners: [(descriptor: Int32, type: Int32, address: [UInt8])] = []
 
     private static let maxChannels = 500_000
 
@@ -26,7 +26,7 @@ final class ChannelTable {
                 let address = SocketAddress(unixName: "@fake-consul-\(UInt64.random(in: 0 ... .max))")
             else { throw .last }
 
-            listeners.append((descriptor, type, address))
+            listeners.append((descriptor, type, address.bytes))
             try Sockets.bind(descriptor, to: address)
             guard listen(descriptor, SOMAXCONN) == 0 else { throw .last }
         }
@@ -53,7 +53,7 @@ final class ChannelTable {
         do {
             guard byInode.count < Self.maxChannels else { throw SystemError(ENFILE) }
 
-            let address = listener.address.bytes
+            let address = listener.address
             try thread.inject(SYS_connect, theirs, thread.scratch(address), address.count)
             guard let file = thread.file(Int32(theirs)) else { throw SystemError(ESRCH) }
 

@@ -14,7 +14,7 @@ import FakeConsulLibC
 /// skips them until then. It never skips a main thread, which the kernel prefers for its own signals.
 struct IdleDetector {
     /// The thread that is most likely to be busy.
-    weak var suspect: Tracee?
+    var suspect: Tracee?
 
     private var skippedYields = 0
     private var pause = minPause
@@ -32,7 +32,7 @@ struct IdleDetector {
         }
         let allowed = (0..<mask.count * 8).filter { mask[$0 / 8] & 1 << ($0 % 8) != 0 }
         var current = 0
-        withAddress(of: &current) { systemCall(SYS_getcpu, $0) }
+        _ = withUnsafeMutablePointer(to: &current) { systemCall(SYS_getcpu, Int(bitPattern: $0)) }
         return [current] + allowed.filter { $0 != current }.shuffled()
     }()
 
@@ -97,7 +97,7 @@ struct IdleDetector {
         var earlierTime: Duration?
         while true {
             let switches = Self.contextSwitches
-            suspect = candidates.first(where: Self.isRunnable) ?? candidates.first(where: Self.isBlockedInKernel)
+            suspect = candidates.first(where: Self.isRunnable) ?? Self.firstBlockedInKernel(among: candidates)
             if suspect != nil || Self.contextSwitches == switches {
                 return suspect == nil
             }
@@ -119,6 +119,21 @@ struct IdleDetector {
         return isRunnable
     }
 
+    /// Reading a state is expensive, and it can only have changed in a process that has used CPU time.
+    private static func firstBlockedInKernel(among threads: [Tracee]) -> Tracee? {
+        var latest: (process: pid_t, cpuTime: Duration?) = (0, nil)
+        for thread in threads {
+            if latest.process != thread.process.id {
+                latest = (thread.process.id, thread.process.cpuTime)
+            }
+            guard latest.cpuTime == nil || latest.cpuTime != thread.cpuTimeWhenAsleep else { continue }
+            guard !isBlockedInKernel(thread) else { return thread }
+
+            thread.cpuTimeWhenAsleep = latest.cpuTime
+        }
+        return nil
+    }
+
     /// A thread that waits for the disk continues by itself.
     private static func isBlockedInKernel(_ thread: Tracee) -> Bool {
         switch thread.status.state {
@@ -137,11 +152,7 @@ struct IdleDetector {
 
     /// Returns the CPU time of the threads' processes.
     static func cpuTime(of threads: [Tracee]) -> Duration {
-        threads.reduce(.zero) { sum, thread in
-            var clock = clockid_t()
-            return thread.id == thread.process.id && clock_getcpuclockid(thread.id, &clock) == 0
-                ? sum + time(of: clock) : sum
-        }
+        threads.filter { $0.id == $0.process.id }.compactMap(\.process.cpuTime).reduce(.zero, +)
     }
 
     static func time(of clock: clockid_t) -> Duration {

@@ -13,8 +13,8 @@ enum SeccompFilter {
         SYS_rt_sigaction, SYS_rt_sigprocmask, SYS_rt_sigreturn, SYS_pread64, SYS_access, SYS_pipe, SYS_mremap,
         SYS_msync, SYS_mincore, SYS_madvise, SYS_shmget, SYS_shmat, SYS_shmctl, SYS_dup, SYS_dup2, SYS_pause,
         SYS_getpid, SYS_shutdown, SYS_socketpair, SYS_clone, SYS_fork, SYS_vfork, SYS_execve, SYS_exit, SYS_wait4,
-        SYS_semget, SYS_semop, SYS_semctl, SYS_shmdt, SYS_msgget, SYS_msgsnd, SYS_msgrcv, SYS_msgctl, SYS_fcntl,
-        SYS_flock, SYS_fsync, SYS_fdatasync, SYS_getdents, SYS_getcwd, SYS_chdir, SYS_fchdir, SYS_readlink, SYS_chmod,
+        SYS_semget, SYS_semop, SYS_semctl, SYS_shmdt, SYS_msgget, SYS_msgsnd, SYS_msgrcv, SYS_msgctl,
+        SYS_fsync, SYS_fdatasync, SYS_getdents, SYS_getcwd, SYS_chdir, SYS_fchdir, SYS_readlink, SYS_chmod,
         SYS_fchmod, SYS_chown, SYS_fchown, SYS_lchown, SYS_umask, SYS_getrlimit, SYS_getrusage, SYS_getuid, SYS_getgid,
         SYS_setuid, SYS_setgid, SYS_geteuid, SYS_getegid, SYS_setpgid, SYS_getppid, SYS_getpgrp, SYS_setsid,
         SYS_setreuid, SYS_setregid, SYS_getgroups, SYS_setgroups, SYS_setresuid, SYS_getresuid, SYS_setresgid,
@@ -82,6 +82,12 @@ enum SeccompFilter {
     }()
 
     private static func action(for call: SystemCall) -> [sock_filter] {
+        if case .locksFile = call.handling {
+            let tests = SystemCall.lockCommands.flatMap {
+                [jump(BPF_JEQ, UInt32($0), 0, else: 1), finish(SECCOMP_RET_TRACE)]
+            }
+            return [load(\.args, plus: 8)] + tests + [finish(SECCOMP_RET_ALLOW)]
+        }
         guard case .wait(let wait) = call.handling else { return [finish(SECCOMP_RET_TRACE)] }
 
         let low = load(\.args, plus: 8 * wait.argument)

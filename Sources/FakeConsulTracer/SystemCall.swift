@@ -35,6 +35,8 @@ struct SystemCall: Sendable {
         case wait(TimedWait)
         /// The call may set the modification time of a file, and of its folder.
         case changesFile(FileArgument)
+        /// The call stops its thread only if its second argument is one of the `lockCommands`.
+        case locksFile
         /// The call fails with ENOSYS, and the run notices that.
         case unsupported
         /// The call would change the real machine. It fails with EPERM, and the run notices that.
@@ -144,6 +146,8 @@ struct SystemCall: Sendable {
         // Files
         Self("open", SYS_open) { try $0.openFile(in: AT_FDCWD, path: $0[0], flags: $0.int(1)) },
         Self("openat", SYS_openat) { try $0.openFile(in: $0.int(0), path: $0[1], flags: $0.int(2)) },
+        Self("flock", SYS_flock) { $0.lockFile(isExclusive: $0.int(1) & LOCK_EX != 0) },
+        Self("fcntl", SYS_fcntl, .locksFile),
         Self("pwrite64", SYS_pwrite64, changing: .init(descriptor: 0)),
         Self("pwritev", SYS_pwritev, changing: .init(descriptor: 0)),
         Self("pwritev2", SYS_pwritev2, changing: .init(descriptor: 0)),
@@ -152,22 +156,22 @@ struct SystemCall: Sendable {
         Self("copy_file_range", SYS_copy_file_range, changing: .init(descriptor: 2)),
         Self("creat", SYS_creat, changing: .init(path: 0)),
         Self("truncate", SYS_truncate, changing: .init(path: 0)),
-        Self("mkdir", SYS_mkdir, changing: .init(path: 0)),
+        Self("mkdir", SYS_mkdir) { try $0.create(.init(path: 0)) },
         Self("mknod", SYS_mknod, changing: .init(path: 0)),
         Self("rmdir", SYS_rmdir, changing: .init(path: 0)),
         Self("unlink", SYS_unlink, changing: .init(path: 0)),
         Self("utime", SYS_utime, changing: .init(path: 0)),
         Self("utimes", SYS_utimes, changing: .init(path: 0)),
-        Self("link", SYS_link, changing: .init(path: 1)),
-        Self("symlink", SYS_symlink, changing: .init(path: 1)),
+        Self("link", SYS_link) { try $0.create(.init(path: 1)) },
+        Self("symlink", SYS_symlink) { try $0.create(.init(path: 1)) },
         Self("rename", SYS_rename, changing: .init(path: 1)),
-        Self("mkdirat", SYS_mkdirat, changing: .init(descriptor: 0, path: 1)),
+        Self("mkdirat", SYS_mkdirat) { try $0.create(.init(descriptor: 0, path: 1)) },
         Self("mknodat", SYS_mknodat, changing: .init(descriptor: 0, path: 1)),
         Self("unlinkat", SYS_unlinkat, changing: .init(descriptor: 0, path: 1)),
         Self("futimesat", SYS_futimesat, changing: .init(descriptor: 0, path: 1)),
         Self("utimensat", SYS_utimensat, changing: .init(descriptor: 0, path: 1)),
-        Self("symlinkat", SYS_symlinkat, changing: .init(descriptor: 1, path: 2)),
-        Self("linkat", SYS_linkat, changing: .init(descriptor: 2, path: 3)),
+        Self("symlinkat", SYS_symlinkat) { try $0.create(.init(descriptor: 1, path: 2)) },
+        Self("linkat", SYS_linkat) { try $0.create(.init(descriptor: 2, path: 3)) },
         Self("renameat", SYS_renameat, changing: .init(descriptor: 2, path: 3)),
         Self("renameat2", SYS_renameat2, changing: .init(descriptor: 2, path: 3)),
 
@@ -198,6 +202,9 @@ struct SystemCall: Sendable {
         Self("bpf", SYS_bpf, .privileged),
     ]
 
+    /// The last two are `F_OFD_SETLK` and `F_OFD_SETLKW`.
+    static let lockCommands = [F_SETLK, F_SETLKW, 37, 38]
+
     private static let byNumber = Dictionary(uniqueKeysWithValues: all.map { ($0.number, $0) })
 
     static func name(of number: Int) -> String {
@@ -212,6 +219,7 @@ struct SystemCall: Sendable {
         case .handler(let handler): return try handler(tracee)
         case .wait(let wait): return try wait.begin(in: tracee)
         case .changesFile(let file): return try tracee.change(file)
+        case .locksFile: return tracee.lockFile(isExclusive: try tracee.read(Int16.self, at: tracee[2]) == F_WRLCK)
         case .unsupported: throw tracee.unsupported("the system call \(call.name)")
         case .privileged: throw tracee.deny("the system call \(call.name)", with: EPERM)
         }
@@ -245,11 +253,5 @@ struct PendingCall {
 @discardableResult
 func systemCall(_ number: Int32, _ a: Int, _ b: Int = 0, _ c: Int = 0, _ d: Int = 0, _ e: Int = 0) -> Int {
     tracer_syscall(Int(number), a, b, c, d, e, 0)
-}
-
-/// Calls a closure with the address of a value, as an argument for `systemCall`.
-@discardableResult
-func withAddress<Value, Result>(of value: inout Value, _ body: (Int) throws -> Result) rethrows -> Result {
-    try withUnsafeMutablePointer(to: &value) { try body(Int(bitPattern: $0)) }
 }
 #endif

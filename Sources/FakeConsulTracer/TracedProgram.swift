@@ -10,6 +10,8 @@ import Scenarios
 final class TracedProgram: ProgramHandle {
     unowned let tracer: Tracer
     let launch: ProgramLaunch
+    /// Its `TMPDIR`.
+    let folder: String?
     var random: SeededRandom
     /// The end of its start, until which it can't listen.
     let listensAt: Instant
@@ -20,7 +22,10 @@ final class TracedProgram: ProgramHandle {
     private var mainID: pid_t?
     /// The oldest is first.
     private var processIDs: [pid_t] = []
+    private var startTimes: [pid_t: Instant] = [:]
     private var status: Int32?
+    /// True once another process has replaced the first one as the main process.
+    private var hasDetached = false
     private var hasReportedExit = false
     /// The events that have arrived while it is frozen.
     private var heldEvents: [() -> Void] = []
@@ -33,6 +38,7 @@ final class TracedProgram: ProgramHandle {
         self.launch = launch
         self.random = random
         self.tracer = tracer
+        folder = launch["TMPDIR"]
         listensAt = tracer.testbed.now + launch.startsIn
         output = ProgramOutput(onLine: launch.onLine)
     }
@@ -54,16 +60,23 @@ final class TracedProgram: ProgramHandle {
 
         do {
             let path = try ChildProcess.find(launch.command.first, environment)
-            let (reader, writer) = try Sockets.pipe(blocksWriter: true)
+            let (reader, writer) = try ChildProcess.makePipe()
             defer { closeDescriptor(writer) }
-            // A process that has changed its user may open /dev/stdout.
-            fchmod(writer, 0o622)
             tracer.channels.add(OutputChannel(of: self), descriptor: reader)
 
             var status: Int32 = 0
             let filter = SeccompFilter.code
             let id = Self.spawnLock { _ in
-                tracer_spawn(path, arguments + [nil], variables + [nil], writer, filter, UInt16(filter.count), &status)
+                tracer_spawn(
+                    tracer.namespace?.handle,
+                    path,
+                    arguments + [nil],
+                    variables + [nil],
+                    writer,
+                    filter,
+                    UInt16(filter.count),
+                    &status
+                )
             }
             guard id > 0 else {
                 let error = SystemError(-id)
@@ -74,7 +87,7 @@ final class TracedProgram: ProgramHandle {
             mainID = id
             return (id, status)
         } catch {
-            output.append(Array(((error as? SystemError)?.message ?? "\(error)").utf8))
+            output.append(Array("\(error)".utf8))
             status = 127
             return nil
         }
@@ -82,7 +95,7 @@ final class TracedProgram: ProgramHandle {
 
     /// The JVM ignores `TMPDIR`, so seeded names would collide in `/tmp`. Its counters wake it 20 times a second.
     private func addingJavaOptions(to environment: [String]) -> [String] {
-        guard let folder = launch["TMPDIR"] else { return environment }
+        guard let folder else { return environment }
 
         let name = "JAVA_TOOL_OPTIONS="
         let own = environment.filter { $0.hasPrefix(name) }.map { " " + $0.dropFirst(name.count) }.joined()
@@ -92,6 +105,7 @@ final class TracedProgram: ProgramHandle {
 
     fileprivate func add(_ id: pid_t) {
         processIDs.append(id)
+        startTimes[id] = tracer.testbed.now
         if isKilled {
             ChildProcess.send(SIGKILL, to: id)
         }
@@ -99,19 +113,35 @@ final class TracedProgram: ProgramHandle {
 
     fileprivate func remove(_ id: pid_t, status: Int32) {
         processIDs.removeAll { $0 == id }
+        startTimes[id] = nil
         if id == mainID {
             mainID = nil
             self.status = status
         }
     }
 
+    /// Returns true for a path in its `TMPDIR`.
+    func owns(_ path: String) -> Bool {
+        folder.map(path.hasPrefix) ?? false
+    }
+
     var hasChildren: Bool { mainID == nil && !processIDs.isEmpty }
+
+    /// Returns true if a process has just started, and has left our session.
+    private func isNewDaemon(_ id: pid_t) -> Bool {
+        guard let start = startTimes[id], tracer.testbed.now - start < .seconds(1) else { return false }
+        return getsid(id) != getsid(0)
+    }
 
     /// Reports the exit of the main process, once. Its output must have been read.
     func reportExit() {
         guard let status, !hasReportedExit else { return }
-        if !isKilled, let oldest = processIDs.first, launch.outlivesMainProcess?(status) == true {
-            mainID = oldest
+
+        let daemon = hasDetached ? nil : processIDs.first(where: isNewDaemon)
+        if !isKilled, let next = daemon ?? processIDs.first, launch.outlivesMainProcess?(status, daemon != nil) == true
+        {
+            mainID = next
+            hasDetached = true
             self.status = nil
             return
         }
@@ -176,7 +206,12 @@ final class TracedProcess {
     let alarm: ProgramTimer
     var posixTimers: [Int32: ProgramTimer] = [:]
 
+    private var cpuClock: clockid_t?
+
     static let scratchSize = 64 << 10
+
+    /// Nil if the process is gone.
+    var cpuTime: Duration? { cpuClock.map(IdleDetector.time).flatMap { $0 > .zero ? $0 : nil } }
 
     init(_ id: pid_t, of program: TracedProgram) {
         self.id = id
@@ -186,6 +221,9 @@ final class TracedProcess {
             program.tracer.recordSignal()
         }
         program.add(id)
+
+        var clock = clockid_t()
+        cpuClock = clock_getcpuclockid(id, &clock) == 0 ? clock : nil
     }
 
     convenience init(_ id: pid_t, forkedFrom parent: TracedProcess) {

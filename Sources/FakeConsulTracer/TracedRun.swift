@@ -6,6 +6,16 @@ import Scenarios
 
 /// Runs unchanged Linux programs in the virtual time and on the network of a testbed.
 package struct TracedRun: Sendable {
+    package enum ProcessIDs: Sendable {
+        /// They follow the seed, if the system permits that.
+        case seeded
+        /// The report has the reason, if there is one.
+        case real(reason: String?)
+    }
+
+    package var processIDs = ProcessIDs.seeded
+    /// Called with the reason before a run ends early, to be repeated with real process IDs.
+    package var onNeedForRealProcessIDs: @Sendable (String) -> Void = { _ in }
     /// The index of the CPU that the run uses, among those that the process may use.
     package var processor = 0
     /// The CPU time that the programs may use without sleeping.
@@ -42,7 +52,10 @@ package struct TracedRun: Sendable {
 
         do {
             let tracer = try Tracer(self, on: testbed)
-            begin(tracer) { [weak tracer] in tracer?.stop() }
+            // A weak reference would slow down each retain of the tracer.
+            var running: Tracer? = tracer
+            defer { running = nil }
+            begin(tracer) { running?.stop() }
             return tracer.run()
         } catch {
             onSystemError(error)

@@ -44,11 +44,14 @@ extension Tracee {
         let path = try path(at: address)
         guard flags & O_ACCMODE == O_RDONLY, let content = simulatedContent(of: path) else {
             let path = absolutePath(of: path, in: folder)
-            if flags & O_ACCMODE != O_WRONLY {
+            if flags & O_ACCMODE != O_WRONLY || flags & O_EXCL != 0 {
                 checkSharing(of: path)
             }
+            if flags & O_TRUNC == 0, program.launch.role == .program, !program.owns(path) {
+                try tracer.checkPIDFile(path)
+            }
             // O_RDWR allows writes through `mmap`, which the tracer doesn't see.
-            return flags & (O_TRUNC | O_CREAT | O_RDWR) != 0 ? modify(path) : .proceed
+            return flags & (O_TRUNC | O_CREAT | O_RDWR) != 0 ? try modify(path) : .proceed
         }
 
         let closesOnExec = flags & O_CLOEXEC == 0 ? 0 : 1
@@ -73,6 +76,13 @@ extension Tracee {
             return lines.joined() + String(decoding: real, as: UTF8.self)
         case "/proc/uptime":
             return "\((tracer.clock.time - tracer.clock.boot).inSeconds) 0.00\n"
+        case "/proc/loadavg":
+            return "0.00 0.00 0.00 1/1 \(visibleID)\n"
+        case "/proc/sys/kernel/random/uuid":
+            return program.random.version4UUID() + "\n"
+        case "/proc/sys/kernel/random/boot_id":
+            var random = SeededRandom(seed: tracer.testbed.seed, name: "boot \(program.launch.agent)")
+            return random.version4UUID() + "\n"
         default:
             return nil
         }
@@ -92,20 +102,55 @@ extension Tracee {
         return String(decoding: target.prefix(max(0, count)), as: UTF8.self) + (name.isEmpty ? "" : "/" + name)
     }
 
-    func change(_ file: SystemCall.FileArgument) throws -> SystemCall.Action {
+    private func absolutePath(of file: SystemCall.FileArgument) throws -> String {
         let address = file.path.map { self[$0] } ?? 0
-        return modify(
-            absolutePath(of: address == 0 ? "" : try path(at: address), in: file.descriptor.map(int) ?? AT_FDCWD)
-        )
+        return absolutePath(of: address == 0 ? "" : try path(at: address), in: file.descriptor.map(int) ?? AT_FDCWD)
+    }
+
+    func change(_ file: SystemCall.FileArgument) throws -> SystemCall.Action {
+        try modify(absolutePath(of: file))
+    }
+
+    /// Handles a call that fails if the name exists. That makes a lock, but `mkdir -p` does the same harmlessly.
+    func create(_ file: SystemCall.FileArgument) throws -> SystemCall.Action {
+        let path = try absolutePath(of: file)
+        var status = stat()
+        guard lstat(path, &status) == 0 else { return try modify(path) }
+
+        if let shared = fileOfAnotherMachine(at: path) {
+            let text = "programs on different machines create \(shared): if that is a lock, keep it in $TMPDIR"
+            let words = shared.split(separator: "/").last?.lowercased().split { !$0.isLetter } ?? []
+            let isLock = words.contains { ["lock", "lockdir", "lockfile"].contains($0) }
+            isLock ? tracer.record(.sharedFiles, text) : tracer.recordNote(text)
+        }
+        if !program.owns(path) {
+            try tracer.checkUniqueness(of: path)
+        }
+        return .proceed
+    }
+
+    /// Other programs can observe an exclusive lock, as they can a write.
+    func lockFile(isExclusive: Bool) -> SystemCall.Action {
+        let path = absolutePath(of: "", in: descriptor)
+        checkSharing(of: path)
+        if isExclusive {
+            recordWriter(of: path)
+        }
+        return .proceed
+    }
+
+    private func recordWriter(of path: String) {
+        if let file = sharedPath(of: path), tracer.writersByFile.count < SharedFiles.maxFiles {
+            tracer.writersByFile[file, default: []].insert(program.launch.agent)
+        }
     }
 
     /// Performs a call, and replaces the real time that it gives a file or its folder. The user's own files keep it.
-    private func modify(_ path: String) -> SystemCall.Action {
-        guard let root = program.launch["TMPDIR"], path.hasPrefix(root + "/") else {
+    private func modify(_ path: String) throws -> SystemCall.Action {
+        guard let root = program.folder, path.hasPrefix(root + "/") else {
+            try tracer.checkUniqueness(of: path)
             tracer.settings.sharedFiles?.recordWrite(to: path)
-            if let file = sharedPath(of: path), tracer.writersByFile.count < SharedFiles.maxFiles {
-                tracer.writersByFile[file, default: []].insert(program.launch.agent)
-            }
+            recordWriter(of: path)
             return .proceed
         }
 
@@ -130,16 +175,28 @@ extension Tracee {
     /// Returns the real path of a file through which programs could affect each other; nil for a cache or a device.
     private func sharedPath(of path: String) -> String? {
         guard program.launch.role == .program, !Self.systemFolders.contains(where: path.hasPrefix),
-            !path.lowercased().contains("cache")
+            !path.split(separator: "/").contains(where: Self.isCache), !path.hasSuffix(".pyc")
         else { return nil }
         return SharedFiles.realPath(of: path)
     }
 
+    /// Returns true for the name of a tool's cache, such as `__pycache__`, but not for a project `cache-service`.
+    private static func isCache(_ name: Substring) -> Bool {
+        let isHidden = name.hasPrefix(".") || name.hasPrefix("_")
+        return ["caches", "node-compile-cache"].contains(name) || isHidden && name.contains("cache")
+            || name.hasSuffix("cache") && !name.contains("-")
+    }
+
+    /// Returns the real path of a file that a program on another machine has written; nil for any other file.
+    private func fileOfAnotherMachine(at path: String) -> String? {
+        guard !tracer.writersByFile.isEmpty, let file = sharedPath(of: path), let writers = tracer.writersByFile[file]
+        else { return nil }
+        return writers == [program.launch.agent] ? nil : file
+    }
+
     private func checkSharing(of path: String) {
         let launch = program.launch
-        if !tracer.writersByFile.isEmpty, let file = sharedPath(of: path), let writers = tracer.writersByFile[file],
-            writers != [launch.agent], Files.realPath(of: file) != nil
-        {
+        if let file = fileOfAnotherMachine(at: path), Files.realPath(of: file) != nil {
             tracer.record(.sharedFiles, "programs on different machines share the file \(file): keep it in $TMPDIR")
         }
 
@@ -147,7 +204,7 @@ extension Tracee {
 
         // The copies with the same folder have run one after the other.
         guard !Self.systemFolders.contains(where: path.hasPrefix),
-            let reader = launch["TMPDIR"],
+            let reader = program.folder,
             files.record(path, readBy: reader)
         else { return }
 
@@ -156,6 +213,16 @@ extension Tracee {
         launch.role == .state
             ? tracer.recordGap(problem, voiding: ClientRule.ofExams + [.doesNotReacquireItsLock])
             : tracer.recordNote(problem)
+    }
+}
+
+extension SeededRandom {
+    /// Unlike Consul's UUIDs, those of the kernel have a version and a variant.
+    fileprivate mutating func version4UUID() -> String {
+        var characters = Array(uuid())
+        characters[14] = "4"
+        characters[19] = "8"
+        return String(characters)
     }
 }
 #endif

@@ -37,6 +37,8 @@ final class Tracee {
     var futex: Int?
     /// True if it was seen asleep in that wait, and nothing can have woken it since. `IdleDetector` then skips it.
     var isParked = false
+    /// The CPU time of its process when `IdleDetector` has last read its state, and found it asleep.
+    var cpuTimeWhenAsleep: Duration?
     var yields = BusyWait()
     /// True while it waits for the child of `vfork`.
     var awaitsChild = false
@@ -139,7 +141,7 @@ final class Tracee {
     @discardableResult
     private func ptrace<Value>(_ request: __ptrace_request, with value: Value) throws -> Value {
         var value = value
-        try withAddress(of: &value) { try ptrace(request, $0) }
+        try withUnsafeMutablePointer(to: &value) { try ptrace(request, Int(bitPattern: $0)) }
         return value
     }
 
@@ -428,12 +430,7 @@ final class Tracee {
     }
 
     private func copy(_ call: Int32, _ buffer: UnsafeMutableRawBufferPointer, _ address: Int) throws {
-        var local = iovec(iov_base: buffer.baseAddress, iov_len: buffer.count)
-        var remote = iovec(iov_base: UnsafeMutableRawPointer(bitPattern: address), iov_len: buffer.count)
-        let count = withAddress(of: &local) { local in
-            withAddress(of: &remote) { systemCall(call, Int(id), local, 1, $0, 1) }
-        }
-
+        let count = tracer_copy_memory(Int(call), id, buffer.baseAddress, address, buffer.count)
         if count == -EPERM {
             reportInaccessible()
         }

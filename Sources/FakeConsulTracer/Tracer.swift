@@ -32,11 +32,13 @@ final class Tracer: ProgramHost {
     var timers: [ProgramTimer] = []
     /// True if a thread may have been woken since all were last asleep.
     var mayBeBusy = false
-    /// The agent of each process so far.
+    /// The agent of each process so far, by the ID that the programs see.
     private(set) var agentsByProcess: [pid_t: Int] = [:]
     /// The files outside `TMPDIR` that programs have written, with the agents on the writers' machines.
     var writersByFile: [String: Set<Int>] = [:]
     private(set) lazy var network = ProgramNetwork(self)
+    /// Nil if the programs see their real process IDs.
+    private(set) var namespace: ProcessNamespace?
 
     private var idleDetector: IdleDetector
     private var programs: [TracedProgram] = []
@@ -200,12 +202,17 @@ final class Tracer: ProgramHost {
         guard let program = busyProgram.take(), program.launch.role == .program, time >= Self.longComputation else {
             return
         }
-        // The file has said how long the start takes.
-        guard testbed.now >= program.listensAt else { return }
 
         let launch = program.launch
         let name = launch["REPLICA"] ?? "a program"
         let text = "\(name) computed for \(time.roughText) of CPU time within one virtual instant"
+        guard testbed.now >= program.listensAt else {
+            if time - launch.startsIn >= Self.longComputation {
+                record(.computing, text + ", which is more than its starts_in", lostTime: time - launch.startsIn)
+            }
+            return
+        }
+
         if testbed.state.hasPassingService(at: launch.agent) {
             record(.computingInService, text + ", while its service was passing: check that with -real-time")
         }
@@ -237,9 +244,64 @@ final class Tracer: ProgramHost {
         }
     }
 
+    // MARK: Process IDs
+
+    private func openNamespace() {
+        switch settings.processIDs {
+        case .real(let reason):
+            reason.map(recordRealProcessIDs)
+        case .seeded:
+            do {
+                namespace = try ProcessNamespace(seed: testbed.seed)
+            } catch {
+                recordRealProcessIDs(because: "this system doesn't permit a PID namespace (\(error.message))")
+            }
+        }
+    }
+
+    private func recordRealProcessIDs(because reason: String) {
+        record(.realProcessIDs, "the programs have their real process IDs, so a seed may not repeat: " + reason)
+    }
+
+    /// Returns the real ID of a thread that a process has named.
+    func realID(ofThread visibleID: pid_t, in process: TracedProcess) -> pid_t? {
+        threads.first { $0.process === process && $0.visibleID == visibleID }?.id
+    }
+
+    /// Checks a name such as `/tmp/out.$$` before a program uses it. It is the same in all runs with this seed.
+    func checkUniqueness(of path: String) throws(ThreadGone) {
+        guard let namespace, !path.hasPrefix("/proc/") else { return }
+
+        let numbers = path.split { !$0.isNumber }.compactMap { pid_t($0) }
+        if numbers.contains(where: { agentsByProcess[$0] != nil }), !namespace.claim(path) {
+            try repeatWithRealIDs(becauseOf: path)
+        }
+    }
+
+    /// Checks a file before a program reads it. The ID in an earlier run's PID file would seem to be alive again.
+    func checkPIDFile(_ path: String) throws(ThreadGone) {
+        guard namespace != nil, path.hasSuffix(".pid") || path.hasSuffix(".lock"), Files.isRegular(path),
+            let file = SharedFiles.realPath(of: path), writersByFile[file] == nil,
+            let bytes = try? Files.read(path, limit: 1_024),
+            let id = pid_t(String(decoding: bytes, as: UTF8.self).prefix(while: \.isNumber)), agentsByProcess[id] != nil
+        else { return }
+
+        try repeatWithRealIDs(becauseOf: path)
+    }
+
+    private func repeatWithRealIDs(becauseOf path: String) throws(ThreadGone) {
+        settings.onNeedForRealProcessIDs(
+            "a first attempt was stopped, because another run uses \(path) too. Keep that in $TMPDIR"
+        )
+        result.needsRepetition = true
+        stop()
+        throw ThreadGone()
+    }
+
     // MARK: The main loop
 
     func run() -> RunRemarks {
+        openNamespace()
         while !isStopped {
             if mayBeBusy {
                 settle()
@@ -444,7 +506,9 @@ final class Tracer: ProgramHost {
         let thread = Tracee(id, of: process)
         threads.append(thread)
         threadsByID[id] = thread
-        agentsByProcess[process.id] = process.program.launch.agent
+        if id == process.id {
+            agentsByProcess[thread.visibleID] = process.program.launch.agent
+        }
         if let event = earlyEvents.removeValue(forKey: id) {
             events.insert((id, event), at: 0)
         }
@@ -461,6 +525,9 @@ final class Tracer: ProgramHost {
     private func remove(_ id: pid_t) {
         threadsByID.removeValue(forKey: id)?.exited()
         threads.removeAll { $0.id == id }
+        if idleDetector.suspect?.id == id {
+            idleDetector.suspect = nil
+        }
     }
 
     // MARK: Ending
@@ -479,6 +546,7 @@ final class Tracer: ProgramHost {
 
     private func killAll() {
         terminateAll {}
+        namespace?.kill()
         events += earlyEvents.map { ($0, $1) }
         while !events.isEmpty || fetchEvent(0) {
             let (id, event) = events.removeFirst()
@@ -495,6 +563,7 @@ final class Tracer: ProgramHost {
         threads.map(\.id).forEach(remove)
         // The programs' closures keep their run alive, and with it the tracer.
         programs = []
+        namespace = nil
         busyProgram = nil
         timers = []
     }

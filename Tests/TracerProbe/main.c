@@ -159,7 +159,10 @@ PROBE(semtimedop) {
 PROBE(rt_sigtimedwait) { TAKES(90, FAILS(CALL(rt_sigtimedwait, &(sigset_t){0}, NULL, SECONDS(90), 8), EAGAIN)); }
 
 static int message_queue(void) {
-    sprintf(text, "tracer-probe-%d", getpid());
+    // Parallel tests have the same process IDs, but each has its own folder.
+    struct stat folder;
+    stat(".", &folder);
+    sprintf(text, "tracer-probe-%lu", folder.st_ino);
     int queue = CALL(mq_open, text, O_RDWR | O_CREAT, 0600, &(struct mq_attr){.mq_maxmsg = 1, .mq_msgsize = 1});
     CALL(mq_unlink, text);
     return queue;
@@ -653,6 +656,18 @@ PROBE(pwrite64) {
         int file = old_file(), folder = open(".", O_RDONLY); \
         CHECK(age(folder) == age(file) && syscall(SYS_##name, __VA_ARGS__) >= 0 && age(target) == 0); \
     }
+
+PROBE(flock) {
+    int first = creat("lock", 0600), second = creat("lock", 0600);
+    CHECK(CALL(flock, first, LOCK_EX) == 0 && FAILS(CALL(flock, second, LOCK_EX | LOCK_NB), EAGAIN));
+}
+
+PROBE(fcntl) {
+    int first = creat("lock", 0600), second = creat("lock", 0600);
+    struct flock lock = {.l_type = F_WRLCK};
+    CHECK(fcntl(first, F_OFD_SETLK, &lock) == 0 && FAILS(fcntl(second, F_SETLK, &lock), EAGAIN));
+    CHECK(fcntl(first, F_GETFD) == 0);
+}
 
 TOUCHES(file, pwritev, file, &(struct iovec){"x", 1}, 1, 0L, 0L)
 TOUCHES(file, pwritev2, file, &(struct iovec){"x", 1}, 1, 0L, 0L, 0L)

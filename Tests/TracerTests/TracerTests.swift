@@ -73,8 +73,16 @@ struct TracerTests {
         try TracedRun.selfTest()
     }
 
+    @Test func orphan_isReaped() {
+        expectEqual(TracedRun.runScript("id=$(sleep 1 >&- & echo $!); sleep 2; test -e /proc/$id || echo gone"), "gone")
+    }
+
+    @Test func procFolder_hasTheIDsThatAProgramSees() {
+        expectEqual(TracedRun.runScript("sleep 9 & sleep 1; cat /proc/$!/comm"), "sleep")
+    }
+
     @Test func randomness_followsTheSeed() {
-        let script = "\(probe) getrandom print"
+        let script = "\(probe) getrandom print; cat /proc/sys/kernel/random/uuid"
         expectEqual(TracedRun.runScript(script), TracedRun.runScript(script))
     }
 
@@ -139,6 +147,7 @@ struct TracerTests {
     private func run(
         _ script: String,
         at seconds: Int,
+        processIDs: TracedRun.ProcessIDs = .seeded,
         _ action: @escaping @Sendable (Testbed, any ProgramHandle) -> Void
     ) throws -> String {
         let configuration = try EmbeddedTestbed.configuration(
@@ -147,7 +156,9 @@ struct TracerTests {
         )
         return Threads.map([script]) { script in
             var result = ""
-            let remarks = TracedRun().perform(on: .forPrograms(configuration, seed: 1)) { host, done in
+            var run = TracedRun()
+            run.processIDs = processIDs
+            let remarks = run.perform(on: .forPrograms(configuration, seed: 1)) { host, done in
                 var launch = ProgramLaunch(["/bin/sh", "-c", script], as: .program, agent: 1) {
                     result = "\($0) \($1)"
                     done()
@@ -183,7 +194,9 @@ struct TracerTests {
     }
 
     @Test func kill_includesDetachedChildren() throws {
-        let output = try run("(setsid sleep 9999 & echo $!); sleep 99", at: 5) { $1.kill() }
+        let output = try run("(setsid sleep 9999 & echo $!); sleep 99", at: 5, processIDs: .real(reason: nil)) {
+            $1.kill()
+        }
         let words = output.split(whereSeparator: \.isWhitespace)
         expectEqual(words.first, "137")
         expectEqual((try? Files.read("/proc/\(try require(words.last))/cmdline")) ?? [], [])

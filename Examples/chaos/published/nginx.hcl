@@ -1,4 +1,5 @@
 summary = "nginx finds its backends in Consul's DNS, and stops using one whose machine is cut off."
+start_time = "2027-01-01T00:00:00Z"  # nginx seeds its choice of a backend with the time
 
 program "web" {
   command  = "python3 -m http.server $PORT"

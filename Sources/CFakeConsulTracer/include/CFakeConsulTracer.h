@@ -22,10 +22,23 @@
 /// Makes any system call. Returns a negative error number if it fails.
 long tracer_syscall(long number, long a, long b, long c, long d, long e, long f);
 
+/// Makes the call process_vm_readv or process_vm_writev. Returns the number of bytes, or a negative error number.
+long tracer_copy_memory(long number, int process, void *buffer, long address, long count);
+
+/// A PID namespace. Its first process is a child of the thread that has opened it, and only reaps orphans.
+typedef struct tracer_namespace tracer_namespace;
+
+/// Creates a namespace whose next process gets this ID. Returns 0, or an error number.
+int tracer_open_namespace(int first_id, tracer_namespace **result);
+/// Makes its first process exit, which kills all others.
+void tracer_kill_namespace(tracer_namespace *);
+/// Frees the stack of its first process, which must have exited.
+void tracer_free_namespace(tracer_namespace *);
+
 /// Starts a program under a seccomp filter, traced by the calling thread, and waits for its exec event.
-/// Returns its process ID and that event's wait status, or a negative error number.
-int tracer_spawn(const char *path, char *const *arguments, char *const *environment, int output,
-                 const struct sock_filter *filter, unsigned short filter_length, int *status);
+/// Returns its process ID and that event's wait status, or a negative error number. The namespace may be null.
+int tracer_spawn(const tracer_namespace *, const char *path, char *const *arguments, char *const *environment,
+                 int output, const struct sock_filter *filter, unsigned short filter_length, int *status);
 
 /// Sends the signal of a POSIX timer to a thread, or with the thread 0, to its process.
 void tracer_signal_timer(int process, int thread, int signal, int timer, long value);

@@ -118,7 +118,8 @@ final class ProgramNetwork {
     static func gap(forServer name: String) -> String {
         "the program needs \(name), which is outside the simulation: "
             + "start that server in the same command, at localhost, or configure the program without it"
-            + (name.contains("consul") || name.hasSuffix(":8500") ? ". Its agent is at localhost:8500" : "")
+            + (name.contains("consul") || name.hasSuffix(":8500")
+                ? ". Its agent is at localhost:8500, and the first server at s1:8500" : "")
     }
 
     /// Returns true if a real machine could refuse a connection too.

@@ -18,6 +18,14 @@ extension Tracee {
         return VirtualAddress(host: address.host, port: Int(address.port))
     }
 
+    /// Returns the path or the abstract name in the arguments of `bind` or `connect`; nil for another kind of address.
+    private func unixPath() throws -> String? {
+        let (pointer, size) = (self[1], int(2))
+        let address = try bytes(Int(size), at: pointer)
+        guard SocketAddress(bytes: address).family == AF_UNIX else { return nil }
+        return String(decoding: address.dropFirst(2).drop { $0 == 0 }.prefix { $0 != 0 }, as: UTF8.self)
+    }
+
     /// Fills a buffer, and replaces its capacity with the length of the value, as `getsockname` does.
     func write(_ value: [UInt8], to buffer: Int, lengthAt length: Int, capacity: UInt32? = nil) throws {
         guard buffer != 0 else { return }
@@ -52,7 +60,12 @@ extension Tracee {
 
     func bindSocket() throws -> SystemCall.Action {
         let (pointer, length) = (self[1], int(2))
-        guard let socket = channel as? InternetSocket else { return .proceed }
+        guard let socket = channel as? InternetSocket else {
+            if let path = try unixPath(), !program.owns(path) {
+                try tracer.checkUniqueness(of: path)
+            }
+            return .proceed
+        }
 
         try socket.bind(to: address(at: pointer, length: length))
         return .result(0)
@@ -186,7 +199,7 @@ extension Tracee {
             }
             return result == 0 || isNonblocking ? -Int(EINPROGRESS) : result
         }
-        socket.onConnect = { [weak self] in self?.makeDue() }
+        socket.onConnect = { [self] in makeDue() }
         return .observe(call)
     }
 
@@ -209,11 +222,7 @@ extension Tracee {
 
     /// Refuses a connection to another replica's server, or to an untraced one, for which the clock would not wait.
     private func connectUnixSocket() throws -> SystemCall.Action {
-        let (pointer, size) = (self[1], int(2))
-        let address = try bytes(Int(size), at: pointer)
-        guard SocketAddress(bytes: address).family == AF_UNIX else { return .proceed }
-
-        let path = String(decoding: address.dropFirst(2).drop { $0 == 0 }.prefix { $0 != 0 }, as: UTF8.self)
+        guard let path = try unixPath() else { return .proceed }
         guard !Self.systemServices.contains(where: { path.hasPrefix($0) || path.hasPrefix("/var" + $0) }) else {
             throw SystemError(ENOENT)
         }

@@ -136,7 +136,8 @@ extension Tracee {
 
             let timer: Int32 = try read(at: buffer)
             let notification = event.map { Int($0.notification) }
-            let thread = notification == SIGEV_THREAD_ID ? event?.thread ?? 0 : 0
+            let target = notification == SIGEV_THREAD_ID ? event?.thread : nil
+            let thread = target.flatMap { tracer.realID(ofThread: $0, in: process) } ?? 0
             let value = event?.value ?? Int(timer)
             process.posixTimers[timer] = ProgramTimer(of: program, origin: origin) { [id = process.id, program] _ in
                 if notification != SIGEV_NONE {

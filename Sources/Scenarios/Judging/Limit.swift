@@ -98,7 +98,8 @@ extension Limit {
     static let pagesInRealTime = Limit(
         "outside hosts in real time",
         "In real time, a receiver can't intercept the calls to an outside host, so a test could page a real person. "
-            + "The check finds a receiver's `host`, a watch's URL, and a well-known paging service in a command or its files.",
+            + "The check finds a receiver's `host`, a watch's URL, and a well-known paging service or an outside webhook "
+            + "of Alertmanager in a command, its variables or its files.",
         .rejected(cure: "Use virtual time, or let the monitor call the receiver's own address, such as `$PAGER_ADDR`")
     )
     static let clocksAndDisks = Limit(
@@ -108,7 +109,7 @@ extension Limit {
     )
     static let sharedMachines = Limit(
         "instances on a program's machine",
-        "With `datacenters`, in a copy, and outside a scenario's `instances` blocks, simulated instances get no machines "
+        "In a further datacenter, in a copy, and outside a scenario's `instances` blocks, simulated instances get no machines "
             + "of their own. A network fault may then not separate them from a program.",
         .rejected(cure: "Give the program and the instances different client agents, with their field `agent`")
     )
@@ -152,9 +153,22 @@ extension Limit {
     )
     static let processesInRealTime = Limit(
         "processes in real time",
-        "In real time, a program takes its real time to start, and ends with its first process. A daemon that clears its "
-            + "environment, as nginx does, is left running.",
-        .noticed("The report says that `starts_in` has no effect, or that the program must stay in the foreground")
+        "In real time, a program ends with its first process, and its other processes are killed.",
+        .obstacle
+    )
+    static let newAddress = Limit(
+        "new address of a program's machine",
+        "After `new_address`, `$HOST` is still the old address, also in templates and services.",
+        .obstacle
+    )
+    static let slowStartsInRealTime = Limit(
+        "slow starts in real time",
+        "In real time, a program takes its real time to start, whatever its `starts_in` says.",
+        .noticed(
+            "If it starts again during the scenario, no expectation that depends on programs passes",
+            .programs,
+            .pass
+        )
     )
     static let otherUser = Limit(
         "other users",
@@ -245,10 +259,16 @@ extension Limit {
             + "time.",
         .noticed("A warning says if silence was observed for less than ten minutes after the last fault")
     )
+    package static let realProcessIDs = Limit(
+        "real process IDs",
+        "Process IDs and memory addresses only follow the seed if the system permits a PID namespace, and if no other run "
+            + "has a file with those IDs outside `$TMPDIR`.",
+        .noticed("A warning says that a seed may not repeat")
+    )
     package static let sharedFiles = Limit(
         "shared files",
         "All machines share your file system. In virtual time, the run notices a file that a program writes, and that a "
-            + "program on another machine reads, unless it is in a cache.",
+            + "program on another machine reads or locks, unless it is in a folder such as `.cache`.",
         .noticed("Every expectation that depends on programs is inconclusive", .programs, .all)
     )
 }
@@ -271,9 +291,9 @@ extension Limit {
         ),
         Limit(
             "order of threads",
-            "In virtual time, a program has one CPU. The kernel orders its threads, and chooses its process IDs.",
+            "In virtual time, a program has one CPU. The kernel orders its threads.",
             .harmless(
-                "Each such choice is possible on a real machine. A failure is run again, and the report says whether it has repeated"
+                "Each such order is possible on a real machine. A failure is run again, and the report says whether it has repeated"
             )
         ),
         Limit(
@@ -324,9 +344,10 @@ extension Limit {
         ]
         + [agentSecurity, forwarding]
         + [
-            refusedCall, outsideServer, outsideCall, processesInRealTime, otherUser, startWithoutPort, computing,
+            refusedCall, outsideServer, outsideCall, processesInRealTime, newAddress, slowStartsInRealTime, otherUser,
+            startWithoutPort, computing,
             computingInService, flood,
         ]
         + [skippedCheck, unknownTarget, watchHandlers, uncountedRequests, overload, capacity, busyProgram]
-        + [metrics, controlRuns, latePages, sharedFiles, settings] + harmless
+        + [metrics, controlRuns, latePages, realProcessIDs, sharedFiles, settings] + harmless
 }

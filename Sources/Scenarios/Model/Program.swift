@@ -36,6 +36,20 @@ package struct Program: Sendable {
     package static let commandName = "command"
 
     var replicaNames: [String] { (1...replicas).map { "\(name)-\($0)" } }
+
+    /// The longest interval of its services' checks. An agent runs a check for the first time within its interval.
+    var checkInterval: Duration {
+        let blocks = services.flatMap { [$0["check"], $0["checks"]] }.compactMap { $0 }
+        let checks = blocks + blocks.flatMap(\.elements)
+        return checks.compactMap { try? GoDuration.parse($0.text("interval")) }.max() ?? .zero
+    }
+
+    /// Returns its own variables. Each can refer to those before it, and to the given ones.
+    func expandedVariables(with others: [String]) -> [String] {
+        variables.reduce(into: []) { earlier, variable in
+            earlier.append(ShellCommand.expand(variable, with: earlier + others))
+        }
+    }
 }
 
 extension Program: CodecRepresentable {
@@ -124,7 +138,8 @@ extension Program: CodecRepresentable {
             guard blocks.allSatisfy({ if case .object = $0 { true } else { false } }) else {
                 throw FakeConsulError(#"must be a block, such as service { name = "web" }"#, field: "service")
             }
-            return blocks
+            // Consul ignores the case of these names.
+            return blocks.map { .object($0.members.map { ($0.name.lowercased(), $0.value) }) }
         } back: { blocks in
             blocks.count == 1 ? blocks[0] : .array(blocks)
         }
@@ -134,7 +149,11 @@ extension Field<[String]> {
     /// A text, or a list of texts.
     fileprivate static func oneOrMore(_ name: String, _ summary: String) -> Self {
         Field<JSONValue>.value(name, else: .array([]), summary).converted { json in
-            if case .array(let names) = json { names.map(\.text) } else { [json.text] }
+            let values = if case .array(let elements) = json { elements } else { [json] }
+            guard !values.contains(where: \.text.isEmpty) else {
+                throw FakeConsulError(#"must be a name or a list of names, as in \#(name) = "NAME""#, field: name)
+            }
+            return values.map(\.text)
         } back: { names in
             names.count == 1 ? .string(names[0]) : .array(names.map(JSONValue.string))
         }
@@ -200,8 +219,16 @@ extension Scenario {
         return replicaNames.firstIndex(of: names[0]).map { $0..<$0 + names.count }
     }
 
+    /// Returns the start of an error message about a program, such as `outage.hcl:12: `; empty if there is no file.
+    func location(of program: Program, field: String = "") -> String {
+        let index = programs.firstIndex { $0.name == program.name } ?? 0
+        let line = source.line(of: "program[\(index)].\(field)")
+        return line == 0 ? "" : "\(source.file):\(line): "
+    }
+
     /// Returns a script that runs a shell command in the scenario's folder.
     func script(for command: String) -> String {
-        directory.isEmpty ? command : "cd \(ScenarioRun.quoted(directory)) || exit 127; " + command
+        let command = ShellCommand.unindented(command)
+        return directory.isEmpty ? command : "cd \(ScenarioRun.quoted(directory)) || exit 127; " + command
     }
 }

@@ -50,7 +50,7 @@ extension ResolvedScenario {
     }
 
     /// A test must never page a real person.
-    func checkOutsideCalls(on testbed: Testbed) throws(FakeConsulError) {
+    func checkOutsideCalls(of actions: [(path: String, action: Action)], on testbed: Testbed) throws(FakeConsulError) {
         guard !(testbed is EmbeddedTestbed) else { return }
 
         if let index = scenario.receivers.firstIndex(where: { $0.host != nil }) {
@@ -64,33 +64,81 @@ extension ResolvedScenario {
         let handlers = scenario.watches.map {
             ($0.list("args").map(\.text) + [$0.text("handler")]).joined(separator: " ")
         }
-        let commands =
-            scenario.declaredPrograms.enumerated().map {
-                ("program[\($0)]", ($1.templates + [$1.command]).joined(separator: " "))
-            }
-            + handlers.map { ("config", $0) }
+        var commands = handlers.map { (field: "config", text: $0) }
+        for (index, program) in scenario.declaredPrograms.enumerated() {
+            let parts = program.templates + program.variables + [program.command]
+            commands.append(("program[\(index)]", parts.joined(separator: " ")))
+        }
+        for case (let path, .run(let command)) in actions {
+            commands.append((path, command))
+        }
+
+        func reject(_ service: String?, field: String) throws(FakeConsulError) {
+            guard let service else { return }
+
+            let problem = "in real time, this could page a real person, because it mentions \(service)"
+            throw Limit.pagesInRealTime.error(problem, field: field)
+        }
         for (field, command) in commands {
-            if let service = pagingService(in: command) {
-                let problem = "in real time, this could page a real person, because it mentions \(service)"
-                throw Limit.pagesInRealTime.error(problem, field: field)
+            for source in Self.texts(of: command, in: [scenario.path(of: ".")]) {
+                let text = ShellCommand.expand(source, with: scenario.programs.flatMap(\.variables))
+                try reject(Self.pagingHosts.first(where: text.contains) ?? Self.outsideReceiver(in: text), field: field)
             }
+        }
+        // A test suite may well mention a host without calling it.
+        for text in Self.texts(of: (scenario.command?.arguments ?? []).joined(separator: " "), in: ["."]) {
+            try reject(Self.outsideReceiver(in: text), field: "")
         }
     }
 
-    /// The hosts of paging services, and their receivers in Alertmanager's configuration.
-    private static let pagingServices =
+    private static let pagingHosts =
         ["pagerduty.com", "slack.com", "opsgenie.com", "victorops.com", "api.telegram.org", "api.pushover.net"]
-        + ["pagerduty", "slack", "opsgenie", "victorops", "telegram", "pushover", "email", "msteams", "discord", "sns"]
+    private static let alertmanagerReceivers =
+        [
+            "pagerduty", "slack", "opsgenie", "victorops", "telegram", "pushover", "email", "msteams", "msteamsv2",
+            "discord", "sns", "webex", "wechat", "jira", "rocketchat",
+        ]
         .map { $0 + "_configs" }
 
-    /// Searches a command, and the text files that it names.
-    private func pagingService(in command: String) -> String? {
-        let paths = command.split { " =<'\";".contains($0) }.prefix(100).map { scenario.path(of: String($0)) }
-        let files = paths.filter { Files.isRegular($0, upTo: 1 << 20) }.compactMap { try? Files.read($0) }.filter {
-            !$0.contains(0)
+    /// Searches the configuration of an Alertmanager.
+    private static func outsideReceiver(in text: String) -> String? {
+        let webhooks = text.cut(at: "webhook_configs")?.1 ?? ""
+        let hosts = webhooks.split(separator: "url:").dropFirst().compactMap { rest in
+            String(rest.prefix { !$0.isNewline }).cut(at: "://")?.1.prefix { !"/'\" }".contains($0) }
         }
-        let texts = [command] + files.map { String(decoding: $0, as: UTF8.self) }
-        return Self.pagingServices.first { service in texts.contains { $0.contains(service) } }
+        let local = ["localhost", "127.", "[::1]", "$HOST", "${HOST}"]
+        let outside = hosts.first { host in !host.contains("_ADDR") && !local.contains { host.hasPrefix($0) } }
+        return alertmanagerReceivers.first(where: text.contains) ?? outside.map(String.init)
+            ?? ["url_file"].first(where: webhooks.contains)
+    }
+
+    /// Returns a command, the text files that it names, and the files that a script among those names.
+    private static func texts(of command: String, in folders: [String], followsScripts: Bool = true) -> [String] {
+        var words = command.split { $0.isWhitespace || "=<'\";&()".contains($0) }.map(String.init)
+        if words.contains(where: { $0.hasSuffix("alertmanager") }), !words.contains("--config.file") {
+            words += ["alertmanager.yml", "/etc/prometheus/alertmanager.yml"]
+        }
+
+        func paths(of word: String, in folders: [String]) -> [String] {
+            (word.hasPrefix("/") ? [word] : folders.map { $0 + "/" + word }).compactMap(Files.realPath)
+        }
+        var folders = folders
+        for (previous, word) in zip(words, words.dropFirst()) where previous == "cd" {
+            folders = (folders + paths(of: word, in: folders)).unique
+        }
+
+        var texts = [command]
+        for path in words.unique.flatMap({ paths(of: $0, in: folders) }).unique {
+            guard Files.isRegular(path, upTo: 1 << 20), let bytes = try? Files.read(path, limit: 1 << 20),
+                !bytes.contains(0)
+            else { continue }
+
+            let lines = String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isNewline)
+            let text = lines.filter { $0.first { !$0.isWhitespace } != "#" }.joined(separator: "\n")
+            let isScript = bytes.starts(with: "#!".utf8) || path.hasSuffix(".sh")
+            texts += followsScripts && isScript ? self.texts(of: text, in: folders, followsScripts: false) : [text]
+        }
+        return texts
     }
 
     private func checkServicesInConfig() throws(FakeConsulError) {

@@ -195,7 +195,7 @@ struct ResolvedScenario {
         for (path, action) in actions.filter(\.1.isScaling) + actions.filter({ !$1.isScaling }) {
             try Self.check(action, at: path, with: validator)
         }
-        try checkOutsideCalls(on: testbed)
+        try checkOutsideCalls(of: actions, on: testbed)
         try checkLimits(of: actions, on: testbed, with: validator)
 
         for (index, expectation) in scenario.expectations.enumerated() {

@@ -8,6 +8,8 @@ extension Scenario {
     package struct Source: Sendable {
         /// The file, or the name of a built-in scenario.
         package var name = ""
+        /// The original `name`, to which the lines belong. An outage of `alerts test` has a name of its own.
+        var file = ""
         /// The arguments of the command that reproduces a run, without the flags; nil for `scenario run NAME`.
         package var arguments: [String]?
         /// The flags that have changed the scenario, for the command that reproduces a run.
@@ -56,7 +58,7 @@ extension Scenario {
             throw FakeConsulError("the file is larger than 4 MiB")
         }
 
-        var source = Source(name: name)
+        var source = Source(name: name, file: name)
         let document: LocatedDocument
         do throws(LocatedDocument.Failure) {
             document = try LocatedDocument(

@@ -9,13 +9,32 @@ extension Scenario {
         max(clients, declaresPrograms ? replicaNames.count : 0, ownMachinesOfInstances.values.joined().max() ?? 0)
     }
 
+    /// The number of client agents that the file gives its first datacenter.
+    var declaredClients: Int { Self.sizes(in: datacenters).first?.clients ?? clients }
+
+    /// The value of `datacenters`, with the client agents that the instances need.
+    var allDatacenters: String { datacenters(withAtLeast: ownMachinesOfInstances.values.joined().max() ?? 0) }
+
+    /// Returns the value of `datacenters`, with enough client agents in the first one.
+    func datacenters(withAtLeast clients: Int) -> String {
+        guard let first = Self.sizes(in: datacenters).first, first.clients < clients else { return datacenters }
+        return "\(first.name)=\(first.servers)+\(clients)" + datacenters.drop { $0 != "," }
+    }
+
+    /// Returns true if the instances of a block run in the first datacenter.
+    func isInFirstDatacenter(_ block: JSONValue, named name: String) -> Bool {
+        guard let first = Self.sizes(in: datacenters).first else { return true }
+        return ["", first.name].contains(name.cut(at: "@")?.1 ?? block.text("datacenter"))
+    }
+
     /// Returns the agent of each replica. As long as there are enough, only those with `agent` share one.
     func placeReplicas(on testbed: Testbed) -> [Int] {
         let chosen: [Int?] = programs.flatMap { program -> [Int?] in
             let agents = program.agents.map(testbed.agents(for:)) ?? []
             return (0..<program.replicas).map { agents.isEmpty ? nil : agents[$0 % agents.count] }
         }
-        let all = testbed.agents(for: nil)
+        let ofInstances = Set(declaresPrograms ? ownMachinesOfInstances.values.joined().map { "c\($0)" } : [])
+        let all = testbed.agents(for: nil).filter { !ofInstances.contains(testbed.agents[$0].name) }
         let candidates = all.filter { !chosen.contains($0) } + all.filter { chosen.contains($0) }
         return chosen.indices.map { chosen[$0] ?? candidates[chosen[..<$0].count { $0 == nil } % candidates.count] }
     }
@@ -23,23 +42,25 @@ extension Scenario {
     /// The services whose `instances` block names their agents.
     var servicesWithChosenAgents: [String] { instanceGroups.filter { $0.value["agent"] != nil }.map(\.name) }
 
-    /// For each other `instances` block, the numbers of its client agents, such as 3 for `c3`. They follow those of the
-    /// replicas.
+    /// For each other `instances` block of the first datacenter, the numbers of its client agents, such as 3 for `c3`.
+    /// They follow those of the replicas.
     ///
     /// It is empty if the file decides which agents exist. The instances are then spread over those.
     var ownMachinesOfInstances: [String: [Int]] {
-        guard instances != .null, datacenters.isEmpty, copyOf.isEmpty, declaresPrograms || clients == 0 else {
+        guard instances != .null, copyOf.isEmpty, declaresPrograms || declaredClients == 0 else {
             return [:]
         }
 
         let groups = instanceGroups
         let choices = groups.map { $0.value.text("agent") } + programs.map { $0.json.text("agent") }
         let taken = Set(choices.flatMap { $0.split { ", ".contains($0) } }.map(String.init))
+        // Replicas that don't fit into the first datacenter run in the others.
+        let room = datacenters.isEmpty || declaredClients == 0 ? Int.max : declaredClients
         var free = (1...Self.clientRange.upperBound).lazy.filter { !taken.contains("c\($0)") }
-            .dropFirst(declaredReplicaNames.count).makeIterator()
+            .dropFirst(min(declaredReplicaNames.count, room)).makeIterator()
 
         var machines: [String: [Int]] = [:]
-        for (name, block) in groups where block["agent"] == nil {
+        for (name, block) in groups where block["agent"] == nil && isInFirstDatacenter(block, named: name) {
             for _ in 0..<largestCount(of: name, in: block) {
                 guard let number = free.next() else { return [:] }
                 machines[name, default: []].append(number)

@@ -19,7 +19,8 @@ extension Program {
             throw FakeConsulError("two files have the same name, but all are copied to $TMPDIR", field: "template")
         }
 
-        for service in services(ofReplica: 1, with: ["HOST=127.0.0.1", "PORT=8080"], address: nil) {
+        let defaults = ProgramLaunch.variables(ofReplica: replicaNames[0], at: ("127.0.0.1", 8_080)) + Environment.all
+        for service in services(ofReplica: 1, with: expandedVariables(with: defaults) + defaults, address: nil) {
             do {
                 try Testbed.check(service: service)
             } catch {
@@ -31,7 +32,12 @@ extension Program {
     // MARK: Templates
 
     /// Copies the templates to a replica's folder.
-    func writeTemplates(to folder: String, with variables: [String], in scenario: Scenario) throws(FakeConsulError) {
+    func writeTemplates(
+        to folder: String,
+        for user: SystemUser?,
+        with variables: [String],
+        in scenario: Scenario
+    ) throws(FakeConsulError) {
         // nginx and others have lower-case variables of their own, such as $http_proxy.
         let usable = variables.filter { Self.isVariableName($0.prefix { $0 != "=" }) }
         for template in templates {
@@ -56,12 +62,11 @@ extension Program {
             do {
                 let bytes = Array(output.joined(separator: "\n").utf8)
                 let isScript = access(scenario.path(of: template), X_OK) == 0
-                try Files.replace(
-                    folder + "/" + Self.fileName(template),
-                    with: bytes,
-                    syncs: false,
-                    mode: isScript ? 0o755 : 0o644
-                )
+                let copy = folder + "/" + Self.fileName(template)
+                try Files.replace(copy, with: bytes, syncs: false, mode: isScript ? 0o755 : 0o644)
+                if let user {
+                    _ = chown(copy, user.id, user.group)
+                }
             } catch {
                 throw FakeConsulError(error.message, field: "template")
             }
@@ -133,7 +138,7 @@ extension Program {
             throw FakeConsulError("this machine has no user \(GoQuote.quote(user))", field: "user")
         }
         guard found.id != geteuid() else { return nil }
-        guard geteuid() != 0 || (try? ChildProcess.find("setpriv", Environment.all)) != nil else {
+        guard geteuid() != 0 || SystemUser.setpriv != nil else {
             throw FakeConsulError("needs the command setpriv: install the package util-linux", field: "user")
         }
         return found
@@ -146,6 +151,9 @@ struct SystemUser {
     let group: gid_t
     /// The environment variables that a login sets, as `NAME=value`.
     let variables: [String]
+
+    /// The path of the command that changes the user. A program's own `PATH` may lack it.
+    static let setpriv = try? ChildProcess.find("setpriv", Environment.all)
 
     init?(named name: String) {
         let size = 16 << 10
@@ -162,13 +170,14 @@ struct SystemUser {
 
     /// Returns a shell command that runs another one as this user. Only root can do that.
     func running(_ command: String) -> String {
-        "exec setpriv --reuid \(id) --regid \(group) --init-groups /bin/sh -c " + ScenarioRun.quoted(command)
+        let setpriv = ScenarioRun.quoted(Self.setpriv ?? "setpriv")
+        return "exec \(setpriv) --reuid \(id) --regid \(group) --init-groups /bin/sh -c " + ScenarioRun.quoted(command)
     }
 }
 
 extension Files {
     /// Returns false for a pipe or a device, which could block a reader.
-    static func isRegular(_ path: String, upTo size: Int = .max) -> Bool {
+    package static func isRegular(_ path: String, upTo size: Int = .max) -> Bool {
         var status = stat()
         return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG && status.st_size <= size
     }

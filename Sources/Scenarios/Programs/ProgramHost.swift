@@ -64,9 +64,9 @@ package struct ProgramLaunch {
     package var onLine: ((String) -> Void)?
     /// The time for which a call to `listen` waits. It only applies in virtual time.
     package var startsIn = Duration.zero
-    /// Gets the exit status of the main process if others are left. If it returns true, the oldest of those becomes the
-    /// main process, as under systemd. It only applies in virtual time.
-    package var outlivesMainProcess: ((Int32) -> Bool)?
+    /// Gets the exit status of the main process if others are left. If it returns true, a new daemon or else the oldest
+    /// process becomes the main process, as under systemd. It only applies in virtual time.
+    package var outlivesMainProcess: ((_ status: Int32, _ hasNewDaemon: Bool) -> Bool)?
 
     package init(_ command: [String], as role: Role, agent: Int, onExit: @escaping (Int32, String) -> Void) {
         self.command = command

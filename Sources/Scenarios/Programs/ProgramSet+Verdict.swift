@@ -55,7 +55,7 @@ extension ProgramSet {
         }
         guard haveUsedConsul else {
             // A program whose agent registers it needs no requests.
-            let needsRequests = command == nil && run.scenario.programs.allSatisfy(\.services.isEmpty)
+            let needsRequests = command == nil && run.hasBegun && run.scenario.programs.allSatisfy(\.services.isEmpty)
             return ofOutput + (needsRequests ? [Self.noRequest] : [])
         }
         return ofOutput + ruleWarnings

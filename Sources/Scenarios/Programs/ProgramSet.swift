@@ -38,6 +38,7 @@ final class ProgramSet {
     /// The reason why a receiver, an exporter or a replica can't start.
     private var setupError: String?
     private var startTimes: [String: Instant] = [:]
+    private var ownEncounters: [LimitEncounter] = []
     private var readyPrograms: Set<String> = []
     /// For each replica, the services that its agent had before any program started.
     private var foreignServices: [[String]] = []
@@ -151,10 +152,7 @@ final class ProgramSet {
         let user = changeUser(of: program, in: folder)
         let defaults = own + variables(token: program.token, folder: folder) + (user?.variables ?? [])
         let inherited = context.host.environment(at: agent)
-        let variables = ProgramLaunch.merge(
-            program.variables.map { ShellCommand.expand($0, with: defaults + inherited) },
-            over: defaults
-        )
+        let variables = ProgramLaunch.merge(program.expandedVariables(with: defaults + inherited), over: defaults)
 
         // In real time, the node's address is not that of the replica.
         let number = replicas.count - indexes(of: program).lowerBound + 1
@@ -167,9 +165,9 @@ final class ProgramSet {
         services.append(ownServices)
         do {
             try program.checkServices(ownServices, besides: others)
-            try program.writeTemplates(to: folder, with: variables + inherited, in: scenario)
+            try program.writeTemplates(to: folder, for: user, with: variables + inherited, in: scenario)
         } catch {
-            setupError = error.reason
+            setupError = scenario.location(of: program, field: error.field) + error.reason
         }
 
         let command = ShellCommand.replacingTheShell(program.command)
@@ -220,7 +218,9 @@ final class ProgramSet {
         for (index, replica) in replicas.enumerated() {
             replica.delaysRestarts = false
             replica.startsIn = isVirtual ? programs[index].startsIn : .zero
-            replica.outlivesMainProcess = { [weak self] in self?.continues(index, afterStatus: $0) ?? false }
+            replica.outlivesMainProcess = { [weak self] in
+                self?.continues(index, afterStatus: $0, hasNewDaemon: $1) ?? false
+            }
             replica.onLine = synchronized { [unowned self] in record(line: $0, of: index) }
             replica.onExit = synchronized { [unowned self] in exited(index, wasTerminated: $0) }
         }
@@ -244,12 +244,6 @@ final class ProgramSet {
 
     private func launch(_ program: Program) {
         startTimes[program.name] = testbed.now
-        if !isVirtual, program.startsIn > .zero {
-            run.warn(
-                LimitEncounter(.processesInRealTime, "in real time, starts_in has no effect on \(program.name)").text
-            )
-        }
-
         do {
             for (replica, services) in zip(replicas[indexes(of: program)], services[indexes(of: program)]) {
                 for service in services {
@@ -258,7 +252,7 @@ final class ProgramSet {
                 try testbed.addProgram(replica.name, at: replica.agent, restart: program.restart.policy)
             }
         } catch {
-            run.abort(because: error.reason)
+            run.abort(because: scenario.location(of: program) + error.reason)
         }
     }
 
@@ -272,9 +266,11 @@ final class ProgramSet {
             return
         }
 
-        let limit = max(scenario.convergenceTimeout, Self.maxReadinessWait * 2) + program.startsIn
+        let limit =
+            max(scenario.convergenceTimeout, Self.maxReadinessWait * 2) + program.startsIn + program.checkInterval
         if testbed.now - start > limit {
-            run.abort(because: "\(program.name) is not ready after \(GoDuration.format(limit)): \(problem)")
+            let reason = "\(program.name) is not ready after \(GoDuration.format(limit)): \(problem)"
+            run.abort(because: scenario.location(of: program, field: "ready") + reason)
         }
     }
 
@@ -303,7 +299,9 @@ final class ProgramSet {
 
         let uptime = testbed.now - start - replica.startsIn
         guard uptime >= .zero else { return false }
-        guard uptime < Self.maxReadinessWait else { return true }
+        guard uptime < max(Self.maxReadinessWait, programs[index].checkInterval + Self.firstRequestTimeout) else {
+            return true
+        }
         guard replica.firstSuccess != nil || uptime >= Self.firstRequestTimeout else { return false }
         // The steps must not miss a job's work.
         guard !programs[index].isJob else { return true }
@@ -355,7 +353,21 @@ final class ProgramSet {
     }
 
     /// The limits that the programs have met so far.
-    var encounters: [LimitEncounter] { context.host.encounters }
+    var encounters: [LimitEncounter] {
+        let ofAddresses = replicas.compactMap { replica in
+            network?.usesOfFormerAddresses[replica.agent].map { time in
+                let text = "$HOST is still the former address of the machine of \(replica.name): "
+                return LimitEncounter(.newAddress, text + "use localhost or $HOSTNAME", at: time)
+            }
+        }
+        return context.host.encounters + ownEncounters + ofAddresses
+    }
+
+    private func record(_ limit: Limit, _ detail: String, at time: Instant? = nil) {
+        if !ownEncounters.contains(where: { $0.detail == detail }) {
+            ownEncounters.append(LimitEncounter(limit, detail, at: time))
+        }
+    }
 
     func record(_ phase: AgentPhase, of index: Int) {
         states[index].append((testbed.now, phase))
@@ -366,6 +378,11 @@ final class ProgramSet {
 
         if process.hasIgnoredTermination {
             run.warn("\(process.name) did not exit within 30s of SIGTERM, and was killed")
+        }
+
+        let isRestart = process.state == .running && !replicas[index].hasProcess && !run.isWarmingUp
+        if isRestart, !isVirtual, programs[index].startsIn > .zero {
+            record(.slowStartsInRealTime, "in real time, starts_in has no effect on \(process.name): use virtual time")
         }
 
         replicas[index].follow(process)
@@ -386,7 +403,7 @@ final class ProgramSet {
     }
 
     /// Returns true if a replica goes on without its main process. Otherwise, its supervisor kills the others.
-    private func continues(_ index: Int, afterStatus status: Int32) -> Bool {
+    private func continues(_ index: Int, afterStatus status: Int32, hasNewDaemon: Bool) -> Bool {
         let (program, replica) = (programs[index], replicas[index])
         guard replica.process?.isTerminating == false, !program.isJob else { return false }
         if replica.isStoppingAfterSignal {
@@ -397,11 +414,12 @@ final class ProgramSet {
             return true
         }
 
-        // A later exit is not that of a daemon's start command, but the end of the program.
-        guard status == 0, let start = replica.startedAt, testbed.now - start < Self.maxDetachTime + program.startsIn
-        else { return false }
+        guard status == 0, let start = replica.startedAt else { return false }
 
-        run.warn("the first process of \(replica.name) exited at its start, so the run takes its child for a daemon")
+        // A later exit is the end of the program, unless that has just moved into the background.
+        guard hasNewDaemon || testbed.now - start < Self.maxDetachTime + program.startsIn else { return false }
+
+        run.warn("the first process of \(replica.name) has exited, and the run takes its child for a daemon")
         return true
     }
 
@@ -416,9 +434,14 @@ final class ProgramSet {
         if replica.hasLeftChildren, !isVirtual, !wasTerminated || replica.isStoppingAfterSignal {
             let text =
                 "the first process of \(replica.name) exited before its children, which were killed: keep the program in the foreground, or use virtual time"
-            run.warn(LimitEncounter(.processesInRealTime, text).text)
+            if !program.isJob, replica.isStoppingAfterSignal || exit.status == 0 {
+                record(.processesInRealTime, text, at: testbed.now)
+            } else {
+                run.warn(text)
+            }
         } else if replica.hasLeftChildren, !replica.isStoppingAfterSignal {
-            let advice = wasTerminated ? "start the last command with exec" : "keep the program in the foreground"
+            let wasSignaled = wasTerminated || !replica.recentSignals.isEmpty
+            let advice = wasSignaled ? "start the last command with exec" : "keep the program in the foreground"
             run.warn("the first process of \(replica.name) exited before its children, which were killed: \(advice)")
         }
 
@@ -429,10 +452,11 @@ final class ProgramSet {
         let isExcused = wasTerminated && !(program.isJob && replica.isStoppingAfterSignal)
         guard !isExcused, !isRestarted, !program.isJob || exit.status != 0 else { return }
 
-        let ofDaemons = isVirtual ? "" : ". If it is a daemon, end that, and keep it in the foreground in real time"
+        let ofDaemons = isVirtual ? "" : ". If it is a daemon, keep it in the foreground in real time"
         let advice = exit.status == 0 ? "; if it ends by itself, set job = true" + ofDaemons : ""
         if run.isWarmingUp, couldNotStart || !run.timeline.hasActiveFaults && !program.isJob {
-            run.abort(because: "\(replica.name) could not start: it \(exit.summary)\(advice)")
+            let location = scenario.location(of: program, field: "command")
+            run.abort(because: "\(location)\(replica.name) could not start: it \(exit.summary)\(advice)")
         } else if run.convergedAt != nil, !run.isOver {
             // The run only goes on for another expectation.
             run.warn("after the end of the scenario, \(replica.name) \(exit.summary)")

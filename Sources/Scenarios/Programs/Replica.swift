@@ -53,7 +53,7 @@ package final class Replica {
     /// The time after each start during which it can't listen yet.
     var startsIn = Duration.zero
     /// Decides whether it goes on, if its main process has exited with this status and others are left.
-    var outlivesMainProcess: ((Int32) -> Bool)?
+    var outlivesMainProcess: ((_ status: Int32, _ hasNewDaemon: Bool) -> Bool)?
     /// Called when the program has exited, unless a fault has killed it.
     var onExit: ((_ wasTerminated: Bool) -> Void)?
 
@@ -63,8 +63,8 @@ package final class Replica {
     private let testbed: Testbed
     private let variables: [String]
     private var handle: (any ProgramHandle)?
-    /// The time at which a step has last sent a signal that ends programs; `.latest` while a freeze holds it.
-    private var stopSignalTime: Instant?
+    /// The time at which a step has last sent each signal to this process; `.latest` while a freeze holds it.
+    private var signalTimes: [Action.Signal: Instant] = [:]
     private var hasPatientRequest = false
     private var lastTrafficFailure: Instant?
     private var awaitsTrafficSuccess = false
@@ -120,7 +120,7 @@ package final class Replica {
             let delay = quickExits < 3 || !delaysRestarts ? 0 : min(120, 5 * quickExits * quickExits)
             testbed.after(.seconds(delay)) { [weak self] in self?.launch(new) }
         } else if new.state != old?.state {
-            stopSignalTime = stopSignalTime.map { min($0, testbed.now) }
+            signalTimes = signalTimes.mapValues { min($0, testbed.now) }
             handle?.setFrozen(new.state == .frozen)
             runningSince = new.state == .frozen ? nil : testbed.now
         } else if new.isTerminating {
@@ -143,12 +143,12 @@ package final class Replica {
     /// True while it runs or is frozen.
     var hasProcess: Bool { handle != nil }
     /// True if a step has just sent a signal that ends programs.
-    var isStoppingAfterSignal: Bool { stopSignalTime.map { $0 >= testbed.now - Self.maxStopTime } ?? false }
+    var isStoppingAfterSignal: Bool { recentSignals.contains(where: \.endsProgram) }
+    /// The signals that an exit at this time can be the result of.
+    var recentSignals: Set<Action.Signal> { Set(signalTimes.filter { $1 >= testbed.now - Self.maxStopTime }.keys) }
 
     func send(_ signal: Action.Signal) {
-        if signal.endsProgram {
-            stopSignalTime = process?.state == .frozen ? .latest : testbed.now
-        }
+        signalTimes[signal] = process?.state == .frozen ? .latest : testbed.now
         testbed.note("gets " + signal.rawValue, from: name, isEvidence: true)
         handle?.signalMainProcess(signal.number)
     }
@@ -178,7 +178,7 @@ package final class Replica {
         launch.sender = sender
         launch.startsIn = startsIn
         launch.outlivesMainProcess = outlivesMainProcess
-        stopSignalTime = nil
+        signalTimes = [:]
         launch.onLine = { [weak self] in self?.record(line: $0) }
         lines = []
         firstSuccess = nil
@@ -212,7 +212,9 @@ package final class Replica {
         lastExit = (testbed.now, status, "exits with status \(status)" + (reason.isEmpty ? "" : " (\(reason))"))
         quickExits = testbed.now - (runningSince ?? testbed.now) < Self.minUptime ? quickExits + 1 : 0
         hasLeftChildren = handle?.hasChildren == true
-        let wasTerminated = process?.isTerminating == true || isStoppingAfterSignal
+        // SIGUSR1 stops HAProxy gracefully, and SIGWINCH does that for Apache.
+        let hasStoppedGracefully = status == 0 && recentSignals.contains { $0 != .hangUp }
+        let wasTerminated = process?.isTerminating == true || isStoppingAfterSignal || hasStoppedGracefully
         if process == nil {
             runningSince = nil
         } else {

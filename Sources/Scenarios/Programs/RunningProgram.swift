@@ -25,6 +25,7 @@ final class RunningProgram: ProgramHandle {
     private let variable = "FAKE_CONSUL_PROGRAM_\(UInt64.random(in: 0...UInt64.max))=1"
     /// The same, if the program is in our process group; nil if it has its own.
     private var marker: String?
+    private let tag = ProcessTag()
 
     var hasProcesses: Bool { !hasExited || !members.isEmpty }
     var isFinished: Bool { !pipes.contains(where: \.isOpen) && !hasProcesses }
@@ -56,7 +57,9 @@ final class RunningProgram: ProgramHandle {
                     hasOwnGroup: marker == nil
                 )
             } else {
-                let child = try ChildProcess(command, environment: environment + [variable])
+                let child = try tag.marking { () throws(IOError) in
+                    try ChildProcess(command, environment: environment + [variable])
+                }
                 self.child = child
                 pipes = [OutputPipe(child.output, on: loop, onLine: onLine)]
             }
@@ -101,8 +104,10 @@ final class RunningProgram: ProgramHandle {
         return Self.processes(in: group, with: marker)
     }
 
+    private static var allIDs: [pid_t] { ((try? Files.names(in: "/proc")) ?? []).compactMap { pid_t($0) } }
+
     private static func processes(in group: pid_t?, with marker: String?) -> [pid_t] {
-        ((try? Files.names(in: "/proc")) ?? []).compactMap { pid_t($0) }.filter { id in
+        allIDs.filter { id in
             // A zombie has no environment.
             guard group == nil || getpgid(id) == group, let bytes = try? Files.read("/proc/\(id)/environ") else {
                 return false
@@ -135,10 +140,36 @@ final class RunningProgram: ProgramHandle {
     func kill() {
         send(SIGKILL)
         // A command in our terminal may leave a daemon behind on purpose, as Gradle does.
-        for id in marker == nil ? Self.processes(in: nil, with: variable) : [] {
+        for id in marker == nil ? Self.processes(in: nil, with: variable) + Self.allIDs.filter(tag.marks) : [] {
             ChildProcess.send(SIGKILL, to: id)
         }
         pipes.forEach { $0.close() }
+    }
+}
+
+/// Identifies the descendants of a process, even if they overwrite their environment, as nginx and PostgreSQL do.
+///
+/// They inherit a unique limit on their number of file locks, which Linux doesn't enforce.
+private struct ProcessTag {
+    private let number = UInt.random(in: (1 << 61)..<(1 << 62))
+
+    private static let lock = Locked(())
+
+    func marking(_ spawn: () throws(IOError) -> ChildProcess) throws(IOError) -> ChildProcess {
+        try Self.lock { _ in
+            // Other systems reject this number.
+            let fileLocks: Int32 = 10
+            var old = rlimit()
+            getrlimit(fileLocks, &old)
+            setrlimit(fileLocks, [rlimit(rlim_cur: rlim_t(number), rlim_max: old.rlim_max)])
+            defer { setrlimit(fileLocks, &old) }
+            return Result(catching: spawn)
+        }.get()
+    }
+
+    func marks(_ id: pid_t) -> Bool {
+        guard let limits = try? Files.read("/proc/\(id)/limits") else { return false }
+        return String(decoding: limits, as: UTF8.self).cut(at: " \(number) ") != nil
     }
 }
 

@@ -9,10 +9,18 @@ enum ShellCommand {
 
     /// Returns a simple command in a form that replaces the shell, so that the program itself gets SIGTERM.
     static func replacingTheShell(_ command: String) -> String {
+        let command = unindented(command)
         let words = command.trimmingWhitespace()
         let first = words.prefix { !$0.isWhitespace }
         guard isSimple(words), !["exec", "exit", "eval", "."].contains(first) else { return command }
         return (first.contains("=") ? "exec env " : "exec ") + words
+    }
+
+    /// Removes the indentation that all lines have. HCL's `<<-` can leave some, which hides the end of a here-document.
+    static func unindented(_ script: String) -> String {
+        let lines = script.split(separator: "\n", omittingEmptySubsequences: false)
+        let width = lines.filter { !$0.allSatisfy(\.isWhitespace) }.map { $0.prefix(while: \.isWhitespace).count }.min()
+        return lines.map { $0.dropFirst(width ?? 0) }.joined(separator: "\n")
     }
 
     private static func isSimple(_ command: String) -> Bool {

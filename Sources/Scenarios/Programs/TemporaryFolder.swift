@@ -12,9 +12,10 @@ package struct TemporaryFolder: Sendable {
     /// - Parameter modeForRoot: its permissions if this process is root's, whose programs may change their user.
     package init(modeForRoot: mode_t) throws(FakeConsulError) {
         let parent = Environment["TMPDIR"] ?? "/tmp"
+        // The name always has 13 digits. Its length moves the stack of a program that has it in a variable.
         path =
             (Files.realPath(of: parent) ?? parent)
-            + "/fake-consul-\(String(UInt64.random(in: 0 ... .max), radix: 36))"
+            + "/fake-consul-\(String(UInt64.random(in: (1 << 63) ... .max), radix: 36))"
         guard mkdir(path, 0o700) == 0, geteuid() != 0 || chmod(path, modeForRoot) == 0 else {
             throw FakeConsulError("cannot create a folder in \(parent): \(SystemError.last.message)")
         }

@@ -202,7 +202,7 @@ extension Scenario {
     package var minimumMemory: Int {
         // A source that can't be read is reported when the configuration is loaded.
         let copy = copyOf.isEmpty ? nil : try? DatacenterSource.read(copyOf)
-        let counts = datacenters.split { ",=+".contains($0) }.compactMap { UInt16($0) }
+        let counts = allDatacenters.split { ",=+".contains($0) }.compactMap { UInt16($0) }
         let agents =
             copy?.agentCount ?? (datacenters.isEmpty ? servers &+ clientCount : counts.reduce(0) { $0 + Int($1) })
         let registered = actions.map { _, action, times in
@@ -222,7 +222,7 @@ extension Scenario {
     package var simulationSettings: JSONValue {
         var members: [(name: String, value: JSONValue)] = []
         if !datacenters.isEmpty {
-            members = [("datacenters", .string(datacenters))]
+            members = [("datacenters", .string(allDatacenters))]
         } else if copyOf.isEmpty {
             members = [("servers", .number(servers)), ("clients", .number(clientCount))]
         }

@@ -138,7 +138,7 @@ extension Scenario {
         options.copyOf = copyOf.isEmpty ? nil : copyOf
         options.seedData = seedData.isEmpty ? nil : seedData
         if !datacenters.isEmpty {
-            options.datacenters = Self.sizes(in: datacenters).map { name, servers, clients in
+            options.datacenters = Self.sizes(in: allDatacenters).map { name, servers, clients in
                 (name: name, size: FakeConsul.Datacenter(servers: servers, clients: clients))
             }
         } else if copyOf.isEmpty {
@@ -155,7 +155,7 @@ extension Scenario {
         }
 
         let sizes = Self.sizes(of: consul.agents)
-        let needed = datacenters.isEmpty ? [(sizes[0].name, servers, clientCount)] : Self.sizes(in: datacenters)
+        let needed = datacenters.isEmpty ? [(sizes[0].name, servers, clientCount)] : Self.sizes(in: allDatacenters)
         let fits = needed.allSatisfy { name, servers, clients in
             sizes.contains { $0.name == name && $0.servers == servers && $0.clients >= clients }
         }
@@ -187,7 +187,7 @@ extension Scenario {
         }
     }
 
-    private typealias Size = (name: String, servers: Int, clients: Int)
+    typealias Size = (name: String, servers: Int, clients: Int)
 
     private static func sizes(of agents: [FakeConsul.Agent]) -> [Size] {
         Dictionary(grouping: agents, by: \.datacenter).sorted { $0.key < $1.key }.map { name, agents in
@@ -197,7 +197,7 @@ extension Scenario {
     }
 
     /// Parses a list such as `dc1=3+2,dc2=3`.
-    private static func sizes(in list: String) -> [Size] {
+    static func sizes(in list: String) -> [Size] {
         list.split(separator: ",").map { datacenter in
             let parts = datacenter.split { "=+ ".contains($0) }
             let counts = parts.dropFirst().map { Int($0) ?? 0 } + [0, 0]

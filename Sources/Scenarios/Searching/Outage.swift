@@ -186,12 +186,7 @@ extension Scenario {
         var monitor = self
         monitor.configuration = configuration.isEmpty ? "" : parsedConfiguration.prettyJSON
         monitor.clients = max(clients, 3, replicaNames.count + 2)
-        if let (name, size) = datacenters.split(separator: ",").first.flatMap({ String($0).cut(at: "=") }) {
-            let counts = size.split(separator: "+").compactMap { Int($0) }
-            let clients = max(counts.dropFirst().first ?? 0, 3, replicaNames.count + 2)
-            let others = datacenters.drop { $0 != "," }
-            monitor.datacenters = "\(name)=\(counts.first ?? 3)+\(clients)\(others)"
-        }
+        monitor.datacenters = datacenters(withAtLeast: max(3, replicaNames.count + 2))
 
         let testbed = try monitor.makeTestbed(seed: 1, isObserved: false)
         defer { testbed.cancelTimers() }
@@ -213,8 +208,13 @@ extension Scenario {
     private mutating func keepClientAgents() {
         guard !ownMachinesOfInstances.isEmpty else { return }
 
-        let agents = JSONValue.string((1...clients).map { "c\($0)" }.joined(separator: ","))
-        instances = .array(instances.elements.map { $0.changing(["agent"]) { $0 == .null ? agents : $0 } })
+        let agents = JSONValue.string((1...declaredClients).map { "c\($0)" }.joined(separator: ","))
+        instances = .array(
+            instances.elements.map { block in
+                guard isInFirstDatacenter(block, named: block.text("name")) else { return block }
+                return block.changing(["agent"]) { $0 == .null ? agents : $0 }
+            }
+        )
     }
 
     /// A deployment only tests a monitor if its new instances are critical for a while.
@@ -264,6 +264,9 @@ extension Scenario {
         if !enablesACLs {
             settings = settings.changing(["acl", "enabled"]) { _ in .bool(true) }
             set("default_policy", to: "deny")
+            if let first = Self.sizes(in: datacenters).first {
+                settings = settings.changing(["primary_datacenter"]) { $0 == .null ? .string(first.name) : $0 }
+            }
             // A monitor that was written for a cluster without ACLs sends no token.
             set("tokens", "default", to: .string(ownSecret))
         }

@@ -227,7 +227,12 @@ private enum ExamRunner {
         let maxBusyTime = max(.seconds(2), exam.warmUpTime * 2)
         let driver =
             exam.isVirtual
-            ? runtime.virtualTimeDriver(for: cluster, tls: certificates?.material, maxBusyTime: maxBusyTime)
+            ? runtime.virtualTimeDriver(
+                for: cluster,
+                tls: certificates?.material,
+                processIDs: .real(reason: nil),
+                maxBusyTime: maxBusyTime
+            )
             : runtime.realTimeDriver(for: cluster, jobs: exam.jobs, certificates: certificates)
 
         let named = TestCase.all.count { exam.testCases.contains($0.name) } + exam.schedules.count

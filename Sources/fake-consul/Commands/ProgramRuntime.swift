@@ -80,7 +80,7 @@ final class ProgramRuntime: Sendable {
             }
         }
         return .init(isVirtual: true, jobs: TracedRun.processors, variables: certificates.variables) {
-            [material = certificates.material] in self.virtualTimeDriver(for: $0, tls: material)
+            [material = certificates.material] in self.virtualTimeDriver(for: $0, tls: material, processIDs: .seeded)
         }
     }
 
@@ -96,9 +96,17 @@ final class ProgramRuntime: Sendable {
     }
 
     /// - Parameter maxBusyTime: nil for the default of `TracedRun`.
-    func virtualTimeDriver(for cluster: Scenario, tls: TLSMaterial?, maxBusyTime: Duration? = nil) -> ProgramDriver {
-        { [self] job, seed, begin in
+    func virtualTimeDriver(
+        for cluster: Scenario,
+        tls: TLSMaterial?,
+        processIDs: TracedRun.ProcessIDs,
+        maxBusyTime: Duration? = nil
+    ) -> ProgramDriver {
+        let processIDs = Locked(processIDs)
+        return { [self] job, seed, begin in
             var run = TracedRun()
+            run.processIDs = processIDs { $0 }
+            run.onNeedForRealProcessIDs = { reason in processIDs { $0 = .real(reason: reason) } }
             run.processor = job
             run.maxBusyTime = maxBusyTime ?? run.maxBusyTime
             run.tls = tls ?? run.tls

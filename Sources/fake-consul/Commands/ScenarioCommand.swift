@@ -169,7 +169,7 @@ struct ScenarioCommand: Sendable {
         } else {
             let result = second.verdict.isFailure ? "failed too, but not in the same way" : "did not fail"
             run.repetition =
-                "A second run \(result). The programs depend on more than the seed, such as threads or process IDs."
+                "A second run \(result). The programs depend on more than the seed, such as threads or old files."
         }
         return run
     }

@@ -29,6 +29,7 @@ extension AlertTestCommandTests {
             ("-only dead-server -seed 1", "{alert: A, expr: up == 0, for: 5m}", 2, "after 5m48s, and the limit is 2m"),
             ("-only dead-server -seed 1 -deadline 6m", "{alert: A, expr: up == 0, for: 5m}", 0, "after 5m48s"),
             ("-only dead-client -seed 1", down, 2, "no page within 10m"),
+            ("-only dead-server -seed 1", "{alert: A, expr: 'avg_over_time(up[15m]) < 0.1'}", 2, "add -deadline 15m"),
             // The cause
             ("-only dead-client -seed 1", "{alert: A, expr: up >= 1}", 2, "no page within"),
             ("-only election -seed 1", "{alert: A, expr: up >= 1}", 2, "before it began"),
@@ -106,6 +107,13 @@ extension AlertTestCommandTests {
             ("rolling-restart", poller(heartbeat: "switch"), 2, "blind to pager"),
             ("dead-client", poller(), 2, "also comes in a control run"),
             ("lost-quorum,token-without-rights,deleted-token", poller(), 0, "blind to pager"),
+            (
+                "election",
+                #"receiver "pager" {} program "m" { command = "curl consul.example; sleep 99; curl pager; sleep 9999" }"#,
+                3,
+                "without any step"
+            ),
+            ("deleted-token", poller(heartbeat: "switch") + #"datacenters = "dc1=3,dc2=1""#, 0, "blind to pager"),
             ("deployment", poller(), 2, "before it began"),
             ("deployment", poller(heartbeat: "switch"), 0, "no page"),
             ("deleted-token", poller(token: "unknown", heartbeat: "switch"), 3, "denied before the outage"),
@@ -119,5 +127,19 @@ extension AlertTestCommandTests {
         let outcome = try await run("a.hcl -seed 1 -only " + outages, monitor: monitor)
         expectEqual(outcome.status, status, "\(outcome)")
         expect(outcome.output + outcome.errors, contains: text)
+    }
+
+    @Test(arguments: [("60s", 3), ("5m", 2)] as [(String, Int32)])
+    func silence_doesNotPass_whileAPageIsHeldBack(duration: String, status: Int32) async throws {
+        let text = """
+            prometheus { rules = ["a.yml"]  group_wait = "2m" }
+            duration = "\(duration)"
+            step { crash = "s3" }
+            expect { never = "pages > 0" }
+            """
+        folder.write(Array("groups: [{name: a, rules: [{alert: A, expr: up == 0}]}]".utf8), to: "a.yml")
+        folder.write(Array(text.utf8), to: "a.hcl")
+        let outcome = try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl", "-seed", "1"])
+        expectEqual(outcome.status, status, "\(outcome)")
     }
 }

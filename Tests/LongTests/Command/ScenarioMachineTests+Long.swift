@@ -64,7 +64,18 @@ extension ScenarioProgramTests {
                 + #"expect { after = "a"  that = "lines of p > 5" }"#, 0, "takes its child for a daemon"
         ),
         (#"program "app" { command = "setsid sleep 12 &" }"#, 2, "unexpected exit"),
+        (#"program "app" { command = "sleep 12; setsid sleep 999 &" }"#, 0, "takes its child for a daemon"),
+        (#"program "app" { command = "sleep 12 & setsid sleep 999 &" }"#, 0, "takes its child for a daemon"),
+        (
+            #"program "app" { command = "trap 'exit 0' USR1; while sleep 1; do :; done" } step { signal = "SIGUSR1"  to = "app" }"#,
+            0, "PASS"
+        ),
+        (#"program "app" { command = "sleep 999" } step { signal = "SIGUSR1"  to = "app" }"#, 2, "unexpected exit"),
+        ("\n" + #"program "app" { command = "./missing" }"#, 1, "a.hcl:2: app-1 could not start"),
+        ("program \"app\" {\n command = <<-END\n  cat <<X\n  X\n  exec sleep 999\n END\n}", 0, "PASS"),
+        (printing("x/y", with: "echo $B", #"env = { A = "x"  B = "$A/y" }"#), 0, "PASS"),
         // A helper doesn't hide the end of the program.
+        (#"program "app" { command = "sleep 9; setsid sleep 999 & sleep 3" }"#, 2, "unexpected exit"),
         (#"program "app" { command = "sleep 999 & sleep 12" }"#, 2, "unexpected exit"),
         (
             #"program "app" { command = "sleep 999 & sleep 12" } step { pause = "app"  for = "9s" }"#, 2,
@@ -170,7 +181,91 @@ extension ScenarioProgramTests {
         expect(outcome.output, contains: #"probe "year""#, "\(outcome)")
     }
 
+    @Test(arguments: ["mkdir data.$$", "! kill -0 $(cat app.pid) && echo $$ > app.pid"])
+    func fileOfAnEarlierRun_doesNotCollideWithTheProcessIDs(command: String) async throws {
+        let text = Self.printing("started", with: command + " && echo started")
+        try await file_getsItsVerdict(text: text, status: 0, message: "PASS")
+        try await file_getsItsVerdict(text: text, status: 0, message: "PASS")
+    }
+
+    @Test func realTime_leavesNoDaemon_thatHasClearedItsEnvironment() async throws {
+        let daemon = "mkfifo up; setsid env -i flock held sh -c 'echo > up; exec sleep 99999' & read line < up"
+        let outcome = try await run(
+            #"program "app" { command = "\#(daemon)"  job = true } duration = "1s""#,
+            "-real-time"
+        )
+        expect(FileManager.default.fileExists(atPath: folder.path + "/held"), "\(outcome)")
+        // This waits for the end of the daemon.
+        try await expectEqual(TestProcess(["/usr/bin/flock", folder.path + "/held", "true"]).wait().status, 0)
+    }
+
+    @Test func realTime_doesNotPass_withoutTheTimeOfAStart() async throws {
+        let text = """
+            program "app" { command = "sleep 999"  starts_in = "20s"  ready = "leader elected" }
+            probe "p" { of = "app"  get = "http://$CONSUL_HTTP_ADDR/v1/status/leader"  timeout = "10m" }
+            duration = "3s"
+            step { restart = "app" }
+            expect { that = "errors of p = 0" }
+            """
+        let outcome = try await run(text, "-real-time")
+        expectEqual(outcome.status, 3, "\(outcome)")
+        expect(outcome.output, contains: "(limit: slow starts in real time)")
+    }
+
     // MARK: Services, files and users
+
+    @Test(
+        .enabled(if: hasPython, "needs Python"),
+        arguments: [
+            ("exec 9>a; flock -n 9", 3), ("exec 9<a.hcl; flock -n 9", 3), ("mkdir a.lock", 3),
+            ("exec 9>a; /usr/bin/python3 -c 'import fcntl; fcntl.lockf(9, fcntl.LOCK_EX)'", 3),
+            ("mkdir -p cache-service; echo >> cache-service/a; cat cache-service/a", 3),
+            ("mkdir -p .cache; echo >> .cache/a; cat .cache/a", 0), ("mkdir -p blocks; echo >> blocks/a", 0),
+            ("exec 9<a.hcl; flock -s 9", 0), ("exec 9>$TMPDIR/a; flock 9", 0),
+        ] as [(String, Int32)]
+    )
+    func fileOfTwoMachines_isNoticed_ifTheyCanAffectEachOther(command: String, status: Int32) async throws {
+        let text = """
+            program "app" { command = "\(command); echo up; exec sleep 999"  replicas = 2 }
+            probe "p" { of = "app"  output = "up" }
+            expect { always = "passing of p = 2" }
+            """
+        try await file_getsItsVerdict(
+            text: text,
+            status: status,
+            message: status == 0 ? "PASS" : "(limit: shared files)"
+        )
+    }
+
+    @Test(
+        .enabled(if: hasPython, "needs Python"),
+        arguments: [
+            (#"check { tcp = "$HOST:$PORT"  interval = "10m" }"#, #"expect { always = "instances of web = 1" }"#, 0),
+            (#"Name = "b"  Port = "$OTHER""#, #"expect { always = "instances of b = 1" }"#, 0),
+            (
+                #"check { tcp = "c1.node.consul:$PORT"  interval = "2s" }"#,
+                #"expect { always = "instances of web = 1" }"#, 0
+            ),
+            (
+                #"check { tcp = "c9.node.consul:$PORT"  interval = "2s" }"#,
+                #"expect { always = "instances of web = 1" }"#, 2
+            ),
+            (
+                #"check { tcp = "$HOST:$PORT"  interval = "2s" }"#,
+                #"step { restart = "machine:web-1"  new_address = true } expect { at = "60s"  always = "instances of web = 1" }"#,
+                3
+            ),
+            (
+                #"check { tcp = "$HOSTNAME:$PORT"  interval = "2s" }"#,
+                #"step { restart = "machine:web-1"  new_address = true } expect { at = "60s"  always = "instances of web = 1" }"#,
+                0
+            ),
+        ] as [(String, String, Int32)]
+    )
+    func service_getsItsVerdict(fields: String, rest: String, status: Int32) async throws {
+        let text = #"program "web" { \#(Self.server)  env = { OTHER = "81" }  service { \#(fields) } } "# + rest
+        try await file_getsItsVerdict(text: text, status: status, message: "instances of")
+    }
 
     @Test(.enabled(if: hasPython, "needs Python"), arguments: ["", #"config { simulation { acl = "deny" } }"#])
     func service_isChecked_andReturnsWithItsAgent(settings: String) async throws {
@@ -199,8 +294,10 @@ extension ScenarioProgramTests {
     @Test(.enabled(if: TestSystem.hasProgram("setpriv"), "needs setpriv"))
     func user_runsTheProgram_orTheRunSaysWhyNot() async throws {
         let isRoot = geteuid() == 0
-        let command = isRoot ? "echo I am $(id -un) $USER" : "echo I am nobody nobody"
-        let text = Self.printing("I am nobody nobody", with: command, #"user = "nobody""#)
+        let command = isRoot ? "test -w $TMPDIR/a.conf && echo I am $(id -un) $USER" : "echo I am nobody nobody"
+        write("", to: "a.conf")
+        chmod(folder.path, 0o755)
+        let text = Self.printing("I am nobody nobody", with: command, #"user = "nobody"  template = "a.conf""#)
         try await file_getsItsVerdict(text: text, status: 0, message: isRoot ? "PASS" : "(limit: other users)")
     }
 
@@ -212,7 +309,8 @@ extension ScenarioProgramTests {
                 def do_PUT(self):
                     body = self.rfile.read(int(self.headers["Content-Length"])).decode()
                     text = f"{self.headers['Host']},{self.headers['X-Name']},{body}".encode()
-                    self.send_response(200)
+                    self.send_response(307 if self.path == "/" else 200)
+                    self.send_header("Location", "https://shop.test/next")
                     self.send_header("Content-Length", len(text))
                     self.end_headers()
                     self.wfile.write(text)

@@ -316,6 +316,11 @@ extension ScenarioProgramTests {
             (#"expect { never = "calls of pager > 0" }"#, 2, "failed at 6"),
             (#"duration = "40s"  expect { never = "calls of pager > 0" }"#, 0, "(limit: late pages)"),
             (#"expect { during = "election"  never = "pages > 0" }"#, 2, "the step causes"),
+            (
+                #"receiver "chat" { pages = false } program "b" { command = "sleep 22; curl -s chat; sleep 9999" } "#
+                    + #"expect { during = "election"  that = "calls of chat >= 1" } "#
+                    + #"expect { during = "election"  never = "calls of pager > 0" }"#, 2, "the step causes"
+            ),
             (#"expect { that = "calls of pager{payload.severity='critical'} = 1" }"#, 0, "not in a control run"),
             (
                 #"step "loss" { crash = "s3"  for = "3m" } expect { during = "loss"  that = "calls of pager >= 1"  within = "2m" }"#,
@@ -339,14 +344,22 @@ extension ScenarioProgramTests {
         #"receiver "pager" { host = "pager.example" } program "app" { command = "touch ran" }"#,
         #"receiver "pager" {} program "app" { command = "touch ran" } config { watches = [{ type = "nodes"  "#
             + #"handler_type = "http"  http_handler_config { path = "http://pager.example/" } }] }"#,
+        #"program "app" { command = "touch ran; : $FILE"  env = { FILE = "alertmanager.yml" } }"#,
+        #"step { run = "touch ran; : alertmanager.yml" }"#,
+        #"program "app" { command = "touch ran; : start.sh" }"#,
         #"program "app" { command = "touch ran; : --config.file=alertmanager.yml" }"#,
         #"config { watches = [{ type = "nodes"  handler = "touch ran; : alertmanager.yml" }] }"#,
     ])
     func realTime_refusesToCallAnOutsideHost(text: String) async throws {
         write("receivers: [{name: a, pagerduty_configs: []}]", to: "alertmanager.yml")
+        write("# not alertmanager.yml\n(cd /); cat hooks.yaml", to: "start.sh")
+        write("webhook_configs: [{url: 'http://localhost/'}, {url: 'https://pager.example/'}]", to: "hooks.yaml")
         let outcome = try await run(text, "-real-time")
         expectEqual(outcome.status, 1, "\(outcome)")
-        expect(outcome.errors, contains: text.contains(".yml") ? "pagerduty_configs" : "the real pager.example")
+        expect(
+            outcome.errors,
+            contains: text.contains(".yml") ? "pagerduty_configs" : " pager.example. Use virtual time"
+        )
         expect(!FileManager.default.fileExists(atPath: folder.path + "/ran"))
     }
 
@@ -460,10 +473,13 @@ extension ScenarioProgramTests {
 
     @Test(arguments: ["-real-time=false", "-real-time"])
     func interrupt_writesTheReport_andLeavesNoProcess(_ mode: String) async throws {
-        let program = "exec > pipe; setsid tail -f /dev/null & sleep 0.2; kill -INT $PPID; wait"
+        let program = "exec > pipe; setsid tail -f /dev/null & sleep 0.2; echo started; while :; do sleep 1; done"
         write(#"duration = "100h"  program "app" { command = "\#(program)" }"#, to: "a.hcl")
         // The reader ends when the last process that has the pipe is gone.
-        let script = #"mkfifo pipe; cat pipe & "$0" scenario run a.hcl \#(mode) -report r.xml; echo $?; wait"#
+        let script = """
+            mkfifo pipe; { read line; kill -INT $(cat id); cat; } < pipe &
+            sh -c 'echo $$ > id; exec "$0" scenario run a.hcl \(mode) -report r.xml' "$0"; echo $?; wait
+            """
         let outcome = try await TestProcess(
             ["/bin/sh", "-c", script, BuiltCommand.path],
             in: URL(fileURLWithPath: folder.path)

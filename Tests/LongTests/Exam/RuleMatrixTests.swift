@@ -286,7 +286,7 @@ struct RuleMatrixTests {
 
         var scenario = try Scenario(
             parsing: """
-                instances "web" { count = 3 }
+                instances "web" { count = 3  agent = "c1,c2" }
                 program "replica" {
                   command = "x"  restart = "always"  replicas = \(Self.flawsOfReplicas.contains(flaw) ? 2 : 1)
                   agent = "clients"

@@ -45,7 +45,7 @@ struct LimitTests {
         (#"step { skew_clock = "machine:app-1"  offset = "1h" }"#, "with `agent:NAME`"),
         (#"step { fill_disk = "machine:c1" }"#, "would not affect app-1"),
         (
-            #"datacenters = "dc1=3+1"  instances "web" { count = 1 } step { partition = "app" }"#,
+            #"config { simulation { instances { web { count = 1 } } } } step { partition = "app" }"#,
             "shares its machine with instances"
         ),
         ("config { limits { rpc_max_conns_per_client = 1 } }", "limits.rpc_max_conns_per_client has no effect"),

@@ -16,6 +16,8 @@ struct MachineTests {
         (program + #"instances "web" { count = 2 }"#, "c3 c4"),
         (program + #"clients = 2  instances "web" { count = 2 }"#, "c3 c4"),
         (#"program "app" { command = "true"  agent = "c2" } instances "web" {}"#, "c3"),
+        (program + #"datacenters = "dc1=3+4"  instances "web" { count = 2 }"#, "c3 c4"),
+        (program + #"datacenters = "dc1=3+1,dc2=1+1"  instances "web" { count = 2 }"#, "c2 c3"),
         // The file places them.
         (#"clients = 2  instances "web" { count = 3 }"#, "c1 c2 c1"),
         (program + #"instances "web" { count = 3  agent = "c2,s1" }"#, "c2 s1 c2"),
@@ -45,6 +47,7 @@ struct MachineTests {
         (#"program "a" { command = "true"  template = "/dev/zero" }"#, "/dev/zero is not a readable file"),
         (#"program "a" { command = "true"  service { prot = 1 } }"#, "prot"),
         (#"program "a" { command = "true"  service { check { http = "http://a" } } }"#, "Interval must be > 0"),
+        (#"program "a" { command = "true"  template { source = "a" } }"#, "must be a name or a list of names"),
         (#"program "a" { command = "true"  service = "web" }"#, "service: must be a block"),
         (program + #"step { signal = "SIGSTOP"  to = "app" }"#, "SIGHUP"),
         (program + #"step { signal = "SIGHUP"  to = "c1" }"#, #"unknown program "c1""#),

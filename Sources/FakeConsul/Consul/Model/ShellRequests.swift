@@ -54,6 +54,7 @@ extension ProbeRequest {
             method: method,
             headers: own.adding(defaults: [
                 ("Accept", "*/*"), ("Accept-Encoding", "identity"), ("User-Agent", "fake-consul"),
+                ("Content-Type", body.hasPrefix("{") || body.hasPrefix("[") ? "application/json" : nil),
             ]),
             body: body,
             tls: ProbeTLS(skipsVerification: true, serverName: host.cut(at: ":")?.0 ?? host),

@@ -54,7 +54,10 @@ package struct ChildProcess {
     /// Returns a pipe for a command's output.
     package static func makePipe() throws(IOError) -> (reader: Int32, writer: Int32) {
         do throws(SystemError) {
-            return try Sockets.pipe(blocksWriter: true)
+            let (reader, writer) = try Sockets.pipe(blocksWriter: true)
+            // A process that has changed its user may open /dev/stdout.
+            fchmod(writer, 0o622)
+            return (reader, writer)
         } catch {
             throw IOError("pipe: \(error.message)")
         }

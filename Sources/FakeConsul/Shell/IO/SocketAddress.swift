@@ -74,10 +74,12 @@ package struct SocketAddress: Sendable {
     package init(bytes: [UInt8]) {
         self.init()
         length = min(length, socklen_t(bytes.count))
-        withUnsafeMutableBytes(of: &storage) { $0.copyBytes(from: bytes.prefix($0.count)) }
+        memcpy(&storage, bytes, Int(length))
     }
 
-    package var bytes: [UInt8] { withUnsafeBytes(of: storage) { Array($0.prefix(Int(length))) } }
+    package var bytes: [UInt8] {
+        withUnsafeBytes(of: storage) { Array(UnsafeRawBufferPointer(rebasing: $0.prefix(Int(length)))) }
+    }
 
     /// The local address of a socket.
     init?(boundTo descriptor: Int32) {

@@ -84,6 +84,7 @@ package final class EmbeddedTestbed: Testbed {
 
         let testbed = EmbeddedTestbed(configuration, seed: seed, startTime: startTime)
         testbed.journal.assumeNoSockets()
+        testbed.socketNetwork.dateShift = startTime.map { $0 - .simulationStart } ?? .zero
         testbed.socketNetwork.startDNS()
         testbed.socketNetwork.defaultListener = { [weak testbed] port, agent in
             port == exporterPort ? testbed?.exporterListener(of: agent) : nil

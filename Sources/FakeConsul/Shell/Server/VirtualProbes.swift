@@ -242,11 +242,38 @@ private final class Context<Result>: TaskContext {
             return failed(error.message)
         }
 
+        let address = probes.network.lookUp(VirtualAddress(host: parsed.host, port: Int(parsed.port))).asDestination
+        target = address.text
+        guard probes.network.dns != nil, probes.network.isOfConsul(address.host) else {
+            return connect(dial, to: address, failed: failed, onEvent)
+        }
+
+        // The world must not get the query while its effects are being performed.
+        probes.driver.after(.zero) { [self] in
+            probes.driver.lookUp(address.host, type: .a, at: agent, within: timeout) { [self] hosts, _ in
+                guard self.probes != nil else { return }
+                guard let host = hosts?.first else {
+                    return failed(
+                        "dial tcp: lookup \(address.host): " + (hosts == nil ? "server misbehaving" : "no such host")
+                    )
+                }
+                connect(dial, to: VirtualAddress(host: host, port: address.port), failed: failed, onEvent)
+            }
+        }
+    }
+
+    private func connect(
+        _ dial: Dial,
+        to address: VirtualAddress,
+        failed: @escaping (String) -> Void,
+        _ onEvent: @escaping (SocketStream.Event) -> Void
+    ) {
+        guard let probes else { return }
+
         let ready = { [self] in
             dial.firstBytes.map(send)
             onEvent(.ready)
         }
-        let address = probes.network.lookUp(VirtualAddress(host: parsed.host, port: Int(parsed.port))).asDestination
         target = address.text
         notify(probes, .dialing(address))
         socket = probes.network.connect(to: address, as: .init(agent: agent, isOwn: true)) { [self] event in

@@ -60,13 +60,15 @@ extension ClientNetwork {
     package func outsideHost(in query: [UInt8]) -> String? {
         guard let question = (try? DNSDecoder.decode(query))?.questions.first, question.type == .a else { return nil }
 
+        let host = String(question.name.lowercased.text.dropLast())
+        return isOfConsul(host) || ipAddress(of: hosts[host] ?? host) != nil ? nil : host
+    }
+
+    /// Returns true for a name in Consul's domain, such as `web.service.consul`.
+    func isOfConsul(_ host: String) -> Bool {
         let settings = world.dns.settings(of: cluster.agents[0])
-        let name = question.name.lowercased.text
-        let host = String(name.dropLast())
-        let isOfConsul = [settings.domain, settings.alternateDomain].contains {
-            $0.count > 1 && name.hasSuffix("." + $0)
-        }
-        return isOfConsul || ipAddress(of: hosts[host] ?? host) != nil ? nil : host
+        let name = host.lowercased() + (host.hasSuffix(".") ? "" : ".")
+        return [settings.domain, settings.alternateDomain].contains { $0.count > 1 && name.hasSuffix("." + $0) }
     }
 
     /// Performs an effect that is left over after the probes, for clients with sockets.

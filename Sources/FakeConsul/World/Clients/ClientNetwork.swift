@@ -74,6 +74,12 @@ package final class ClientNetwork {
     /// Returns the server at a TCP port of an agent's machine at which the user's code doesn't listen.
     var defaultListener: ((_ port: Int, _ agent: Int) -> Listener?)?
 
+    /// For each agent, the time at which its own machine was first seen to use or to advertise a former address.
+    package private(set) var usesOfFormerAddresses: [Int: Instant] = [:]
+
+    /// The time from `Instant.simulationStart` to the run's start. The date must not change the latencies of a seed.
+    var dateShift = Duration.zero
+
     let throttle = FloodThrottle()
     /// Returns the time by which a driver delays the packets to a socket.
     package var extraLatency: ((VirtualSocket.Owner) -> Duration)?
@@ -125,7 +131,7 @@ package final class ClientNetwork {
 
     /// Restarts the random stream at every instant, so that leaving out a fault doesn't shift all later latencies.
     private func reseed() {
-        let now = cluster.now
+        let now = cluster.now - dateShift
         if seededAt != now {
             seededAt = now
             random = SeededRandom(seed: ~(cluster.random.seed &+ UInt64(truncatingIfNeeded: now.nanoseconds)))
@@ -280,7 +286,10 @@ package final class ClientNetwork {
             let listener = listeners.first { $0.address == address && $0.isUDP == isUDP }
             return Destination(kind: .port(address, listener), receiver: listener?.owner.agent)
         }
-        guard isCurrent else { return Destination(kind: .formerMachine, receiver: machine) }
+        guard isCurrent else {
+            recordUse(ofFormerAddress: address.host, of: machine, by: owner)
+            return Destination(kind: .formerMachine, receiver: machine)
+        }
         guard address.port != agentPort || isUDP else { return Destination(kind: .http, receiver: machine) }
 
         let host = isLocal ? address.host : cluster.agents[machine].identity.address
@@ -296,6 +305,15 @@ package final class ClientNetwork {
             return Destination(kind: .port(address, listener), receiver: machine)
         }
         return Destination(kind: .port(address, listener), receiver: machine)
+    }
+
+    private func recordUse(ofFormerAddress host: String, of machine: Int, by owner: VirtualSocket.Owner) {
+        guard usesOfFormerAddresses[machine] == nil else { return }
+
+        let state = cluster.agents[machine].local.state
+        if owner.agent == machine || state.services.pairs.contains(where: { state.service($0.0)?.address == host }) {
+            usesOfFormerAddresses[machine] = cluster.now
+        }
     }
 
     private func isListening(_ receiver: Int, ignoringRules: Bool = false) -> Bool {

@@ -117,7 +117,20 @@ extension Testbed {
         within limit: Duration,
         completion: @escaping ([String]?, _ code: String) -> Void
     ) {
-        let question = DNSMessage(id: 1, querying: DNSName(name), DNSType(name: type) ?? .a)
+        driver.lookUp(name, type: DNSType(name: type) ?? .a, at: agent, within: limit, completion: completion)
+    }
+}
+
+extension WorldDriver {
+    /// See `Testbed.lookUp`.
+    func lookUp(
+        _ name: String,
+        type: DNSType,
+        at agent: Int,
+        within limit: Duration,
+        completion: @escaping ([String]?, _ code: String) -> Void
+    ) {
+        let question = DNSMessage(id: 1, querying: DNSName(name), type)
         guard let packet = DNSEncoder.encode(question, compresses: false) else {
             return completion(nil, "invalid name")
         }
@@ -132,9 +145,9 @@ extension Testbed {
             completion(isFailure ? nil : reply?.addresses, code)
         }
 
-        driver.sendDNS(packet, at: agent, client: Request.inProcessAddress, completion: end)
+        sendDNS(packet, at: agent, client: Request.inProcessAddress, completion: end)
         if !isDone {
-            driver.after(limit) { end(nil) }
+            after(limit) { end(nil) }
         }
     }
 }

@@ -43,7 +43,8 @@ final class HTTPProbeRun<Run: TaskContext<ProbeResult>>: ExternalTask {
                         ("User-Agent", Request.healthCheckUserAgent),
                         ("Accept", "text/plain, text/*, */*"),
                     ]),
-                    body: Array(probe.body.utf8)
+                    body: Array(probe.body.utf8),
+                    keepsServerOfHost: probe.keepsPage
                 )
             )
         } catch {
@@ -106,6 +107,8 @@ struct HTTPProbeRequest {
     var referrer: ClientURL?
     /// True if Consul's client pools its connections, and therefore sends no `Connection: close`.
     var keepsAlive = false
+    /// True if a redirect to the name in its `Host` header leads to the same server, as with `curl --resolve`.
+    var keepsServerOfHost = false
 
     /// Go's error message if it would not send the request, or nil.
     var validationError: String? {
@@ -184,6 +187,13 @@ struct HTTPProbeRequest {
         if !keepsMethod {
             next.method = method == "HEAD" ? "HEAD" : "GET"
             next.body = []
+        }
+
+        if keepsServerOfHost, headers.value("Host") != nil, next.url.hostName == (host.cut(at: ":")?.0 ?? host) {
+            let port = next.url.host.dropFirst(next.url.hostName.count)
+            let server = port.isEmpty && next.url.scheme == url.scheme ? url.host : url.hostName + port
+            next.url = try ClientURL(parsing: "\(next.url.scheme)://\(server)\(next.url.requestTarget)")
+            return next
         }
 
         if next.url.hostName != url.hostName && !next.url.hostName.hasSuffix("." + url.hostName) {
