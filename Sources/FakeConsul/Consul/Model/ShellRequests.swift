@@ -208,3 +208,21 @@ package struct ResolverCall: Sendable {
     let message: [UInt8]
     let timeout: Duration
 }
+
+extension [HTTPProbeHeader] {
+    /// The name is case-sensitive, because Consul passes a check's headers to Go without normalizing their names.
+    func value(_ name: String) -> String? {
+        first { $0.name == name }?.values.first.flatMap { $0.isEmpty ? nil : $0 }
+    }
+
+    /// Returns the headers, and the defaults for those that have no value.
+    func adding(defaults: [(String, String?)]) -> Self {
+        var all = self
+        for case (let name, let text?) in defaults where value(name) == nil {
+            all.removeAll { $0.name == name }
+            all.append(HTTPProbeHeader(name: name, values: [text]))
+        }
+
+        return all
+    }
+}
