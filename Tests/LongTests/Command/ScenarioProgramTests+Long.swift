@@ -298,6 +298,7 @@ extension ScenarioProgramTests {
 
     /// It pages 50 seconds after it has missed the leader, and retries while the pager is down.
     private static let slowMonitor = #"""
+        seed = 1
         receiver "pager" { host = "events.pagerduty.com" }
         program "app" {
           command = <<END
