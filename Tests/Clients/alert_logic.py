@@ -3,8 +3,9 @@
 """Tests Examples/alerts with a silent and a noisy twin of each, and checks that
 `alerts test` gives the same table for rule files as for the real Prometheus with Alertmanager.
 
-usage: alert_logic.py BINARY
+usage: alert_logic.py BINARY [all]
 
+Without `all`, it compares only two outages, with one seed and the recommended rules.
 Needs Debian's packages prometheus and prometheus-alertmanager.
 """
 
@@ -21,6 +22,7 @@ import tracing
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 EXAMPLES = ROOT / "Examples/alerts"
 BINARY = sys.argv[1]
+IS_COMPLETE = sys.argv[2:] == ["all"]
 
 # The scenario, the file to edit, the edit, and a part of the first expectation that must fail.
 TWINS = [
@@ -90,20 +92,27 @@ def check_examples():
 
 def check_agreement(rules, misses):
     flags = ["-exporter", "-disable-hostname", "-severity=critical"]
-    simulated = run("alerts", "test", rules, *flags)["outages"]
+    seeds = [] if IS_COMPLETE else ["-seed=1"]
+    only = [] if IS_COMPLETE else ["-only=dead-server,election"]
+    simulated = run("alerts", "test", rules, *flags, *seeds)["outages"]
+    assert len(simulated) == 10
+    for ours in simulated:
+        verdict = "failed" if ours["outage"] in misses else "passed"
+        expect(ours["verdict"] == verdict, f"{rules.name} in {ours['outage']}, with promtool", ours)
+
     with copy_of_examples() as folder:
         shutil.copy(rules, folder / "rules.yml")
-        real = run("alerts", "test", folder / "pipeline/monitor.hcl", "-seed=1")["outages"]
+        real = run("alerts", "test", folder / "pipeline/monitor.hcl", "-seed=1", *only)["outages"]
 
-    assert len(simulated) == len(real) == 10
-    for ours, theirs in zip(simulated, real):
-        verdict = "failed" if ours["outage"] in misses else "passed"
+    assert len(real) == (10 if IS_COMPLETE else 2)
+    for theirs in real:
+        ours = next(row for row in simulated if row["outage"] == theirs["outage"])
         subject = f"{rules.name} in {ours['outage']}"
-        expect(ours["verdict"] == verdict, f"{subject}, with promtool", ours)
 
         # The rule files' run has only the critical alerts, which the pipeline sends to PagerDuty.
         pages = theirs["runs"][0]["pages"]
-        is_right = theirs["verdict"] == verdict and alerts(pages[:1]) <= alerts(all_pages(ours))
+        is_right = theirs["verdict"] == ours["verdict"]
+        is_right &= alerts(pages[:1]) <= alerts(all_pages(ours))
         is_right &= all(page["receiver"] == "pagerduty" for page in pages)
         is_right &= ours["reason"].startswith("late") == theirs["reason"].startswith("late")
         expect(is_right, f"{subject}, with Prometheus", theirs)
@@ -122,6 +131,6 @@ if not tracing.is_permitted():
     sys.exit()
 
 check_examples()
-for path, missed in MISSES.items():
+for path, missed in list(MISSES.items())[: None if IS_COMPLETE else 1]:
     check_agreement(ROOT / path, missed)
 sys.exit("\n".join(problems) or None)

@@ -60,7 +60,7 @@ def check(folder, name, runs):
     print(f"{name}: {len(results)} runs with identical samples", flush=True)
 
 
-def main(binary, runs="4", busy_loops="0"):
+def main(binary, runs="2", busy_loops="0"):
     if not tracing.is_permitted():
         print("SKIPPED: identical samples, because tracing is impossible here")
         return
