@@ -252,19 +252,19 @@ extension ScenarioProgramTests {
             ),
             (
                 #"check { tcp = "$HOST:$PORT"  interval = "2s" }"#,
-                #"step { restart = "machine:web-1"  new_address = true } expect { at = "60s"  always = "instances of web = 1" }"#,
+                #"step { restart = "machine:web-1"  new_address = true  graceful = true } duration = "90s"  expect { at = "60s"  always = "instances of web = 1" }"#,
                 3
             ),
             (
                 #"check { tcp = "$HOSTNAME:$PORT"  interval = "2s" }"#,
-                #"step { restart = "machine:web-1"  new_address = true } expect { at = "60s"  always = "instances of web = 1" }"#,
+                #"step { restart = "machine:web-1"  new_address = true  graceful = true } duration = "90s"  expect { at = "60s"  always = "instances of web = 1" }"#,
                 0
             ),
         ] as [(String, String, Int32)]
     )
     func service_getsItsVerdict(fields: String, rest: String, status: Int32) async throws {
         let text = #"program "web" { \#(Self.server)  env = { OTHER = "81" }  service { \#(fields) } } "# + rest
-        try await file_getsItsVerdict(text: text, status: status, message: "instances of")
+        try await file_getsItsVerdict(text: text, status: status, message: status == 3 ? "(limit: new" : "instances")
     }
 
     @Test(.enabled(if: hasPython, "needs Python"), arguments: ["", #"config { simulation { acl = "deny" } }"#])
