@@ -40,7 +40,7 @@ extension OutageTest {
 
     private var allRuns: [ScenarioRun] { rows.flatMap { $0.runs + [$0.longRun].compactMap { $0 } } }
 
-    /// The time for which the test has waited in vain for a page; nil if no page is missing.
+    /// The time that the test has waited for a missing page; nil if no page is missing.
     package var longestWait: Duration? {
         rows.compactMap(\.longRun).first { $0.checks[0].verdict.isFailure }.map { $0.duration - start }
     }
