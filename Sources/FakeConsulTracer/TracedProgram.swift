@@ -122,7 +122,7 @@ final class TracedProgram: ProgramHandle {
 
     /// Returns true for a path in its `TMPDIR`.
     func owns(_ path: String) -> Bool {
-        folder.map(path.hasPrefix) ?? false
+        folder.map { (path + "/").hasPrefix($0 + "/") } ?? false
     }
 
     var hasChildren: Bool { mainID == nil && !processIDs.isEmpty }
@@ -205,6 +205,8 @@ final class TracedProcess {
     /// The timer of `alarm` and `setitimer`.
     let alarm: ProgramTimer
     var posixTimers: [Int32: ProgramTimer] = [:]
+    /// Its latest attempt to create a file that a program on another machine had created.
+    var lastConflict: (text: String, at: Instant)?
 
     private var cpuClock: clockid_t?
 
@@ -240,6 +242,11 @@ final class TracedProcess {
     }
 
     func exited(with status: Int32) {
+        // Unlike `mkdir -p`, a command that takes a lock fails.
+        if let lastConflict, status != 0, lastConflict.at == program.tracer.testbed.now {
+            program.tracer.record(.sharedFiles, lastConflict.text)
+        }
+
         alarm.disarm()
         removePOSIXTimers()
         program.remove(id, status: status)

@@ -122,6 +122,7 @@ extension Tracee {
             let words = shared.split(separator: "/").last?.lowercased().split { !$0.isLetter } ?? []
             let isLock = words.contains { ["lock", "lockdir", "lockfile"].contains($0) }
             isLock ? tracer.record(.sharedFiles, text) : tracer.recordNote(text)
+            process.lastConflict = (text, tracer.testbed.now)
         }
         if !program.owns(path) {
             try tracer.checkUniqueness(of: path)
@@ -147,7 +148,7 @@ extension Tracee {
 
     /// Performs a call, and replaces the real time that it gives a file or its folder. The user's own files keep it.
     private func modify(_ path: String) throws -> SystemCall.Action {
-        guard let root = program.folder, path.hasPrefix(root + "/") else {
+        guard let root = program.folder, program.owns(path) else {
             try tracer.checkUniqueness(of: path)
             tracer.settings.sharedFiles?.recordWrite(to: path)
             recordWriter(of: path)
@@ -174,7 +175,8 @@ extension Tracee {
 
     /// Returns the real path of a file through which programs could affect each other; nil for a cache or a device.
     private func sharedPath(of path: String) -> String? {
-        guard program.launch.role == .program, !Self.systemFolders.contains(where: path.hasPrefix),
+        guard program.launch.role == .program,
+            path.hasPrefix("/dev/shm/") || !Self.systemFolders.contains(where: path.hasPrefix),
             !path.split(separator: "/").contains(where: Self.isCache), !path.hasSuffix(".pyc")
         else { return nil }
         return SharedFiles.realPath(of: path)

@@ -65,7 +65,6 @@ final class Tracer: ProgramHost {
 
     private static let maxThreads = 4_000
     private static let maxRemarks = 5
-    private static let maxEncounters = 100
     /// The CPU time within one instant from which a run takes it into account.
     private static let longComputation = Duration.seconds(1)
     private static let slowStart = Duration.seconds(3)
@@ -176,14 +175,11 @@ final class Tracer: ProgramHost {
         result.notes = Array((result.notes + [note]).unique.prefix(Self.maxRemarks))
     }
 
-    /// Records that a program has met a limit now. If it has before, that prolongs the earlier encounter.
+    /// Records that a program has met a limit now.
     func record(_ limit: Limit, _ detail: String, lostTime: Duration? = nil) {
-        if let index = ownEncounters.firstIndex(where: { $0.detail == detail }) {
-            ownEncounters[index].period = ownEncounters[index].period.map { $0.lowerBound...testbed.now }
-        } else if ownEncounters.count < Self.maxEncounters {
-            ownEncounters.append(LimitEncounter(limit, detail, at: testbed.now))
-            ownEncounters[ownEncounters.count - 1].lostTime = lostTime
-        }
+        var encounter = LimitEncounter(limit, detail, at: testbed.now)
+        encounter.lostTime = lostTime
+        ownEncounters.record(encounter)
     }
 
     func recordListening(of program: TracedProgram) {

@@ -12,6 +12,7 @@ Needs Debian's packages prometheus and prometheus-alertmanager.
 import contextlib
 import json
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -118,6 +119,23 @@ def check_agreement(rules, misses):
         expect(is_right, f"{subject}, with Prometheus", theirs)
 
 
+def check_report_of_real_prometheus():
+    rules = {
+        "ServerDown": 'up{job="consul"} == 0',
+        "Expiry": "consul_agent_tls_cert_expiry < 14 * 86400",
+        "NotSimulated": "consul_serf_snapshot_compact > 0",
+    }
+    group = [{"alert": name, "expr": query, "labels": {"severity": "critical"}} for name, query in rules.items()]
+    with copy_of_examples() as folder:
+        (folder / "rules.yml").write_text(json.dumps({"groups": [{"name": "a", "rules": group}]}))
+        flags = ["-only=dead-server", "-seed=1", "-report", folder / "a.html"]
+        text = subprocess.check_output([BINARY, "alerts", "test", folder / "pipeline/monitor.hcl", *flags], text=True)
+        html = (folder / "a.html").read_text()
+
+    assert re.search(r"never fired:\n  Expiry\n  NotSimulated +Consul has", text), text
+    assert re.search(r'"alert":"ServerDown".{,200}"firing":\[\[.{,30}"pages":\[\d.{,200}"points":\[\[', html)
+
+
 def all_pages(outage):
     return [page for run in outage["runs"] for page in run["pages"]]
 
@@ -131,6 +149,7 @@ if not tracing.is_permitted():
     sys.exit()
 
 check_examples()
+check_report_of_real_prometheus()
 for path, missed in list(MISSES.items())[: None if IS_COMPLETE else 1]:
     check_agreement(ROOT / path, missed)
 sys.exit("\n".join(problems) or None)

@@ -71,6 +71,19 @@ package struct LimitEncounter: Sendable {
     var text: String { "\(detail) (limit: \(limit.name))" }
 }
 
+extension [LimitEncounter] {
+    private static let maxEncounters = 100
+
+    /// Adds an encounter, or prolongs an earlier one with the same description.
+    package mutating func record(_ new: LimitEncounter) {
+        if let index = firstIndex(where: { $0.detail == new.detail }) {
+            self[index].period = self[index].period.map { $0.lowerBound...(new.period ?? $0).upperBound }
+        } else if count < Self.maxEncounters {
+            append(new)
+        }
+    }
+}
+
 // MARK: Rejected
 
 extension Limit {
@@ -244,7 +257,9 @@ extension Limit {
     static let metrics = Limit(
         "metrics that are not simulated",
         "Some of Consul's metrics have no simulated events, and some scrape targets don't exist.",
-        .noticed("A result that such an alert could have changed is inconclusive")
+        .noticed(
+            "A result that such an alert could have changed is inconclusive. With a real Prometheus, a warning names the alert"
+        )
     )
     static let controlRuns = Limit(
         "control runs",

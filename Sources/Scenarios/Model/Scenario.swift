@@ -61,6 +61,8 @@ public struct Scenario: Sendable {
     package var prometheus: PrometheusSettings?
     /// The rules for conditions on alerts, once the command has loaded them.
     package var alertRules: (any AlertRules)?
+    /// The counterpart of `alertRules` for a Prometheus among the programs.
+    package var prometheusInspector: (any PrometheusInspector)?
     /// The user's programs. Only a file can have them, because only the command can run them.
     package var programs: [Program] = []
     var probes: [Probe] = []

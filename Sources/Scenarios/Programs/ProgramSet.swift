@@ -364,9 +364,7 @@ final class ProgramSet {
     }
 
     private func record(_ limit: Limit, _ detail: String, at time: Instant? = nil) {
-        if !ownEncounters.contains(where: { $0.detail == detail }) {
-            ownEncounters.append(LimitEncounter(limit, detail, at: time))
-        }
+        ownEncounters.record(LimitEncounter(limit, detail, at: time))
     }
 
     func record(_ phase: AgentPhase, of index: Int) {
@@ -461,7 +459,9 @@ final class ProgramSet {
             // The run only goes on for another expectation.
             run.warn("after the end of the scenario, \(replica.name) \(exit.summary)")
         } else {
-            let details = "\(replica.name) \(exit.summary)\(advice)"
+            let note =
+                "; the run had kept its faults to wait for an expectation. To end one earlier, give its step a `for`"
+            let details = "\(replica.name) \(exit.summary)\(advice)" + (run.hasProlongedFaults ? note : "")
             run.recordViolation("unexpected exit of \(program.name)", details, dependingOn: .programs)
         }
     }

@@ -45,6 +45,9 @@ extension OutageTest {
         rows.compactMap(\.longRun).first { $0.checks[0].verdict.isFailure }.map { $0.duration - start }
     }
 
+    /// The names of the monitor's alerts; nil if they are unknown.
+    package var alertNames: [String]? { allRuns.lazy.compactMap(\.alerts?.names).first }
+
     /// The names of the alerts that have fired in any run.
     package var firedAlerts: Set<String> { Set(allRuns.flatMap { $0.alerts?.fired ?? [] }) }
 
@@ -59,7 +62,9 @@ extension OutageTest {
 
     /// The doubts about a monitor's calls. Those about rules are in their notes.
     package var warnings: [String] {
-        rows.filter { $0.shown.alerts == nil }.flatMap { $0.shown.checks[0].warnings }.unique.filter(isRelevant)
+        rows.filter { $0.shown.scenario.alertRules == nil }.flatMap { $0.shown.checks[0].warnings }.unique.filter(
+            isRelevant
+        )
     }
 
     /// That nothing has called a receiver in one run says little if other runs have pages.

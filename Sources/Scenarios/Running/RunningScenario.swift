@@ -35,6 +35,7 @@ package final class RunningScenario {
     private(set) var programs: ProgramSet?
     let receivers: [ReceiverLog]
     private(set) var alerts: AlertMonitor?
+    private var realAlerts: AlertSummary?
     /// These two observe the programs.
     private(set) var tracker: RequestTracker?
     private(set) var recorder: TimelineRecorder?
@@ -100,6 +101,7 @@ package final class RunningScenario {
             }
         }
 
+        scenario.prometheusInspector?.prepare(testbed)
         programs = context.map { ProgramSet($0, in: self) }
         if hasCodeUnderTest {
             testbed.journal.excludeSimulatedClients()
@@ -353,6 +355,9 @@ package final class RunningScenario {
         return scenario.duration == nil ? max(stepsEndedAt, jobsEnd ?? stepsEndedAt) : stepsEndedAt
     }
 
+    /// True if the faults have outlasted the steps, because an expectation was not decided yet.
+    var hasProlongedFaults: Bool { hasHealedFaults && stepsEndedAt.map { (healedAt ?? now) > $0 } == true }
+
     /// See `ProgramSet.jobsEnd`.
     var jobsEnd: Duration? { programs?.jobsEnd }
 
@@ -500,7 +505,7 @@ package final class RunningScenario {
     }
 
     private func decideOnPrograms(_ expectations: Range<Int>) {
-        guard let programs, let index = expectations.first else { return end(with: nil) }
+        guard let programs, let index = expectations.first else { return inspectPrometheus() }
 
         programs.decide(scenario.expectations[index].assertion) { [self] judgement in
             if let judgement {
@@ -508,6 +513,24 @@ package final class RunningScenario {
             }
             decideOnPrograms(expectations.dropFirst())
         }
+    }
+
+    private func inspectPrometheus() {
+        guard let inspector = scenario.prometheusInspector, let server = PrometheusServer(in: self) else {
+            return end(with: nil)
+        }
+
+        inspector.summarize(server) { [self] summary in
+            realAlerts = summary
+            for (name, note) in (summary?.notes ?? [:]).sorted(by: <) {
+                warn(LimitEncounter(.metrics, "\(name): \(note)").text)
+            }
+            end(with: nil)
+        }
+    }
+
+    var alertSummary: AlertSummary? {
+        hasBegun ? alerts?.evaluator.summary(countingFrom: startedAt) ?? realAlerts : nil
     }
 
     /// Ends the run without a verdict, unless it has ended.

@@ -118,7 +118,7 @@ public struct ScenarioRun: Sendable {
         doubtedAt = running.withdrawnTimes.min() ?? running.now
         warnings = (running.warnings + running.coverageWarnings).unique
         pageChecks = running.pageChecks
-        alerts = running.hasBegun ? running.alerts?.evaluator.summary(countingFrom: running.startedAt) : nil
+        alerts = running.alertSummary
         isIncomplete = running.isIncomplete
         checks = running.judgements
         builtInChecks = problem == nil ? running.invariantChecks + running.coverageChecks : []

@@ -46,8 +46,10 @@ package protocol AlertEvaluator: AnyObject {
     func summary(countingFrom origin: Instant) -> AlertSummary
 }
 
-/// What the simulated Prometheus has seen in a run.
+/// What Prometheus has seen in a run.
 package struct AlertSummary: Sendable {
+    /// The names of all alerts under test.
+    package var names: [String] = []
     /// The names of the alerts that have fired.
     package var fired: Set<String> = []
     /// For the name of an alert, the reason why it may not work, or can't be tested.

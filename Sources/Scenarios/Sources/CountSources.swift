@@ -88,9 +88,7 @@ final class OutputSource: SeriesSource {
 
     /// A line after the window may only have been printed because another expectation has prolonged the faults.
     private func lateHealing(after window: Window) -> Gap? {
-        guard let end = run.stepsEndedAt, let healedAt = run.healedAt, run.hasHealedFaults, healedAt > end else {
-            return nil
-        }
+        guard let end = run.stepsEndedAt, run.hasProlongedFaults else { return nil }
 
         var gap = Gap(.failure, "the run had kept its faults for another expectation; test the two separately")
         gap.trial = min(max(end, window.end) + .nanoseconds(1), Window.never)..<Window.never

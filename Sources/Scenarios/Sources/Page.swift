@@ -18,6 +18,8 @@ package struct Page: Sendable {
     var reportsProblem = true
     /// The labels of the alerts in a message of Alertmanager.
     fileprivate var alerts: (firing: [[String: String]], resolved: [[String: String]]) = ([], [])
+    /// The group in Alertmanager's default title, such as `[FIRING:2] NodeDown`, and its number of firing alerts.
+    fileprivate var group: (name: String, count: Int)?
 
     /// Creates the page of some series of an alert.
     package init(at time: Instant, name: String, series: [String]) {
@@ -29,6 +31,10 @@ package struct Page: Sendable {
 
     package func reports(anyOf series: Set<String>) -> Bool {
         series.contains { subjects.contains($0.hashValue) }
+    }
+
+    package func mentions(alert: String) -> Bool {
+        alerts.firing.contains { $0["alertname"] == alert } || name.split(separator: " ").contains(alert[...])
     }
 
     /// The name with the receiver.
@@ -89,10 +95,20 @@ extension Page {
                     false
                 }
             alerts = (labels, Self.labels(in: body?.texts(at: "payload.custom_details.resolved")?.first ?? ""))
+            group = labels.isEmpty ? Self.group(inTitle: title) : nil
             isOpaque = true
             reportsProblem = !isResolved && !isHealthy && body != .null
         }
         self.receiver = receiver
+    }
+
+    private static func group(inTitle title: String) -> (name: String, count: Int)? {
+        guard let (status, rest) = title.cut(at: "] "),
+            let count = status == "[RESOLVED" ? 0 : status.cut(at: "[FIRING:").flatMap({ Int($0.1) })
+        else { return nil }
+
+        // The labels in parentheses are those that the alerts happen to share.
+        return (rest.prefix { $0 != "(" }.filter { $0 != " " }, count)
     }
 
     /// Reads Alertmanager's default details for PagerDuty, in which a line ` - name = value` follows `Labels:`.
@@ -116,7 +132,13 @@ extension [Page] {
     /// its group, which is no new page.
     var reportingProblems: [Page] {
         var firing: Set<[String: String]> = []
+        var counts: [String: Int] = [:]
         return filter { call in
+            if let (name, count) = call.group, let previous = counts.updateValue(count, forKey: name), count < previous
+            {
+                return false
+            }
+
             let onlyResolves = !call.alerts.resolved.isEmpty && firing.isSuperset(of: call.alerts.firing)
             firing.formUnion(call.alerts.firing)
             firing.subtract(call.alerts.resolved)

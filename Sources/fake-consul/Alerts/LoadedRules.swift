@@ -39,8 +39,6 @@ struct LoadedRules: Sendable {
     static let maxPeriod = Duration.seconds(7_200)
     /// The time for the first health checks and for discovery, between a scenario's setup and the first scrape.
     static let settlingTime = Duration.seconds(20)
-    /// The agents' certificates expire just before the mesh's root, so that one scenario covers both.
-    private static let certificateLifetime = Duration.seconds(87_600 * 3_600 - 600)
 
     /// Parts of the names of the agents' metrics that no read changes.
     private static let subjectsWithoutRequests = [
@@ -114,10 +112,9 @@ struct LoadedRules: Sendable {
     }
 
     func assumeCertificates(for scenario: Scenario, on testbed: Testbed) {
-        guard options.scraping.hasCertificates ?? scenario.agesCertificates else { return }
-
-        let ofClients = options.scraping.usesAutoEncrypt ? .seconds(72 * 3_600) : Self.certificateLifetime
-        testbed.assumeCertificates(ofServers: Self.certificateLifetime, ofClients: ofClients)
+        if options.scraping.hasCertificates ?? scenario.agesCertificates {
+            options.scraping.assumeCertificates(on: testbed)
+        }
     }
 
     /// Real faults are not aligned with scrapes, so each seed has its own time before the first step.
@@ -220,6 +217,16 @@ struct LoadedRules: Sendable {
         scenario.datacenters = zip(names, sizes).map { "\($0)=\($1.servers)+\($1.clients)" }.joined(separator: ",")
         (scenario.servers, scenario.clients) = options.scraping.clusterSize(for: scenario, servers: options.servers)
         return scenario
+    }
+}
+
+extension Scraping {
+    /// The agents' certificates expire just before the mesh's root, so that one scenario covers both.
+    private static let certificateLifetime = Duration.seconds(87_600 * 3_600 - 600)
+
+    func assumeCertificates(on testbed: Testbed) {
+        let ofClients = usesAutoEncrypt ? .seconds(72 * 3_600) : Self.certificateLifetime
+        testbed.assumeCertificates(ofServers: Self.certificateLifetime, ofClients: ofClients)
     }
 }
 

@@ -329,8 +329,9 @@ final class RuleEvaluator: AlertEvaluator {
         summary.fired = Set(
             history.filter { $0.isFiring && gaps[$0.rule] == nil }.compactMap { $0.labels["alertname"] }
         )
+        summary.names = rules.alerts.map(\.rule.name).unique
         summary.targets = log.coverage.mapping
-        summary.charts = rules.options.keepsCharts ? charts(countingFrom: start) : []
+        summary.charts = rules.options.keepsCharts ? charts().map { $0.json(countingFrom: start) } : []
         for alert in rules.alerts {
             let estimate = alert.inputs.selectors.compactMap(\.metric).first {
                 MetricFidelity(ofSeries: $0, rules.catalog) == .estimate

@@ -82,20 +82,23 @@ struct RuleInputs: Sendable {
         return !isOfOtherJob || scraping.jobs.contains { selector.canMatch($0) }
     }
 
+    /// Names the metrics that the rule reads, and that only a real Consul has.
+    func metricGaps(_ scraping: Scraping) -> [String] {
+        let catalog = MetricCatalog(scraping.release ?? .defaultRelease)
+        return selectors.compactMap { selector in
+            let names = selector.metric.map { [$0] } ?? catalog.seriesNames.filter(selector.matches(name:)).sorted()
+            guard names.allSatisfy({ catalog.metric(ofSeries: $0)?.isSimulated == false }) else { return nil }
+            return names.first.map { "Consul has \($0), but it is not simulated" }
+        }
+    }
+
     private func gaps(in rules: [RuleFile.Rule], _ scraping: Scraping) -> [String] {
         var gaps = foreignMetrics.map {
             $0.contains(":")
                 ? "no rule records \($0); pass all your rule files"
                 : "\($0) is not simulated"
         }
-
-        let catalog = MetricCatalog(scraping.release ?? .defaultRelease)
-        for selector in selectors {
-            let names = selector.metric.map { [$0] } ?? catalog.seriesNames.filter(selector.matches(name:)).sorted()
-            if let name = names.first, names.allSatisfy({ catalog.metric(ofSeries: $0)?.isSimulated == false }) {
-                gaps.append("Consul has \(name), but it is not simulated")
-            }
-        }
+        gaps += metricGaps(scraping)
 
         let functions = Set(rules.flatMap(\.query.functions))
         gaps += functions.intersection(Self.calendarFunctions).sorted().map {

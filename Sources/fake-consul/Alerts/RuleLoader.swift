@@ -15,7 +15,7 @@ final class RuleLoader: Sendable {
     }
 
     @Sendable func addRules(to scenario: Scenario) throws -> Scenario {
-        guard scenario.usesAlerts else { return scenario }
+        guard scenario.usesAlerts else { return try Subcommand.inspectingPrometheus(of: scenario, call, cluster) }
 
         // `-vary` can change any of these.
         let settings = scenario.prometheus?.json.compact ?? ""

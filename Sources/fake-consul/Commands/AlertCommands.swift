@@ -79,7 +79,7 @@ extension Subcommand {
         options.skipped = skipped
         options.groupWait = try call.duration("group-wait", in: PrometheusSettings.groupWaitRange) ?? settings.groupWait
         options.severities = call.names("severity") ?? settings.severities
-        options.keepsCharts = call.names("report")?.contains { $0.hasSuffix(".html") } == true
+        options.keepsCharts = call.needsCharts
         return try LoadedRules(RuleFile(merging: paths.map(readRules)), options)
     }
 
@@ -140,6 +140,20 @@ extension Subcommand {
         }
 
         return lines.joined(separator: "\n")
+    }
+
+    /// Returns a scenario that queries its real Prometheus at the end, if it has one.
+    static func inspectingPrometheus(
+        of scenario: Scenario,
+        _ call: CommandCall,
+        _ cluster: ClusterOptions
+    ) throws -> Scenario {
+        guard scenario.runsPrometheus else { return scenario }
+
+        var scenario = scenario
+        let scraping = try scraping(of: call, cluster, in: scenario)
+        scenario.prometheusInspector = PrometheusQueries(scraping: scraping, keepsCharts: call.needsCharts)
+        return scenario
     }
 
     /// - Parameter scenario: the source of the settings that no flag has.
@@ -228,6 +242,8 @@ extension Subcommand {
 }
 
 extension CommandCall {
+    fileprivate var needsCharts: Bool { names("report")?.contains { $0.hasSuffix(".html") } == true }
+
     /// Reads a flag that takes a list, and can be repeated.
     func names(_ flag: String) -> [String]? {
         values[flag] == nil ? nil : list(flag).flatMap { $0.split(separator: ",").map(String.init) }

@@ -76,6 +76,7 @@ struct AlertTestCommand {
             )
         } else {
             try check(skipped, "skip", among: [])
+            monitor = try Subcommand.inspectingPrometheus(of: monitor, call, cluster)
         }
     }
 
@@ -148,7 +149,7 @@ struct AlertTestCommand {
     // MARK: The report
 
     private func report(of test: OutageTest) -> String {
-        var parts = [Terminal.table(test.table, gap: 2), [test.summary]]
+        var parts = [Terminal.table(test.table, gap: 2), [test.summary]] + listsOfAlerts(in: test)
         parts += rules.map { paragraphs(about: $0, in: test) } ?? []
         parts.append(test.warnings.map { "Warning: " + $0 })
 
@@ -162,16 +163,32 @@ struct AlertTestCommand {
         return parts.filter { !$0.isEmpty }.map { $0.joined(separator: "\n") }.joined(separator: "\n\n")
     }
 
-    private func paragraphs(about rules: LoadedRules, in test: OutageTest) -> [[String]] {
-        let fired = test.firedAlerts
-        let names = rules.alerts.map(\.rule.name).unique
+    private func listsOfAlerts(in test: OutageTest) -> [[String]] {
+        guard let names = test.alertNames else {
+            let note = "Prometheus did not list its rules at /api/v1/rules, so the alerts that never fired are unknown."
+            return monitor.runsPrometheus ? [[note]] : []
+        }
+
         func list(_ heading: String, _ names: [String]) -> [String] {
             let rows = names.map { name in ["  " + name] + (test.note(about: name).map { [$0] } ?? []) }
             return rows.isEmpty ? [] : [heading] + Terminal.table(rows)
         }
 
+        let fired = test.firedAlerts
+        return [
+            list("These alerts never fired:", names.filter { !fired.contains($0) }),
+            list(
+                "These alerts fired, but have a problem:",
+                names.filter { fired.contains($0) && test.note(about: $0) != nil }
+            ),
+        ]
+    }
+
+    private func paragraphs(about rules: LoadedRules, in test: OutageTest) -> [[String]] {
         var advice: [String] = []
-        let untested = names.filter { test.note(about: $0)?.hasPrefix(RuleEvaluator.untestable) == true }
+        let untested = (test.alertNames ?? []).filter {
+            test.note(about: $0)?.hasPrefix(RuleEvaluator.untestable) == true
+        }
         if !untested.isEmpty {
             advice.append(
                 "To test the other alerts alone, add -skip " + ScenarioRun.quoted(untested.joined(separator: ","))
@@ -203,13 +220,6 @@ struct AlertTestCommand {
         }
 
         let hasConfiguration = rules.options.scraping.otherJobs != nil
-        return [
-            list("These alerts never fired:", names.filter { !fired.contains($0) }),
-            list(
-                "These alerts fired, but have a problem:",
-                names.filter { fired.contains($0) && test.note(about: $0) != nil }
-            ),
-            hasConfiguration ? test.scrapeTargets : [], advice.filter { !$0.isEmpty },
-        ]
+        return [hasConfiguration ? test.scrapeTargets : [], advice.filter { !$0.isEmpty }]
     }
 }

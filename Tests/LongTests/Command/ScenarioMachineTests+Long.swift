@@ -218,6 +218,8 @@ extension ScenarioProgramTests {
         .enabled(if: hasPython, "needs Python"),
         arguments: [
             ("exec 9>a; flock -n 9", 3), ("exec 9<a.hcl; flock -n 9", 3), ("mkdir a.lock", 3),
+            ("mkdir leader", 3), ("ln -s me leader", 3),
+            ("f=/dev/shm/$(basename $PWD); exec 9>$f; flock -n 9; sleep 1; rm -f $f", 3),
             ("exec 9>a; /usr/bin/python3 -c 'import fcntl; fcntl.lockf(9, fcntl.LOCK_EX)'", 3),
             ("mkdir -p cache-service; echo >> cache-service/a; cat cache-service/a", 3),
             ("mkdir -p .cache; echo >> .cache/a; cat .cache/a", 0), ("mkdir -p blocks; echo >> blocks/a", 0),

@@ -117,6 +117,10 @@ extension ScenarioProgramTests {
             lateError + #"expect { that = "lines of p = 0" } expect { that = "leader elected" }"#, 3,
             "but the run had kept its faults"
         ),
+        (
+            lateError.replacing("echo error", with: "exit 1") + #"expect { that = "leader elected" }"#, 2,
+            "kept its faults to wait for an expectation"
+        ),
         // Rules and commands
         (flood, 0, #"Warning: the rule "no back-off""#),
         (flood + "expect { rules = true }", 2, "no back-off"),

@@ -179,6 +179,9 @@ struct ReceiverTests {
     @Test(arguments: [
         ([message("firing", "firing"), message("firing", "resolved")], 1),
         ([message("firing"), message("resolved", "firing"), message("firing", "resolved")], 3),
+        ([#"{"title": "[FIRING:2] A (x)"}"#, #"{"title": "[FIRING:1] A (c2 x)"}"#], 1),
+        ([#"{"title": "[FIRING:2] A"}"#, #"{"title": "[FIRING:1] B"}"#, #"{"title": "[FIRING:3] A"}"#], 3),
+        ([#"{"title": "[FIRING:2] A"}"#, #"{"title": "[RESOLVED] A"}"#, #"{"title": "[FIRING:1] A"}"#], 2),
         ([#"[{"Checks": [{"Status": "passing"}]}]"#], 0),
         ([#"[{"Checks": [{"Status": "passing"}, {"Status": "critical"}]}]"#], 1),
     ])

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// Finds out what the rules of a real Prometheus have done. Only the command can read rules.
+package protocol PrometheusInspector: Sendable {
+    /// Gives the agents what the rules may expect of them.
+    func prepare(_ testbed: Testbed)
+    /// Completes with nil if Prometheus has no usable response.
+    func summarize(_ server: PrometheusServer, completion: @escaping (AlertSummary?) -> Void)
+}
+
+/// A Prometheus among the programs of a run that has ended.
+package struct PrometheusServer {
+    /// From the start of the scenario's clock until its end.
+    package let period: ClosedRange<Instant>
+    package let pages: [Page]
+
+    private unowned let programs: ProgramSet
+    private let replica: Replica
+    private let address: String
+
+    init?(in run: RunningScenario) {
+        guard let programs = run.programs,
+            let program = run.scenario.programs.first(where: { $0.prometheusAddress != nil }),
+            let address = program.prometheusAddress, let index = run.scenario.replicas(named: program.name)?.first
+        else { return nil }
+
+        self.programs = programs
+        self.address = address
+        replica = programs.replicas[index]
+        period = min(run.startedAt, run.testbed.now)...run.testbed.now
+        pages = PageSource(in: run).pages
+    }
+
+    /// Gets paths below `/api/v1/`, and completes with the `data` of each response, or null for one that has failed.
+    package func get(_ paths: [String], after results: [JSONValue] = [], completion: @escaping ([JSONValue]) -> Void) {
+        guard results.count < paths.count else { return completion(results) }
+
+        let url = replica.expanding("http://\(address)/api/v1/") + paths[results.count]
+        let next: (Replica.Reading) -> Void = programs.synchronized { reading in
+            let data = reading.text.flatMap { JSONValue.reading(Array($0.utf8)) }?["data"]
+            get(paths, after: results + [data ?? .null], completion: completion)
+        }
+        replica.fetch(ProbeRequest(page: url, timeout: .seconds(10)), completion: next)
+    }
+}
+
+extension Program {
+    /// The address of its web server, if its command starts Prometheus.
+    fileprivate var prometheusAddress: String? {
+        let words = command.split { $0.isWhitespace || "='\"".contains($0) }
+        guard words.contains(where: { $0 == "prometheus" || $0.hasSuffix("/prometheus") }) else { return nil }
+
+        let address = words.drop { $0 != "--web.listen-address" }.dropFirst().first ?? ":9090"
+        return address.hasPrefix(":") ? "127.0.0.1" + address : String(address).replacing("0.0.0.0", with: "127.0.0.1")
+    }
+}
+
+extension Scenario {
+    /// True if one of the programs is Prometheus, and it can page.
+    package var runsPrometheus: Bool { !receivers.isEmpty && programs.contains { $0.prometheusAddress != nil } }
+}
