@@ -64,9 +64,7 @@ enum AgentCheckEndpoint: Endpoint {
             }
 
             try view.agent.local.state.vet(registering: check, by: authorizer)
-            return .update { [check] (local, now) throws(ConsulError) in
-                try local.add(CheckRegistration(check: check, type: type, token: token), at: now)
-            }
+            return .registerCheck(CheckRegistration(check: check, type: type, token: token))
         }
     }
 

@@ -11,8 +11,28 @@ struct CheckRegistration: Sendable {
 
 /// Registering, removing and updating checks (`consul agent/agent.go AddCheck, RemoveCheck, updateTTLCheck`).
 extension LocalAgent {
+    /// A part of a change, after which a sync can run.
+    typealias Step = (inout LocalAgent, _ now: Instant) -> Void
+
+    /// Registers a check for a request, and returns the remaining steps.
+    ///
+    /// Consul replaces an existing check, writes its file, and only then restores its status and output. The sync is
+    /// faster than the disk, so the catalog gets the initial status (`addCheckLocked`).
+    mutating func beginAdding(_ registration: CheckRegistration, at now: Instant) throws(ConsulError) -> [Step] {
+        let known = state.check(registration.check.id)
+        let initial = try add(registration, at: now)
+        guard settings.persists, let known else { return [] }
+
+        return [initial, known].map { check -> Step in
+            { local, now in local.state.update(check: check.id, status: check.status, output: check.output, at: now) }
+        }
+    }
+
     /// Registers a check. An existing check keeps its status and output.
-    mutating func add(_ registration: CheckRegistration, at now: Instant) throws(ConsulError) {
+    ///
+    /// - Returns: the check with the status and output that it would have if it were new.
+    @discardableResult
+    mutating func add(_ registration: CheckRegistration, at now: Instant) throws(ConsulError) -> HealthCheck {
         var check = registration.check
         if !check.serviceID.isEmpty && state.service(check.serviceID) == nil {
             throw .internal("ServiceID \(GoQuote.quote(check.serviceID)) does not exist")
@@ -50,6 +70,7 @@ extension LocalAgent {
 
         // As in Consul, a check that cannot be saved stays registered.
         try persist(registration, as: check)
+        return check
     }
 
     mutating func remove(check id: String, keepingFiles: Bool = false) {

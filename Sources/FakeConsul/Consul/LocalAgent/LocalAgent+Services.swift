@@ -311,7 +311,7 @@ extension LocalAgent {
             check.type = "maintenance"
 
             // Consul ignores the error, too. With a full disk, the check lasts until the agent restarts.
-            try? add(CheckRegistration(check: check, token: token, isLocallyDefined: true), at: now)
+            _ = try? add(CheckRegistration(check: check, token: token, isLocallyDefined: true), at: now)
         } else {
             remove(check: checkID)
         }

@@ -264,7 +264,7 @@ final class VariationReconciler {
                 try? local.add(registration, at: now)
             }
             for check in missing {
-                try? local.add(CheckRegistration(check: check, token: token, isPersistent: false), at: now)
+                _ = try? local.add(CheckRegistration(check: check, token: token, isPersistent: false), at: now)
             }
             for check in outdated {
                 local.remove(check: check.id)

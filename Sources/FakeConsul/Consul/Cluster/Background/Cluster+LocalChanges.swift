@@ -4,6 +4,7 @@
 enum LocalChange {
     /// Registers services in order. Those before an error stay registered.
     case register([ServiceRegistration])
+    case registerCheck(CheckRegistration)
     case update((inout LocalAgent, _ now: Instant) throws(ConsulError) -> Void)
 }
 
@@ -16,8 +17,13 @@ extension Cluster {
     /// Applies a change for which the caller has the locks. Responds after the sync, even if that fails.
     func apply(_ change: LocalChange, for caller: Caller) {
         let agent = caller.agent
+        var steps: [LocalAgent.Step] = []
         do throws(ConsulError) {
             switch change {
+            case .registerCheck(let registration):
+                steps = try withLocal(of: agent) { (local) throws(ConsulError) in
+                    try local.beginAdding(registration, at: now)
+                }
             case .update(let update):
                 try withLocal(of: agent) { (local) throws(ConsulError) in try update(&local, now) }
             case .register(var registrations):
@@ -38,10 +44,24 @@ extension Cluster {
             return failChange(of: caller, with: error)
         }
 
-        guard agent.local.runners.isAwaitingProbe else { return respondAfterSync(to: caller) }
+        guard agent.local.runners.isAwaitingProbe || !steps.isEmpty else { return respondAfterSync(to: caller) }
 
         agent.local.isChanging = true
+        finishChange(of: caller, with: steps[...])
+    }
+
+    /// Runs the remaining steps of a change that holds the mutex. Each waits for the sync that the last one has woken.
+    private func finishChange(of caller: Caller, with steps: ArraySlice<LocalAgent.Step>) {
+        let agent = caller.agent
         wait(for: .nextStep, of: caller) { cluster in
+            if let step = steps.first {
+                cluster.withLocal(of: agent) { step(&$0, cluster.now) }
+            }
+            if steps.count > 1 {
+                cluster.withLocal(of: agent) { $0.drainSignals(at: cluster.now) }
+                return cluster.finishChange(of: caller, with: steps.dropFirst())
+            }
+
             cluster.endChange(at: agent)
             cluster.respondAfterSync(to: caller)
         }
