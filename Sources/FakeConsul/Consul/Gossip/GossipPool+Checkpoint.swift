@@ -10,6 +10,8 @@ struct MemberCheckpoint: Sendable {
         /// The time at which the suspicion expires and the status changes to `next`; nil if there is no suspicion.
         var due: Instant?
         var observers = 0
+        var departedAt: Instant?
+        var isGraceful = false
 
         init() {}
     }
@@ -18,6 +20,7 @@ struct MemberCheckpoint: Sendable {
     var hasLeft = false
     var views: [Int: View] = [:]
     var pruned: Set<Int> = []
+    var leaveIntents: [Int: Instant] = [:]
 
     init() {}
 }
@@ -39,10 +42,13 @@ extension GossipPool {
             member.component = participant.group
             member.hasLeft = participant.hasLeft
             member.pruned = participant.pruned
+            member.leaveIntents = participant.leaveIntents
             for (subject, view) in participant.views {
                 var saved = MemberCheckpoint.View()
                 saved.status = view.status
                 saved.since = view.since
+                saved.departedAt = view.departure?.time
+                saved.isGraceful = view.departure?.isGraceful ?? false
                 if let step = view.transition {
                     guard case .suspicion(let from, let observers) = step.cause else { return nil }
                     saved.next = step.status
@@ -70,6 +76,7 @@ extension GossipPool {
             participants[member].group = component
             participants[member].hasLeft = saved.hasLeft
             participants[member].pruned = saved.pruned
+            participants[member].leaveIntents = saved.leaveIntents
             participants[member].hasJoinedGroup = participants[member].condition == .running
             groups[component, default: MemberGroup(members: [], tracked: [])].merge(
                 MemberGroup(members: [member], tracked: [member])
@@ -79,6 +86,7 @@ extension GossipPool {
         for (member, saved) in members.enumerated() where isKnown(member) {
             for (subject, view) in saved.views.sorted(by: { $0.key < $1.key }) where isKnown(subject) {
                 set(view.status, of: subject, seenBy: member, at: view.since)
+                participants[member].views[subject]?.departure = view.departedAt.map { ($0, view.isGraceful) }
                 guard let due = view.due else { continue }
                 let cause = Transition.Cause.suspicion(from: view.suspectedFrom, observers: view.observers)
                 schedule(view.next, of: subject, seenBy: member, at: due, because: cause, now: view.since)

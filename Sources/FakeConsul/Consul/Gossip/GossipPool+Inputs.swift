@@ -189,6 +189,7 @@ extension GossipPool {
 
         participants[member].pendingPrunes = [:]
         participants[member].pruned = []
+        participants[member].leaveIntents = [:]
         participants[member].views = [:]
         participants[member].plannedProbes = []
         if let entry = participants[member].pendingJoin {
@@ -263,6 +264,9 @@ extension GossipPool {
                 let status = prune ? GossipStatus.none : .left
                 let due = now + (prune ? GossipDelay.prune : .forceLeave).draw(&random)
                 schedule(status, of: subject, seenBy: observer, at: due, because: .gossip, now: now)
+                if prune {
+                    rememberLeaveIntent(of: subject, by: observer, at: now)
+                }
             case .alive, .leaving:
                 markLeaving(subject, seenBy: observer, at: now)
                 if prune, observer != subject {
@@ -301,6 +305,17 @@ extension GossipPool {
         isKnown(observer) && participants[observer].pruned.contains(subject)
     }
 
+    /// Makes an observer keep the order to leave, which a third member repeats after the subject has been erased. A
+    /// subject that hears the order refutes it, even if it is frozen now (serf's `handleNodeLeaveIntent`).
+    private mutating func rememberLeaveIntent(of subject: Int, by observer: Int, at now: Instant) {
+        guard participants[subject].condition == .dead,
+            group(of: observer).members.contains(where: { $0 != observer && canCommunicate($0, observer) })
+        else {
+            return
+        }
+        participants[observer].leaveIntents[subject] = now + GossipTimings.intentTimeout
+    }
+
     private mutating func schedulePruning(_ subject: Int, by observer: Int, isOrigin: Bool, at due: Instant) {
         guard participants[observer].pendingPrunes[subject] == nil else { return }
 
@@ -312,6 +327,7 @@ extension GossipPool {
         participants[observer].pendingPrunes[subject] = nil
         guard isGossiping(observer) else { return }
 
+        rememberLeaveIntent(of: subject, by: observer, at: now)
         if isProbed(subject, by: observer) {
             notify(.none, of: subject, to: observer)
             participants[observer].pruned.insert(subject)
@@ -471,12 +487,8 @@ extension GossipPool {
         let view = participants[contact].views[member]
         var isSuspected = false
         switch view?.status ?? .alive {
-        case .none, .left:
-            return false
-        case .failed:
-            if let view, now - view.since >= timings.reclaimTime {
-                return false
-            }
+        case .none, .left, .failed:
+            guard reservesAddress(of: member, seenBy: contact, at: now) else { return false }
             isSuspected = true
         case .alive, .leaving:
             if case .suspicion(let begin, _)? = view?.transition?.cause {
@@ -491,6 +503,8 @@ extension GossipPool {
         participants[member].hasJoinedGroup = true
 
         for other in others {
+            // The member's intent to join arrives long before its address is accepted.
+            participants[other].leaveIntents[member] = nil
             if isGossiping(other) {
                 notify(.alive, of: other, to: member)
             } else {
@@ -515,13 +529,18 @@ extension GossipPool {
     /// Returns true if an observer would accept a new address for a member's name.
     func acceptsNewAddress(of member: Int, seenBy observer: Int, at now: Instant) -> Bool {
         switch status(of: member, seenBy: observer) {
-        case .none, .left:
-            participants[observer].hasJoinedGroup
-        case .failed:
-            participants[observer].views[member].map { now - $0.since >= timings.reclaimTime } ?? false
+        case .none, .left, .failed:
+            participants[observer].hasJoinedGroup && !reservesAddress(of: member, seenBy: observer, at: now)
         case .alive, .leaving:
             false
         }
+    }
+
+    /// Returns true if memberlist has recently seen a member fail. A `force-leave` only changes serf's list, so it
+    /// doesn't free the name.
+    private func reservesAddress(of member: Int, seenBy observer: Int, at now: Instant) -> Bool {
+        guard let view = participants[observer].views[member], let departure = view.departure else { return false }
+        return (view.status == .failed || !departure.isGraceful) && now - departure.time < timings.reclaimTime
     }
 
     /// Announces a member that the others have ignored so far.

@@ -14,6 +14,9 @@ struct GossipPool: Sendable {
         let status: GossipStatus
         /// True if the subject stayed alive in the observer's view, and only its tags have changed.
         var isUpdate = false
+        /// True if serf reports a live subject as leaving, because it remembers an order to leave. The correction
+        /// follows at once, but has no event.
+        var hasLeaveIntent = false
     }
 
     /// One member's view of another. It is only stored if the other member is not alive, or its status is about to
@@ -69,6 +72,8 @@ struct GossipPool: Sendable {
         var views: [Int: View] = [:]
         /// The members that serf has erased, although memberlist still sees them as alive. They keep their views.
         var pruned: Set<Int> = []
+        /// The time until which this member remembers the order to leave for each member that it has erased.
+        var leaveIntents: [Int: Instant] = [:]
         /// The next `prune` event for each subject.
         var pendingPrunes: [Int: EventID] = [:]
         /// The member's probes since it lost contact with most others, past and future.
@@ -330,7 +335,7 @@ extension GossipPool {
         } else {
             var view = View(status: status, since: now)
             view.departure = participants[observer].views[subject]?.departure
-            if before == .alive || before == .leaving, status == .failed || status == .left {
+            if before == .alive || before == .leaving, status == .failed || status == .left || isForgotten {
                 view.departure = (now, participants[subject].isLeaving || participants[subject].hasLeft)
             }
             view.reaping = scheduleReaping(of: subject, seenBy: observer, as: status, at: now)
@@ -338,7 +343,8 @@ extension GossipPool {
         }
 
         if status != before {
-            notify(status, of: subject, to: observer)
+            let intentEnd = status == .alive ? participants[observer].leaveIntents.removeValue(forKey: subject) : nil
+            notify(status, of: subject, to: observer, hasLeaveIntent: intentEnd.map { now < $0 } ?? false)
         }
         if isForgotten {
             participants[observer].pruned.remove(subject)
@@ -349,11 +355,13 @@ extension GossipPool {
         !ignoredMembers.isEmpty && ignoredMembers[observer]?.contains(subject) == true
     }
 
-    mutating func notify(_ status: GossipStatus, of subject: Int, to observer: Int) {
+    mutating func notify(_ status: GossipStatus, of subject: Int, to observer: Int, hasLeaveIntent: Bool = false) {
         if ignores(subject, observer) || isPruned(subject, by: observer) {
             return
         }
-        memberEvents.append(MemberEvent(observer: observer, subject: subject, status: status))
+        memberEvents.append(
+            MemberEvent(observer: observer, subject: subject, status: status, hasLeaveIntent: hasLeaveIntent)
+        )
     }
 
     /// Records that a member has restarted with different tags, such as a new node ID or release.

@@ -27,6 +27,8 @@ struct GossipTimings: Equatable, Sendable {
     var reconnectTimeout = Duration.seconds(72 * 3600)
     /// How long serf waits before it prunes a live member: its `BroadcastTimeout` and `LeavePropagateDelay`.
     static let pruneDelay = Duration.seconds(8)
+    /// How long serf remembers an order about a member that it doesn't list (`RecentIntentTimeout`).
+    static let intentTimeout = Duration.seconds(300)
     /// How long a member that left is remembered.
     var tombstoneTimeout = Duration.seconds(24 * 3600)
     /// The interval at which members reap failed and left members whose timeout has expired.

@@ -3,7 +3,7 @@
 extension MemberCheckpoint: BinaryRecord {
     mutating func fields(_ io: inout some BinaryFields) {
         io(&component, &hasLeft, &views)
-        io(&pruned)
+        io(&pruned, &leaveIntents)
     }
 }
 
@@ -12,6 +12,7 @@ extension MemberCheckpoint.View: BinaryRecord {
         io(&status, &since)
         io(&next, &due)
         io(&suspectedFrom, &observers)
+        io(&departedAt, &isGraceful)
     }
 }
 

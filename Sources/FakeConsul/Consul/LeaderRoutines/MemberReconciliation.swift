@@ -105,7 +105,8 @@ final class MemberReconciliation: LeaderRoutine {
         case .none:
             deregister(member, reason: "reaped")
         case .leaving:
-            break
+            // A member can become alive again without an event.
+            reconcileLater()
         }
     }
 

@@ -32,7 +32,7 @@ extension Cluster: MembershipDelegate {
             updateServers(of: observer, after: subject, became: event.status)
             if subject !== observer {
                 membership.knownMembers.record(subject, seenBy: observer, as: event.status, wan: false)
-                react(of: observer, to: subject, being: event.status)
+                react(of: observer, to: subject, being: event.status, hasLeaveIntent: event.hasLeaveIntent)
             }
         }
     }
@@ -58,7 +58,7 @@ extension Cluster: MembershipDelegate {
 
     /// Handles a member's new status at an observer: logs it and, on the leader, updates the catalog and the Raft
     /// group.
-    private func react(of observer: Agent, to subject: Agent, being status: Member.Status) {
+    private func react(of observer: Agent, to subject: Agent, being status: Member.Status, hasLeaveIntent: Bool) {
         if observer.isTracked {
             logMemberEvent(subject, seenBy: observer, as: status)
         }
@@ -73,7 +73,7 @@ extension Cluster: MembershipDelegate {
             }
         }
 
-        server.leadership?.forEachRoutine { $0.memberChanged(subject.identity, to: status) }
+        server.leadership?.forEachRoutine { $0.memberChanged(subject.identity, to: hasLeaveIntent ? .leaving : status) }
     }
 
     /// Handles the new tags of a member that stayed alive. The leader treats this like a join, so it immediately
