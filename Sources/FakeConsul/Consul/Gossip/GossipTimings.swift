@@ -71,6 +71,23 @@ struct GossipTimings: Equatable, Sendable {
         gossipNodes > 0 ? max(1, min(retransmitMultiplier, 32)) * String(members).utf8.count : 0
     }
 
+    /// Returns the chance that no member picks a given one for any transmission of a message. By default, that is 0 for
+    /// up to four members, and at most 1%, for nine.
+    func missChance(members: Int) -> Ratio {
+        let others = members - 1
+        guard gossipNodes > 0, others > 1 else { return Ratio(0, in: 1) }
+
+        let count = transmissions(members: members)
+        var missedByOne = 1.0
+        for sent in stride(from: 0, to: count, by: gossipNodes) {
+            let targets = min(gossipNodes, count - sent, others)
+            missedByOne *= Double(others - targets) / Double(others)
+        }
+
+        let missedByAll = (0..<others).reduce(1.0) { chance, _ in chance * missedByOne }
+        return Ratio(UInt64(missedByAll * 1e9), in: 1_000_000_000)
+    }
+
     /// The longest time until a dead member is first probed. A random order of probes would sometimes take much longer,
     /// but measurements never showed that.
     var longestFirstProbe: Duration { probeInterval * 3 }

@@ -63,10 +63,12 @@ struct AgentCheckpoint: BinaryRecord {
     var record = AgentRecord()
     /// The agent's release, which `sim upgrade` may have changed.
     var release = ""
+    var savedEventTime = SavedEventTime()
     /// Nil if the agent's process has exited.
     var startedAt: Instant?
     var keyrings: [KeyringFile: [UInt8]] = [:]
     var events: [UserEvent] = []
+    var eventBuffer: [UserEvent] = []
     var servers = ServerList()
     var remoteServers: [String: ServerList] = [:]
     /// The IDs of the configuration's services and checks that no client has replaced or removed.
@@ -89,6 +91,7 @@ struct AgentCheckpoint: BinaryRecord {
     mutating func fields(_ io: inout some BinaryFields) {
         io(&record, &startedAt)
         io(&release, &keyrings, &events)
+        io(&savedEventTime, &eventBuffer)
         io(&servers, &remoteServers)
         io(&definedServices, &definedChecks)
         io(&checks, &reapingAt)

@@ -169,7 +169,7 @@ extension Cluster {
     fileprivate func checkpoint(of agent: Agent, _ deadlines: [EventID: Instant]) -> AgentCheckpoint {
         let release = agent.identity.release.description
         guard links[agent.machine] == .running else {
-            return AgentCheckpoint(record: AgentRecord(agent), release: release)
+            return AgentCheckpoint(record: AgentRecord(agent), release: release, savedEventTime: agent.savedEventTime)
         }
 
         // Without compaction, every process would have to replay the server's log.
@@ -182,9 +182,11 @@ extension Cluster {
         var saved = AgentCheckpoint(
             record: AgentRecord(agent),
             release: release,
+            savedEventTime: agent.savedEventTime,
             startedAt: agent.startedAt,
             keyrings: agent.keyrings.mapValues(\.file),
             events: agent.events.entries(),
+            eventBuffer: agent.eventBuffer.entries(),
             servers: agent.servers,
             remoteServers: agent.remoteServers,
             reapingAt: due(.reap)
@@ -289,6 +291,7 @@ extension Cluster {
                 crash(agent)
             }
             agent.disk = saved.record.data.files
+            agent.savedEventTime = saved.savedEventTime
         }
     }
 
@@ -303,6 +306,9 @@ extension Cluster {
 
         for event in saved.events {
             agent.events.append(event)
+        }
+        for event in saved.eventBuffer {
+            agent.eventBuffer.append(event)
         }
 
         withLocal(of: agent) { local in

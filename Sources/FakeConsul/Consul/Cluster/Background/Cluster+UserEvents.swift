@@ -2,6 +2,12 @@
 
 /// User events, which gossip delivers to every agent in a datacenter.
 extension Cluster {
+    /// The chance that an event doesn't wait for earlier ones, if it can take another path. Among five real agents,
+    /// about 1 in 30 series of three events arrived out of order.
+    private static let otherPathChance = Ratio(1, in: 20)
+    /// The number of members from which a restarted agent collects old events. They represent all others.
+    private static let maxEventSources = 8
+
     /// Fires an event from a server, which stamps it with the Lamport time of its datacenter's gossip.
     ///
     /// - Returns: the event as the client sees it: with its ID, but without the Lamport time.
@@ -20,15 +26,22 @@ extension Cluster {
 
         carried.lamportTime = time
         membership.advanceEventTime(in: datacenter)
-        let reached = membership.gossipReach(of: agent)
+        let members = membership.gossipReach(of: agent)
+        let timings = GossipTimings(lan: agent.configuration)
+        let missChance = timings.missChance(members: members.count)
+        let reached = members.filter { $0 === agent || !random.gossipRaces.chance(missChance) }
         retainForUnreached(from: agent, reached: reached) { [carried] cluster, agent in
             cluster.receive(carried, at: agent)
         }
 
+        let hasSeveralPaths = members.count - 1 > timings.gossipNodes
         for other in reached {
             let delay = other === agent ? Duration.zero : GossipDelay.message.draw(&random.gossip)
-            schedule(.userEvent(carried), to: other, at: now + delay)
-            membership.expectEvent(at: now + delay)
+            let mayOvertake = other === agent || (hasSeveralPaths && random.gossipRaces.chance(Self.otherPathChance))
+            other.lastEventArrival = max(other.lastEventArrival, now + delay)
+            let arrival: Instant = mayOvertake ? now + delay : other.lastEventArrival
+            schedule(.userEvent(carried), to: other, at: arrival)
+            membership.expectEvent(at: arrival)
         }
 
         return event
@@ -103,9 +116,48 @@ extension Cluster {
         }
     }
 
+    /// Gives a restarted agent the events between the last one in its snapshot and its start, once it has rejoined.
+    func replayEvents(at agent: Agent, after delay: Duration) {
+        let saved = agent.savedEventTime.onDisk
+        let next = membership.eventTime(in: agent.identity.datacenter)
+        membership.expectEvent(at: now + delay)
+        runAfter(delay, at: agent) { cluster in
+            var missed: [UInt64: UserEvent] = [:]
+            for source in cluster.eventSources(for: agent) {
+                for event in source.eventBuffer.entries() where event.lamportTime > saved && event.lamportTime < next {
+                    missed[event.lamportTime] = event
+                }
+            }
+
+            for (_, event) in missed.sorted(by: { $0.key < $1.key }) {
+                cluster.receive(event, at: agent)
+            }
+
+            // Serf's next line is due just when it may flush again.
+            if cluster.random.gossipRaces.chance(Ratio(1, in: 2)) {
+                agent.savedEventTime.flush()
+            }
+        }
+    }
+
+    private func eventSources(for agent: Agent) -> [Agent] {
+        var sources: [Agent] = []
+        for other in agent.isTracked ? agents : serverAgents where sources.count < Self.maxEventSources {
+            if other !== agent, other.isTracked, membership.canExchangeState(agent, with: other) {
+                sources.append(other)
+            }
+        }
+        return sources
+    }
+
     /// Handles an event that gossip has delivered to an agent.
     func receive(_ event: UserEvent, at agent: Agent) {
         countEvent("consul:event:" + event.name, at: agent)
+        agent.savedEventTime.addLine(eventTime: event.lamportTime, at: now)
+        if agent.isTracked {
+            agent.eventBuffer.append(event)
+        }
+
         guard event.isFor(node: agent.identity.nodeName, services: agent.local.state.allServices) else {
             return
         }

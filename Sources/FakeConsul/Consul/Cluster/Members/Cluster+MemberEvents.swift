@@ -27,6 +27,7 @@ extension Cluster: MembershipDelegate {
             let observer = agents[event.observer]
             if observer.isTracked {
                 countMember(subject, seenBy: observer, as: event.status, network: "lan")
+                observer.savedEventTime.addLine(at: now)
             }
 
             updateServers(of: observer, after: subject, became: event.status)

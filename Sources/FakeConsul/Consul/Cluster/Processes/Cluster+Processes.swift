@@ -61,6 +61,7 @@ extension Cluster {
     func shutDown(_ agent: Agent) {
         log(.info, AgentLog.Line("agent", "Requesting shutdown"), of: agent)
         agent.isTerminating = true
+        agent.savedEventTime.flush()
         endRequests(of: agent)
         log(.info, AgentLog.Line("agent", "consul \(agent.kind) down"), of: agent)
         log(.info, AgentLog.Line("agent", "shutdown complete"), of: agent)
@@ -88,6 +89,7 @@ extension Cluster {
         var durable = newServerData ?? DurableState()
         if wipingData {
             agent.disk = LocalFiles()
+            agent.savedEventTime = SavedEventTime()
             // The IDs of a copy come from the catalog of its source, not from `node_id`.
             let isFixed = !agent.configuration.identity.nodeID.isEmpty && agent.configuration.sourceNode == nil
             if !isFixed, !hasNewID {
@@ -113,13 +115,45 @@ extension Cluster {
 
         let isDurable = agent.server?.isDurable ?? (newServerData != nil)
         let server = agent.identity.isServer ? makeServer(plan, random, isDurable: isDurable) : nil
+        let knowsMembers = !wipingData && hasMembersInSnapshot(agent)
         agent.beginProcess(server: server, random: random.fork("local"), at: now)
         applyFaultSettings(agent)
         links[agent.machine] = .running
         record(.process(agent: agent.number, .running))
         effects.append(.acceptConnections(agent: agent.number))
+        if knowsMembers {
+            decideRejoinRaces(of: agent, &plan)
+        }
         startProcess(of: agent, plan)
         topologyChanged(at: agent)
+    }
+
+    /// Returns true if the process that has exited has left members in serf's snapshot, which the next one rejoins.
+    private func hasMembersInSnapshot(_ agent: Agent) -> Bool {
+        if isMultiProcess {
+            return !membership.knownMembers.peers(of: agent, wan: false).isEmpty
+        }
+        return agents.count > 1 && (!agent.hasBegunLeave || agent.configuration.join.rejoinAfterLeave)
+    }
+
+    /// The measured chances that serf's rejoin comes before `retry_join`, and before the first queries of watches.
+    private static let rejoinBeforeRetryJoin = Ratio(2, in: 5)
+    private static let rejoinBeforeWatches = Ratio(4, in: 5)
+
+    /// Decides the races between serf's `handleRejoin` and the rest of an agent's start. That join accepts old events,
+    /// whereas `retry_join` ignores them. A watch that comes before it finds no server, and backs off.
+    private func decideRejoinRaces(of agent: Agent, _ plan: inout AgentPlan) {
+        let joinTime = (isMultiProcess ? GossipDelay.rejoin : .restart).maximum
+        let hasRetryJoin = !isMultiProcess || !agent.configuration.join.lan.isEmpty
+        if !hasRetryJoin || random.gossipRaces.chance(Self.rejoinBeforeRetryJoin) {
+            replayEvents(at: agent, after: joinTime)
+        }
+
+        if !agent.identity.isServer, random.gossipRaces.chance(Self.rejoinBeforeWatches) {
+            var state = WatchState()
+            state.retryAt = now + joinTime
+            plan.watchStates = agent.configuration.watches.map { _ in state }
+        }
     }
 
     /// Suspends an agent's process, like SIGSTOP. Its kernel still accepts connections, but no request is handled and
@@ -175,6 +209,7 @@ extension Cluster {
         }
 
         agent.localTimers = [:]
+        agent.savedEventTime.discardBuffer()
         if let server = agent.server {
             for event in server.timers.values {
                 machines.cancel(event)

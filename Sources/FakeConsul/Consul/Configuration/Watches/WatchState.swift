@@ -16,8 +16,8 @@ package struct WatchState: BinaryRecord, Sendable {
     package private(set) var index: UInt64?
     /// Replaces the index for a subject with hash-based blocking.
     private(set) var hash = ""
-    /// The end of the latest back-off.
-    private(set) var retryAt: Instant?
+    /// The end of the latest back-off, or of the wait for the agent's join.
+    var retryAt: Instant?
     private var lastResult = ""
     private var lastEventID = ""
     private var failures = 0

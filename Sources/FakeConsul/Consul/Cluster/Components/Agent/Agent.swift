@@ -41,6 +41,7 @@
 
     /// The agent's files, which survive a restart.
     package var disk = LocalFiles()
+    var savedEventTime = SavedEventTime()
 
     /// The combined effect of the active faults. It persists across restarts.
     var faults = AgentFaults()
@@ -229,7 +230,11 @@ package final class AgentMemory {
     var metrics: Metrics
     /// The latest user events that the agent has received.
     var events = RecentEntries<UserEvent>(capacity: 256)
-    /// The events that gossip has not delivered to the agent yet, because it was frozen or partitioned. Oldest first.
+    /// The user events that a tracked agent keeps for restarted members, including those that are not meant for itself.
+    var eventBuffer = RecentEntries<UserEvent>(capacity: GossipEvent.bufferSize)
+    /// The time at which the latest user event arrives.
+    var lastEventArrival = Instant(nanoseconds: .min)
+    /// The events that gossip has not delivered to the agent, by chance or because of a fault. Oldest first.
     var missedEvents: [GossipEvent] = []
     /// The tokens, policies and roles that the agent has read from servers.
     var aclCache: AgentACLCache

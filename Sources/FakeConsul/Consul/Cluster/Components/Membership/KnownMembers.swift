@@ -96,3 +96,35 @@ struct KnownMembersStore {
         wan ? "remote.snapshot" : "local.snapshot"
     }
 }
+
+/// The Lamport time of the latest user event in serf's snapshot. The next process ignores events up to that time.
+///
+/// Serf flushes the file only when it adds a line, and at most twice a second. So a killed agent can forget events.
+struct SavedEventTime: BinaryRecord {
+    private(set) var onDisk: UInt64 = 0
+    private var buffered: UInt64 = 0
+    private var nextFlush = Instant(nanoseconds: 0)
+
+    private static let flushInterval = Duration.milliseconds(500)
+
+    /// Adds a line about a user event or, without a time, about a member.
+    mutating func addLine(eventTime: UInt64 = 0, at now: Instant) {
+        buffered = max(buffered, eventTime)
+        if now > nextFlush {
+            flush()
+            nextFlush = now + Self.flushInterval
+        }
+    }
+
+    mutating func flush() {
+        onDisk = buffered
+    }
+
+    mutating func discardBuffer() {
+        buffered = onDisk
+    }
+
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&onDisk, &buffered, &nextFlush)
+    }
+}
