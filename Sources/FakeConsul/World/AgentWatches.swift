@@ -121,6 +121,12 @@ final class AgentWatches {
     // MARK: Queries
 
     private func sendQuery(of watch: Watch) {
+        // Each watch keeps a connection, and all come from one address.
+        let limit = watch.agent.configuration.limits.httpMaxConnectionsPerClient
+        if limit > 0, watch.position >= limit {
+            return handle(.tooManyConnections, for: watch, sentAt: cluster.now)
+        }
+
         let settings = watch.settings
         let state = watch.agent.watchStates[watch.position]
         var parameters = settings.subject.query + settings.query

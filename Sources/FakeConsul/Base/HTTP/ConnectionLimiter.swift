@@ -5,6 +5,9 @@
 final class ConnectionLimiter {
     /// Zero or less means no limit. Lowering it closes no open connections.
     var maxPerClient: Int
+    /// The connections of the agent's own watches, which have no sockets here, and the address that they come from.
+    var watchCount = 0
+    var watchAddress = "127.0.0.1"
     private var counts: [String: Int] = [:]
 
     static let message = "Your IP is issuing too many concurrent connections, please rate limit your calls\n"
@@ -21,7 +24,8 @@ final class ConnectionLimiter {
     /// Counts a new connection. Returns false if the client has reached the limit.
     func acquire(_ client: String) -> Bool {
         let count = counts[client, default: 0]
-        if maxPerClient > 0 && count >= maxPerClient {
+        let reserved = client == watchAddress ? watchCount : 0
+        if maxPerClient > 0 && count + reserved >= maxPerClient {
             return false
         }
         counts[client] = count + 1

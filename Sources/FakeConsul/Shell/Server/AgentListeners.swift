@@ -28,6 +28,17 @@ package final class AgentListeners {
             self.https = https
             self.dns = dns
         }
+
+        /// The address from which Consul's watches would connect. They prefer HTTPS.
+        fileprivate var watchSource: String {
+            for case .tcp(let ip, _) in https + http {
+                if ip == "0.0.0.0" || ip.hasPrefix("127.") {
+                    break
+                }
+                return ip == "::" ? "::1" : ip
+            }
+            return "127.0.0.1"
+        }
     }
 
     private struct Port {
@@ -93,7 +104,7 @@ package final class AgentListeners {
     /// Opens an agent's listeners. On failure, none of them stays open.
     func open(_ addresses: Addresses, of agent: Int, _ configuration: AgentConfiguration) throws(IOError) {
         var entry = Entry()
-        entry.options.limiter = ConnectionLimiter(maxPerClient: configuration.limits.httpMaxConnectionsPerClient)
+        entry.options.limiter.watchAddress = addresses.watchSource
         entry.options.maxHeadBytes = configuration.http.maxHeaderBytes
 
         var ports = addresses.http.map { Port(service: .http, address: $0) }
@@ -117,6 +128,7 @@ package final class AgentListeners {
         close(entry.ports, of: agent) { $0.isClosed(by: entry.closedBy) }
         entries[agent] = entry
         deferred[agent] = nil
+        limitConnections(of: agent, with: configuration)
     }
 
     /// Makes an agent also serve HTTP and HTTPS at its address in the catalog, on the first agent's ports. Does nothing
@@ -172,8 +184,9 @@ package final class AgentListeners {
         return .text(reason + DatacenterCopy.remoteAccessAdvice, .forbidden)
     }
 
-    func setMaxConnectionsPerClient(_ limit: Int, of agent: Int) {
-        entries[agent]?.options.limiter.maxPerClient = limit
+    func limitConnections(of agent: Int, with configuration: AgentConfiguration) {
+        entries[agent]?.options.limiter.maxPerClient = configuration.limits.httpMaxConnectionsPerClient
+        entries[agent]?.options.limiter.watchCount = configuration.watches.count
     }
 
     private func open(_ port: Port, as id: ListenerID, _ options: HTTPServer.ListenOptions) throws(IOError) -> UInt16 {

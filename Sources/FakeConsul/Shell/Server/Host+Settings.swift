@@ -66,7 +66,7 @@ extension Host {
 
         world.reload(ownAgent(agent).number, with: new, try storage[agent]?.registrations())
         probeTLS.removeAll()
-        listeners.setMaxConnectionsPerClient(new.limits.httpMaxConnectionsPerClient, of: agent)
+        listeners.limitConnections(of: agent, with: new)
     }
 
     package var isClockPaused: Bool { clock.virtual.isPaused }

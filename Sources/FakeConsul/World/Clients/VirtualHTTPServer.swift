@@ -53,6 +53,7 @@ final class VirtualHTTPServer {
         let limiter = limiters[receiver] ?? ConnectionLimiter()
         limiters[receiver] = limiter
         limiter.maxPerClient = agent(receiver)?.configuration.limits.httpMaxConnectionsPerClient ?? 0
+        limiter.watchCount = agent(receiver)?.configuration.watches.count ?? 0
         guard limiter.acquire(client.host) else {
             socket.send(.data(ConnectionLimiter.limitExceededResponse))
             return socket.close()
