@@ -64,6 +64,29 @@ struct AgentWatchesTests {
         expectEqual(world.cluster.requests.blockedClientCount, 0)
     }
 
+    /// Real agents called at once after 13 of 16 and 18 of 24 restarts.
+    @Test(arguments: [false, true])
+    func firstCall_usuallyComesAtOnce_afterARestartWithData(wipes: Bool) throws {
+        let world = try TestWorld(servers: 1, clients: 1, json: Self.watch(Self.key))
+        let log = HandlerLog(world)
+        var atOnce = 0
+        for _ in 0..<24 {
+            let before = log.inputs(at: "c1").count
+            try world.inject(.restart("c1", wipingData: wipes))
+            world.advance(by: .seconds(1))
+            atOnce += log.inputs(at: "c1").count - before
+            world.advance(by: .seconds(5))
+            expectEqual(log.inputs(at: "c1").count, before + 1)
+        }
+        expect(atOnce, isIn: wipes ? 0..<1 : 14..<24)
+    }
+
+    @Test func watches_areRefused_beyondTheConnectionLimit() throws {
+        let watches = String(repeating: #"{ \#(Self.key)  args = ["true"] },"#, count: 3)
+        let world = try TestWorld(servers: 1, json: "limits { http_max_conns_per_client = 2 }\nwatches = [\(watches)]")
+        expectEqual(HandlerLog(world).calls.count, 2)
+    }
+
     @Test func watch_backsOff_andRepeatsItsCall_afterAnOutage() throws {
         let world = try TestWorld(servers: 3, clients: 1, json: Self.watch(Self.key))
         let log = HandlerLog(world)

@@ -109,6 +109,21 @@ struct CheckpointTests {
         expectEqual(stable(), since)
     }
 
+    @Test func gossip_keepsItsMemory() throws {
+        try start()
+        fill()
+        try world.change { try $0.apply(.processExited(process: "c2")) }
+        world.advance(by: .seconds(20))
+        request("PUT", "/v1/agent/force-leave/c2?prune")
+        world.advance(by: .seconds(2))
+        try checkpoint()
+
+        let member = try require(world.cluster.membership.snapshot?.lan["dc1"]?[world["c1"].number])
+        expect(member.leaveIntents[world["c2"].number] != nil)
+        expect(member.views[world["c2"].number]?.departedAt != nil)
+        expectEqual(world["c1"].eventBuffer.entries().map(\.lamportTime), [world["c2"].savedEventTime.onDisk])
+    }
+
     @Test func blockingQueries_keepWaiting_andKeepTheirDeadlines() throws {
         try start()
         fill()

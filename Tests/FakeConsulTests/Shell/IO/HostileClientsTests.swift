@@ -251,6 +251,20 @@ struct HostileClientsTests {
         await consul.stop()
     }
 
+    @Test func watches_countAsConnections() async throws {
+        let settings = """
+            limits { http_max_conns_per_client = 2 }
+            watches = [{ type = "key"  key = "k"  args = ["true"] }]
+            """
+        let consul = try await FakeConsul.start(.init(configuration: settings, seed: 1, clock: .manual))
+        let first = try client(of: consul)
+        expectEqual(status(try client(of: consul).readToEnd()), 429)
+
+        try first.send("GET /v1/status/leader HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")
+        expectEqual(status(first.readToEnd()), 200)
+        await consul.stop()
+    }
+
     @Test func blockedQueries_goWithTheirClients() async throws {
         let consul = try await FakeConsul.start(.init(seed: 1, clock: .manual))
         try await consul.kv.put("k", "v")

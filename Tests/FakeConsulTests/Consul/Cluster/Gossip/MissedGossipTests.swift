@@ -54,6 +54,57 @@ struct MissedGossipTests {
         expectEqual(Self.eventNames(at: "c1", in: world), ["deploy"])
     }
 
+    @Test func events_keepTheirOrder_inASmallPool() throws {
+        let world = try TestWorld(servers: 1, clients: 1)
+        let names = (0..<20).map { "e\($0)" }
+        for name in names {
+            try world.json("PUT", "/v1/event/fire/" + name, at: "s1")
+        }
+
+        world.advance(by: .milliseconds(250))
+        expectEqual(Self.eventNames(at: "c1", in: world), names)
+    }
+
+    /// Real clusters had 6 to 11 late deliveries.
+    @Test func fewEvents_areLate_amongEightAgents() throws {
+        let world = try TestWorld(servers: 1, clients: 7)
+        var late = 0
+        for name in (0..<150).map({ "e\($0)" }) {
+            try world.json("PUT", "/v1/event/fire/" + name, at: "s1")
+            world.advance(by: .seconds(2))
+            late += world.cluster.agents.count { !Self.eventNames(at: $0.name, in: world).contains(name) }
+        }
+        expect(late, isIn: 2..<15)
+
+        world.advance(by: .seconds(30))
+        expectEqual(Set(world.cluster.agents.map { $0.events.count }), [150])
+    }
+
+    /// Real agents got the event after 9 and 11 of 24 restarts.
+    @Test(arguments: [false, true])
+    func restartedAgent_sometimesGetsMissedEvents_unlessItHasLeft(leaves: Bool) throws {
+        let world = try TestWorld(servers: 1, clients: 1)
+        world.advance(by: .seconds(5))
+        try world.json("PUT", "/v1/event/fire/seen", at: "s1")
+        world.advance(by: .seconds(5))
+
+        var count = 0
+        var received: [String] = []
+        for name in (0..<24).map({ "e\($0)" }) {
+            let fault = try world.inject(leaves ? .leave("c1") : .crash("c1"))
+            world.advance(by: .seconds(20))
+            try world.json("PUT", "/v1/event/fire/\(name)?node=c1", at: "s1")
+            world.undo(fault)
+            world.advance(by: .seconds(2))
+            received += Self.eventNames(at: "c1", in: world)
+            count += received.last == name ? 1 : 0
+        }
+
+        expect(count, isIn: leaves ? 0..<1 : 5..<16)
+        expect(!received.contains("seen"))
+        expectEqual(Set(received).count < received.count, !leaves, "repeats events")
+    }
+
     @Test func frozenAgent_hearsOfANewLeader_whenItResumes() throws {
         let world = try TestWorld(servers: 3, clients: 1)
         let before = Self.logCount(of: "New leader elected", at: world["c1"])

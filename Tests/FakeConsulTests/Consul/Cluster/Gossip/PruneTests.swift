@@ -6,7 +6,7 @@ import Testing
 @testable import FakeConsul
 @testable import FakeConsulHarness
 
-/// `force-leave -prune` of a member that counts as alive.
+/// `force-leave -prune`, and what the members remember afterwards.
 struct PruneTests {
     private func members(at name: String, in world: TestWorld, query: String = "") throws -> [String] {
         try world.json("GET", "/v1/agent/members" + query, at: name).elements.map { $0.text("Name") }.sorted()
@@ -47,6 +47,39 @@ struct PruneTests {
 
         world.undo(crash)
         try expectEqual(checkCounts(), [1])
+    }
+
+    /// Kills c1, and forces it to leave when it has failed.
+    private func removeFailedAgent(in world: TestWorld, query: String = "?prune") throws {
+        try world.inject(.crash("c1"))
+        expect(world.wait { world.cluster.membership.status(of: world["c1"], seenBy: world["s1"]) == .failed })
+        try world.json("PUT", "/v1/agent/force-leave/c1" + query, at: "s1")
+    }
+
+    @Test(arguments: [(4, 60, 500), (4, 310, 200), (1, 60, 200)])
+    func returningAgent_waitsForTheLeadersRound_whileItsLeaveIsRemembered(clients: Int, down: Int, status: Int) throws {
+        let world = try TestWorld.deployed(servers: 1, clients: clients)
+        try removeFailedAgent(in: world)
+        world.advance(by: .seconds(down))
+        try world.inject(.restart("c1"))
+        world.advance(by: .seconds(5))
+        expectEqual(world.cluster.membership.status(of: world["c1"], seenBy: world["s1"]), .alive)
+        expectEqual(world.send("PUT", "/v1/session/create", at: "c1")?.status, status)
+
+        world.advance(by: .seconds(60))
+        expectEqual(world.send("PUT", "/v1/session/create", at: "c1")?.status, 200)
+    }
+
+    @Test(arguments: ["?prune", ""], [1, 40])
+    func newAddress_isIgnored_soonAfterAFailure(query: String, down: Int) throws {
+        let world = try TestWorld(servers: 1, clients: 1)
+        try removeFailedAgent(in: world, query: query)
+        world.advance(by: .seconds(down))
+        try world.inject(.restart("c1", atNewAddress: true))
+
+        let isBack = { world.cluster.membership.status(of: world["c1"], seenBy: world["s1"]) == .alive }
+        expectEqual(world.wait(.seconds(25), until: isBack), down == 40)
+        expect(world.wait(.seconds(40), until: isBack))
     }
 
     @Test func runningFollower_staysOutOfTheRaftGroup_evenAfterACheckpoint() throws {
