@@ -352,9 +352,11 @@ def check_live_source(source):
     url = "http://" + proxy.address
 
     def content(simulation):
-        paths = ["catalog/services", "health/state/any", "kv/?recurse", "query"]
+        paths = ["health/state/any", "kv/?recurse", "query"]
         paths += ["config/service-defaults", "connect/intentions"]
-        return {path: without_indexes(simulation.get("/v1/" + path)) for path in paths}
+        found = {path: without_indexes(simulation.get("/v1/" + path)) for path in paths}
+        services = simulation.get("/v1/catalog/services")
+        return {**found, "tags": {name: sorted(tags) for name, tags in services.items()}}
 
     with Simulation("-sim-from", url, "-sim-keep-tokens", CONSUL_HTTP_TOKEN=MANAGEMENT) as copy:
         expect("the copy with a management token", content(copy), content(source))

@@ -113,7 +113,7 @@ extension FakeConsul {
             return try list.elements().map(Node.init(json:))
         }
 
-        /// Returns the names of all services of the datacenter, each with the tags of its instances.
+        /// Returns the names of all services of the datacenter, each with the sorted tags of its instances.
         public func services() async throws -> [String: [String]] {
             let list = try await transport.list("/v1/catalog/services") { store, authorizer, watch in
                 let needsNode = store.release.has(.readableNodesOnly)
@@ -121,7 +121,7 @@ extension FakeConsul {
                     !ListedService(record: $0, needsNode: needsNode).isVisible(to: authorizer)
                 }
             }
-            return try list.dictionary { try $0.strings() }
+            return try list.dictionary { try $0.strings().sorted() }
         }
 
         /// Adds or updates an external node, and optionally a service on it.

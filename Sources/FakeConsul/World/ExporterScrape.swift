@@ -144,9 +144,9 @@ final class ExporterScrape {
     }
 
     private func addMembers(_ members: [JSONValue], isWAN: Bool) {
-        for member in members {
+        let named = members.map { (name: $0.text("Name"), member: $0) }
+        for (name, member) in named.sorted(by: { $0.name < $1.name }) {
             let tag = { member["Tags"]?[$0]?.text ?? "" }
-            let name = member.text("Name")
             let status = Double(member.text("Status")) ?? 0
             let version = tag("build").split(separator: ":").first.map(String.init) ?? ""
 

@@ -86,11 +86,13 @@ struct CheckpointTests {
         try start()
         fill()
         let targets = [
-            "agent/services", "agent/checks", "agent/members", "event/list", "health/state/any", "session/list",
+            "agent/services", "agent/checks", "event/list", "health/state/any", "session/list",
             "catalog/node/c1", "catalog/nodes", "kv/?recurse", "status/leader", "connect/ca/roots",
         ]
 
         let before = targets.map { request("GET", "/v1/" + $0) }
+        let members = { try world.json("GET", "/v1/agent/members", at: "c1").elements.map(\.orderedJSON).sorted() }
+        let membersBefore = try members()
         let term = world.leader?.server?.raft.term
         let logged = world["c1"].log.count
         let stable = {
@@ -107,6 +109,7 @@ struct CheckpointTests {
 
         expectEqual(world.leader?.server?.raft.term, term)
         expectEqual(stable(), since)
+        try expectEqual(members(), membersBefore)
     }
 
     @Test func gossip_keepsItsMemory() throws {

@@ -139,7 +139,7 @@ enum AgentHealthEndpoint: Endpoint {
             }
 
             try authorizer.require(.read, .service(service.name))
-            let health = health(of: service, at: agent)
+            let health = health(of: service, in: view)
             return reply(code(of: health.status), health.status.name, isText) { health.write(to: &$0) }
         }
     }
@@ -155,10 +155,9 @@ enum AgentHealthEndpoint: Endpoint {
         try call.rejectNamespaces()
         let isText = wantsText(call)
         return .local(as: call.token, requiring: RequiredPermission(.read, .service(name))) { view, _ in
-            let agent = view.agent
-            let found = agent.local.state.allServices
-                .filter { $0.name.hasSameBytes(as: name) }
-                .map { health(of: $0, at: agent) }
+            let services = view.agent.local.state.allServices.filter { $0.name.hasSameBytes(as: name) }
+            let ordered = view.cluster.random.responseOrders.inMapOrder(services)
+            let found = ordered.map { health(of: $0, in: view) }
             let worst = found.map(\.status).max { code(of: $0).code < code(of: $1).code }
             let status = worst.map { code(of: $0) } ?? .notFound
             return reply(status, worst?.name ?? "ServiceName \(name) Not Found", isText) { json in
@@ -171,14 +170,15 @@ enum AgentHealthEndpoint: Endpoint {
         }
     }
 
-    private static func health(of service: NodeService, at agent: Agent) -> AgentHealthView {
+    private static func health(of service: NodeService, in view: AgentView) -> AgentHealthView {
+        let agent = view.agent
         let checks = agent.local.state.allChecks.filter {
             $0.serviceID.isEmpty || $0.serviceID.hasSameBytes(as: service.id)
         }
         return AgentHealthView(
             status: AgentHealthView.aggregated(checks),
             service: AgentServiceView(service: service, datacenter: agent.identity.datacenter),
-            checks: checks
+            checks: view.cluster.random.responseOrders.inMapOrder(checks)
         )
     }
 

@@ -32,7 +32,8 @@ enum AgentMembersEndpoint: Endpoint {
             }
 
             let compiled = try CompiledFilter.checked(filter, for: Member.filterSchema)
-            let members = view.visible(found, to: authorizer) { $0.filter { compiled.matches($0) } }
+            let ordered = view.cluster.random.responseOrders.inMapOrder(found)
+            let members = view.visible(ordered, to: authorizer) { $0.filter { compiled.matches($0) } }
             return .json(members).filtered(by: authorizer)
         }
     }

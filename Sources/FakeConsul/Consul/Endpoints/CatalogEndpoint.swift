@@ -132,8 +132,14 @@ enum CatalogEndpoint: Endpoint {
                 }
             }
 
-            return .json(index: found.index) { ServiceTags(of: visible.elements.map(\.record)).write(to: &$0) }
-                .filtered(visible.isFiltered)
+            // Without tags, a cached body can save the work of collecting the names.
+            guard visible.elements.contains(where: { $0.record.value.service.tags?.isEmpty == false }) else {
+                return .json(index: found.index) { ServiceTags(of: visible.elements.map(\.record)).write(to: &$0) }
+                    .filtered(visible.isFiltered)
+            }
+
+            let tags = ServiceTags(of: visible.elements.map(\.record)) { view.inMapOrder($0) }
+            return Reply.json(tags, index: found.index).filtered(visible.isFiltered)
         }
     }
 

@@ -13,7 +13,10 @@ enum CoordinateEndpoint: Endpoint {
         try requireCoordinates(call)
         let options = QueryOptions(datacenter: call.agent.identity.datacenter)
         return .read(Read(options: options, needsNoLeader: true, omitsIndexHeaders: true)) { view in
-            .json(view.cluster.datacenterMaps(knownTo: view.agent))
+            let maps = view.cluster.datacenterMaps(knownTo: view.agent).map {
+                DatacenterMap(datacenter: $0.datacenter, coordinates: view.inMapOrder($0.coordinates))
+            }
+            return .json(view.inMapOrder(maps))
         }
     }
 

@@ -103,13 +103,7 @@ enum HealthEndpoint: Endpoint {
             cacheType: "health-services"
         )
 
-        if options.blocks || options.useCache,
-            kind != .ingress,
-            !call.isNearNode,
-            !mergesCentralConfig,
-            !usesSamenessGroup,
-            call.agent.configuration.agent.useStreamingBackend
-        {
+        if options.blocks || options.useCache, !usesSamenessGroup, canStream(call, kind) {
             read.streaming = streaming(call, kind, of: name, options, passing)
         }
 
@@ -128,6 +122,11 @@ enum HealthEndpoint: Endpoint {
             }
 
             var found = view.store.instances(kind, of: name, ofPeer: peer, tags: tags, watch: &view.watch)
+
+            // A cached response must keep its order, although the read runs again for each request.
+            if kind == .ingress, tags == nil, !options.useCache {
+                found.value = view.inMapOrder(groupedByService(found.value)).flatMap { $0 }
+            }
 
             if view.isStreamed {
                 let catalog = view.store.catalog(ofPeer: peer, watch: &view.watch)
@@ -169,6 +168,17 @@ enum HealthEndpoint: Endpoint {
 
             return reply
         }
+    }
+
+    private static func groupedByService(_ instances: [InstanceHealth]) -> [[InstanceHealth]] {
+        let groups = Dictionary(grouping: instances) { KVKey($0.service.name) }
+        return groups.sorted { $0.key < $1.key }.map { $0.value }
+    }
+
+    /// Returns true if the streaming backend supports the request's parameters, and is enabled.
+    private static func canStream(_ call: Call, _ kind: ServiceLookup.Kind) -> Bool {
+        kind != .ingress && !call.isNearNode && !call.query.has("merge-central-config")
+            && call.agent.configuration.agent.useStreamingBackend
     }
 
     /// Returns the settings with which the streaming backend serves this query from a materialized view.

@@ -17,12 +17,10 @@ enum OperatorEndpoint: Endpoint {
     private static func rpcMethods(_ call: Call) -> Operation {
         .agent(as: call.token) { (view) throws(ConsulError) in
             try view.authorizer().require(.read, .operator)
-            var names = BuiltInFile.lines(of: "rpc-methods.txt").flatMap { service, methods in
+            let names = BuiltInFile.lines(of: "rpc-methods.txt").flatMap { service, methods in
                 methods.split(separator: " ").map { "\(service).\($0)" }
             }
-            var random = view.cluster.random.fork("methods at \(view.now.nanoseconds)")
-            random.shuffle(&names)
-            return .json(names)
+            return .json(view.cluster.random.responseOrders.inMapOrder(names))
         }
     }
 
@@ -115,8 +113,9 @@ enum OperatorEndpoint: Endpoint {
 
     private static func health(_ call: Call) throws(ConsulError) -> Operation {
         try read(call) { view in
-            let state = view.cluster.autopilotState(of: view.server)
-            var reply = Reply.json { state.writeHealth(to: &$0) }
+            var state = view.cluster.autopilotState(of: view.server)
+            state.servers = view.inMapOrder(state.servers)
+            var reply = Reply.json { [state] in state.writeHealth(to: &$0) }
             if !state.isHealthy {
                 reply.status = .tooManyRequests
                 reply.metaHeaders = .late

@@ -66,7 +66,14 @@ extension ReadView {
     ) throws(ConsulError) -> NodeService {
         let found = try store.mergingCentralConfig(service, watch: &watch)
         index = max(index, found.index)
-        return found.service
+
+        var merged = found.service
+        let added = Array(merged.proxy.upstreams.dropFirst(service.proxy.upstreams.count))
+        if added.count > 1 {
+            merged.proxy.upstreams.removeLast(added.count)
+            merged.proxy.upstreams += inMapOrder(added)
+        }
+        return merged
     }
 
     /// Returns `.unchanged` if the merged instances equal those of the query's previous run. A blocking query then

@@ -266,9 +266,11 @@ extension ServiceRecord {
 
 /// The names of services, each with all tags of its instances (`/v1/catalog/services`).
 struct ServiceTags: JSONWritable {
-    private var tags: [KVKey: [String]] = [:]
+    private let services: [(name: KVKey, tags: [String])]
 
-    init(of records: [Stored<ServiceRecord>]) {
+    /// - Parameter order: returns the tags of a service in their order for the response.
+    init(of records: [Stored<ServiceRecord>], order: ([String]) -> [String] = { $0 }) {
+        var tags: [KVKey: [String]] = [:]
         for record in records {
             let service = record.value.service
             let name = KVKey(service.name)
@@ -280,12 +282,13 @@ struct ServiceTags: JSONWritable {
                 tags[name] = []
             }
         }
+
+        services = tags.sorted { $0.key < $1.key }.map { (name: $0.key, tags: order($0.value)) }
     }
 
-    /// Consul returns the tags in random order. Here they follow the order of the instances.
     func write(to json: inout JSONWriter) {
         json.object { json in
-            for (name, tags) in tags.sorted(by: { $0.key < $1.key }) {
+            for (name, tags) in services {
                 json.key(name.text)
                 tags.write(to: &json)
             }

@@ -232,6 +232,10 @@ final class RandomStreams {
     /// The jitter of blocking queries.
     lazy var waits = root.fork("wait")
     lazy var retries = root.fork("hold")
+    /// The order of the lists that Consul builds from a map for a response.
+    lazy var responseOrders = root.fork("response orders")
+    /// The same for the lists that it stores. They have their own stream, so that reads don't affect the state.
+    lazy var storedOrders = root.fork("stored orders")
     /// The order in which agents try servers.
     lazy var servers = root.fork("rebalance")
     lazy var remoteServers = root.fork("remote servers")

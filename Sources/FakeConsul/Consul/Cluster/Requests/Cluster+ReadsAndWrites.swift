@@ -192,7 +192,7 @@ extension Cluster: ParkedQueriesDelegate {
         let isRestricted = agent.requests.acl.isEnabled || read.options.token.first == Authorizer.denyReadsPrefix
         // Servers of other releases may return a different response at the same index.
         let isSameRelease = server.store.release == replyTarget.caller.agent.identity.release
-        if read.hasStableBody, !isRestricted, isSameRelease {
+        if read.hasStableBody, !reply.hasRandomOrder, !isRestricted, isSameRelease {
             reply.version = server.store.appliedIndex
         }
 

@@ -48,7 +48,7 @@ enum ACLLoginEndpoint: Endpoint {
             }
 
             let created = try view.tokenWriter.created(token, byLogin: true, random: &view.random)
-            return store(created, in: view.store)
+            return store(view.inStoredOrder(created), in: view.store)
         }
     }
 

@@ -44,6 +44,7 @@ enum ACLRoleEndpoint: Endpoint {
             }
 
             try normalize(&role, in: view.store.acl)
+            role.serviceIdentities = view.cluster.random.storedOrders.inMapOrder(role.serviceIdentities)
             let key = role.id
             let store = view.store
             return .change(ACLCommand(kind: .role, roles: [role.hashed])) {

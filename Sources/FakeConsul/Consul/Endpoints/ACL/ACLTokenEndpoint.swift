@@ -49,29 +49,29 @@ enum ACLTokenEndpoint: Endpoint {
                 view.watch.insert(.table(table))
             }
 
-            return expanded(shown, in: view.store.acl, at: view.agent, index: index)
+            return expanded(shown, in: &view, index: index)
         }
     }
 
-    /// Returns a token with all policies and roles that apply to it, in no particular order
-    /// (`lookupExpandedTokenInfo`).
-    private static func expanded(
-        _ token: ACLToken,
-        in acl: ACLTables,
-        at agent: Agent,
-        index: UInt64
-    ) -> Reply {
+    /// Returns a token with all policies and roles that apply to it (`lookupExpandedTokenInfo`).
+    private static func expanded(_ token: ACLToken, in view: inout ReadView, index: UInt64) -> Reply {
+        let acl = view.store.acl
+        let agent = view.agent
         let release = agent.identity.release
         let settings = agent.configuration.acl
-        let roles = token.roles.compactMap { acl.role(withID: $0.id) }.map(acl.named)
+        let roles = view.inMapOrder(token.roles).compactMap { acl.role(withID: $0.id) }.map(acl.named)
         let links = token.policyLinks(with: roles)
         let services = token.serviceIdentities + roles.flatMap(\.serviceIdentities)
         let nodes = token.nodeIdentities + roles.flatMap(\.nodeIdentities)
         let templated = token.templatedPolicies + roles.flatMap(\.templatedPolicies)
-        let policies =
-            links.compactMap { acl.policy(withID: $0.id) }
-            + distinct(services.map { $0.policy(release) } + nodes.map { $0.policy(release) })
-            + distinct(templated.compactMap(\.policy))
+        // Consul has one map for both kinds of identities, but the recorded responses require the services first.
+        let groups: [[ACLPolicy]] = [
+            links.compactMap { acl.policy(withID: $0.id) },
+            services.map { $0.policy(release) },
+            nodes.map { $0.policy(release) },
+            templated.compactMap(\.policy),
+        ]
+        let policies = groups.flatMap { view.inMapOrder(distinct($0)) }
 
         let others: JSONMembers = [
             "NamespaceDefaultPolicyIDs": JSONValue.null,
@@ -153,7 +153,7 @@ enum ACLTokenEndpoint: Endpoint {
         return call.aclWrite("token", in: datacenter) { (view) throws(ConsulError) in
             let writer = view.tokenWriter
             let checked = creates ? try writer.created(token, random: &view.random) : try writer.updated(token)
-            return store(checked, in: view.store)
+            return store(view.inStoredOrder(checked), in: view.store)
         }
     }
 
@@ -211,7 +211,8 @@ enum ACLTokenEndpoint: Endpoint {
                 copy.description = requested.description
             }
 
-            return store(try view.tokenWriter.created(copy, random: &view.random), in: view.store)
+            let created = try view.tokenWriter.created(copy, random: &view.random)
+            return store(view.inStoredOrder(created), in: view.store)
         }
     }
 

@@ -134,6 +134,7 @@ struct WholeSnapshotTests {
         expectEqual(CompleteStateFixture.restore(file, in: fresh).status, .ok)
 
         for target in Self.targets + ConfigKind.all(.defaultRelease).map({ "/v1/config/\($0.rawValue)" }) {
+            fresh.cluster.random.responseOrders = every.world.cluster.random.responseOrders
             let before = CompleteStateFixture.get(target, from: every.world)
             let after = CompleteStateFixture.get(target, from: fresh)
             expectEqual(before.status, .ok, "\(target)")

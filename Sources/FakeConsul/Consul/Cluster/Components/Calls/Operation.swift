@@ -205,6 +205,14 @@ struct ReadView {
     var knowsLeader = true
     var lastContact = Duration.zero
     var oldestHopRelease: ConsulRelease?
+    /// True if the result has a list in random order.
+    var hasRandomOrder = false
+
+    /// Returns a list that Consul builds from a map, in the order for this response.
+    mutating func inMapOrder<Element>(_ elements: [Element]) -> [Element] {
+        hasRandomOrder = hasRandomOrder || elements.count > 1
+        return cluster.random.responseOrders.inMapOrder(elements)
+    }
 
     /// Returns true if the parameters introduced by a change have reached the server, and the server supports them.
     func supports(_ change: Change) -> Bool {
@@ -335,6 +343,7 @@ extension Read {
     func reply(in view: inout ReadView) throws(ConsulError) -> Reply {
         var reply = try run(&view)
         reply.missingPermission = reply.missingPermission ?? view.permissions.missing
+        reply.hasRandomOrder = view.hasRandomOrder
         return reply
     }
 

@@ -51,6 +51,8 @@ struct Reply {
     /// The version of the data. Replies to equal requests have the same body if they have the same version. Nil if the
     /// body depends on more, such as the time.
     var version: UInt64?
+    /// True if the body has a list in random order, so that it must not be reused for another request.
+    var hasRandomOrder = false
     /// The oldest release that has forwarded the reply; nil if none is older than that of the client's agent.
     var oldestHopRelease: ConsulRelease?
     /// The service that was looked up, for metrics.
