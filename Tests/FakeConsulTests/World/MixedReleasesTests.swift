@@ -34,6 +34,35 @@ struct MixedReleasesTests {
         )["MaxRequestHeadersKB"]?.integer
     }
 
+    /// The client agent `c1` uses `s1`, which forwards to the leader `s2`, but responds to DNS lookups itself.
+    @Test(arguments: [("c1", 2, 2), ("c1 s1", 2, 1), ("c1 s2", 2, 2), ("c1 s1 s2", 1, 1), ("s1", 1, 1)])
+    func healthFilter_ofANewAgent_isIgnoredByAnOldServer(new: String, overHTTP: Int, overDNS: Int) throws {
+        let world = try start(new: new)
+        for (number, status) in ["passing", "critical"].enumerated() {
+            let node = #""Node":"n\#(number)","Address":"10.0.0.\#(number)""#
+            let body = #"{\#(node),"Service":{"Service":"web"},"Check":{"Name":"c","Status":"\#(status)"}}"#
+            try world.json("PUT", "/v1/catalog/register", body, at: "s2")
+        }
+        world.advance(by: .seconds(1))
+        world.use("s1", at: "c1")
+
+        let target = "/v1/health/service/web?passing"
+        try expectEqual(world.json("GET", target, at: "c1").elements.count, overHTTP)
+        try expectEqual(world.json("GET", target + "&index=1", at: "c1").elements.count, 1)
+        expectEqual(world.queryDNS("web.service.consul.", at: "c1")?.answers.count, overDNS)
+    }
+
+    @Test func tokenFilter_isLost_atAnOldServerOnTheWay() throws {
+        let json = #"{"simulation":{"acl":"deny","agent_versions":"s3=1.16.1"}}"#
+        let world = try TestWorld(servers: 3, clients: 1, json: json)
+        try world.lead("s1")
+        for server in ["s2", "s3"] {
+            world.use(server, at: "c1")
+            let tokens = world.send("GET", "/v1/acl/tokens?servicename=x", at: "c1", as: ACLToken.simulationSecret)
+            expectEqual(tokens.text.contains("Anonymous Token"), server == "s3")
+        }
+    }
+
     @Test func setting_isLostPermanently_underAnOldLeader() throws {
         let world = try start(new: "s1")
         expectEqual(world.send("PUT", "/v1/config", Self.defaults, at: "s1")?.text, "true")

@@ -17,8 +17,13 @@ extension DNSResponder {
             }
         case .service(let service):
             let targetDatacenter = service.peer.isEmpty ? service.datacenter : pending.settings.datacenter
+            let isStreamed =
+                pending.settings.dns.useCache && service.kind != .ingress
+                && pending.agent.configuration.agent.useStreamingBackend
+            let filtersAtAgent = isStreamed || !pending.settings.release.has(.passingAtServers)
             read(lookup, in: targetDatacenter, for: pending, completed) { (view) throws(ConsulError) in
-                try Self.instances(service, &view)
+                let found = try Self.instances(service, &view)
+                return .instances(found, filtersByHealth: filtersAtAgent || view.supports(.passingAtServers))
             }
         case .virtualIP(let service, let peer):
             read(lookup, in: pending.settings.datacenter, for: pending, isFresh: true, completed) {
@@ -199,7 +204,7 @@ extension DNSResponder {
     private static func instances(
         _ lookup: DNSServiceLookup,
         _ view: inout ReadView
-    ) throws(ConsulError) -> DNSLookupResult {
+    ) throws(ConsulError) -> [InstanceHealth] {
         let authorizer = try view.authorizer()
         // To find the proxies or gateways of a service, a token must be allowed to read the service itself.
         if lookup.kind != .instances, !authorizer.allows(.read, .service(lookup.service)) {
@@ -215,7 +220,7 @@ extension DNSResponder {
             watch: &view.watch
         )
 
-        return .instances(authorizer.visible(found.value).elements)
+        return authorizer.visible(found.value).elements
     }
 
     private static func node(
@@ -274,7 +279,7 @@ enum DNSLookup: Hashable {
 
     func serviceLookup(_ result: DNSLookupResult) -> ServiceLookup? {
         switch (self, result) {
-        case (.service(let lookup), .instances(let found)):
+        case (.service(let lookup), .instances(let found, _)):
             ServiceLookup(
                 withHealth: true,
                 kind: lookup.kind,
@@ -303,7 +308,8 @@ struct DNSServiceLookup: Hashable {
 enum DNSLookupResult {
     case notFound
     case node(Node)
-    case instances([InstanceHealth])
+    /// `filtersByHealth` is false if the agent has left that to a server that is too old for it.
+    case instances([InstanceHealth], filtersByHealth: Bool)
     case address(IPAddress)
     case query(DNSQueryResult)
     case named(String, datacenter: String)

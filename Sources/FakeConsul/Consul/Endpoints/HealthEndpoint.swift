@@ -91,7 +91,8 @@ enum HealthEndpoint: Endpoint {
 
         let name = try call.name(orReject: "Missing service name")
         call.declare(.readService(name, tags: tags ?? []))
-        if passing == .invalid && call.release.has(.passingAtServers) {
+        let delegatesPassing = call.release.has(.passingAtServers)
+        if passing == .invalid && delegatesPassing {
             throw .badRequest(invalidPassing)
         }
 
@@ -142,18 +143,19 @@ enum HealthEndpoint: Endpoint {
             }
 
             let isStreamed = view.isStreamed
-            // Newer releases apply `?passing` on the server, together with the other filters.
-            let filtersOnServer = passing == .passing && view.store.release.has(.passingAtServers)
+            // Newer agents leave `?passing` to their materialized view or to the server. An older server ignores it.
+            let filtersEarly =
+                passing == .passing && delegatesPassing && (isStreamed || view.supports(.passingAtServers))
             let visible = try view.visible(found.value) { instances in
                 let matching = filters.reduce(instances) { matching, filter in
                     matching.filter { filter.matches($0.value) }
                 }
-                guard filtersOnServer else { return matching }
+                guard filtersEarly else { return matching }
                 return isStreamed ? matching.filter(\.isPassing) : passingOnly(matching)
             }
 
             let allowed = view.sorted(visible, byDistanceFrom: source) { $0.node.value.name }
-            var reply = Self.reply(allowed, passing, index: found.index)
+            var reply = Self.reply(allowed, delegatesPassing ? .all : passing, index: found.index)
             if mergesCentralConfig {
                 reply.changeStatus = view.changeStatus(ofMerged: found.value, after: previous)
             }

@@ -4,9 +4,9 @@
 extension DNSAnswerer {
     /// Returns the instances without a critical check; with `only_passing`, those whose checks all pass.
     mutating func healthy(_ lookup: DNSServiceLookup) throws(DNSLookupError) -> [InstanceHealth] {
-        guard case .instances(let all) = try find(.service(lookup)) else { return [] }
+        guard case .instances(let all, let filtersByHealth) = try find(.service(lookup)) else { return [] }
 
-        if all.allSatisfy(\.isPassing) {
+        if !filtersByHealth || all.allSatisfy(\.isPassing) {
             return all
         }
 

@@ -28,8 +28,13 @@ enum ACLTokenEndpoint: Endpoint {
         return call.aclRead(datacenter: datacenter, options) { [filter] (view) throws(ConsulError) in
             view.watch.insert(.table(.aclTokens))
             let authorizer = try view.initialAuthorizer()
+            var known = filter
+            if !view.supports(.tokensByService) {
+                known.serviceName = ""
+            }
+
             let now = view.now
-            let tokens = try view.store.acl.tokens(filter, view.store.release).filter { !$0.isExpired(at: now) }
+            let tokens = try view.store.acl.tokens(known, view.store.release).filter { !$0.isExpired(at: now) }
             return .json(tokens.map { $0.redacted(for: authorizer) }, index: view.store.acl.tokens.index)
         }
     }

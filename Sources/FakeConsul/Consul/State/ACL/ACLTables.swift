@@ -107,11 +107,6 @@ struct ACLTables: ACLSource, BinaryRecord {
     ///
     /// - Throws: Consul's error for more than one filter, or for an invalid ID.
     func tokens(_ filter: TokenFilter, _ release: ConsulRelease) throws(ConsulError) -> [ACLToken] {
-        var filter = filter
-        if !release.has(.tokensByService) {
-            filter.serviceName = ""
-        }
-
         let filters = [
             filter.policy, filter.role, filter.authMethod, filter.serviceName,
         ].filter { !$0.isEmpty }
