@@ -52,8 +52,13 @@ enum AgentCommand {
         }
 
         flags.translatesSite = flags.isDevMode && flags.describesCluster && !flags.configurationPaths.isEmpty
+        flags.prefersColdStart = flags.isProductionCommandLine
         do {
-            return try start(flags).run()
+            let process = try start(flags)
+            if flags.prefersColdStart {
+                process.host.warmUpAtResets()
+            }
+            return process.run()
         } catch {
             Terminal.printError("==> \(describe(error))")
             return 1

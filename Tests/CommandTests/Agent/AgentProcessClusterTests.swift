@@ -133,6 +133,25 @@ struct AgentProcessClusterTests {
         process.host.close()
     }
 
+    @Test(arguments: [
+        ("-ui", false),
+        (#"-hcl=simulation { consul_version = "2.0" }"#, false),
+        ("-dev", true),
+        ("-sim-consul-version=2.0", true),
+        ("-sim-cold-start=false", true),
+        ("-hcl=simulation { seed = 1 }", true),
+    ])
+    func firstResponse_hasALeader_unlessTheCommandLineIsForProduction(flag: String, hasLeader: Bool) throws {
+        var flags = try AgentFlags(parsing: ["-server", "-bootstrap", "-data-dir=/d", "-bind=127.0.0.1", flag])
+        flags.prefersColdStart = flags.isProductionCommandLine
+        let inputs = AgentConfiguration.Inputs(flags: flags, files: [], environment: TestMachine.environment)
+        let world = TestWorld(WorldPlan(try AgentConfiguration.load(inputs).configuration, seed: 1))
+        try expectEqual(world.json("/v1/status/leader").text.isEmpty, !hasLeader)
+
+        world.advance(by: .seconds(15))
+        try expectEqual(world.json("/v1/status/leader").text, "127.0.0.1:8300")
+    }
+
     @Test func readyFile_ofAColdStart_isWrittenImmediately() throws {
         let process = try start(["-sim-servers=3", "-sim-cold-start"])
         process.writeReadyFile()

@@ -5,6 +5,8 @@ package struct AgentFlags: Sendable {
     package var isDevMode = false
     /// True if the files of production agents describe a whole cluster, instead of this agent. See `Site`.
     package var translatesSite = false
+    /// True if the agent starts without a leader, unless its files have settings for the simulation.
+    package var prefersColdStart = false
     /// The configuration files and directories, in the order of the flags.
     package var configurationPaths: [String] = []
     /// The format of all files; nil to use each file's extension.
@@ -36,6 +38,9 @@ package struct AgentFlags: Sendable {
         return flags
     }
 
+    /// True without `-dev` and `-sim-...` flags.
+    package var isProductionCommandLine: Bool { !isDevMode && !values.has("simulation") && randomFaultsDuration == nil }
+
     /// True if a `-sim-...` flag gives the agents of a cluster.
     package var describesCluster: Bool {
         ["servers", "clients", "datacenters", "from"].contains(where: values.table("simulation").has)
@@ -64,6 +69,11 @@ package struct AgentFlags: Sendable {
 
         for source in fragmentSources {
             tree.merge(try source.read(report, release))
+        }
+
+        // The release doesn't count, because our container image always sets it.
+        if prefersColdStart, tree.table("simulation").json.members.allSatisfy({ $0.name == "consul_version" }) {
+            tree.set(["simulation", "cold_start"], to: .bool(true))
         }
 
         return tree

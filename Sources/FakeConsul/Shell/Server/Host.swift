@@ -113,6 +113,11 @@ package final class Host {
         }
     }
 
+    /// Lets each world after a reset start with a leader, even if the first one had none.
+    package func warmUpAtResets() {
+        plan.startsCold = false
+    }
+
     private func makeExternalTasks() -> ExternalTasks {
         let tasks = ExternalTasks(loop: loop, tls: probeTLS)
         tasks.confirmTimeout = { [weak self] in self?.clock.calls.confirmTimeout(of: $0, $1) }
