@@ -27,7 +27,8 @@ extension DebugConfiguration {
         return [
             "Services": configuration.services.map(service),
             "Checks": checks,
-            "Watches": configuration.watches,
+            // Consul removes each parameter of a watch when it parses it.
+            "Watches": configuration.watches.map { _ in JSONValue.object([]) },
             "ConfigEntryBootstrap": entries,
         ]
     }

@@ -38,6 +38,11 @@ struct DebugConfigurationTests {
         expectEqual(Set(try shown(release: release).members.map(\.name)).count, count)
     }
 
+    @Test func watches_haveNoParameters() throws {
+        let config = try shown(#"{"watches":[{"type":"key","key":"a","token":"x","args":["true"]}]}"#)
+        expectEqual(config["Watches"], .array([.object([])]))
+    }
+
     @Test func defaults_areConsuls() throws {
         let config = try shown()
         expectEqual(config.list("DNSAddrs").map(\.text), ["tcp://127.0.0.1:8600", "udp://127.0.0.1:8600"])
