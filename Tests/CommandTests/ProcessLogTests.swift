@@ -34,6 +34,24 @@ struct ProcessLogTests {
         try expect(require(Files.names(in: folder.path).first), hasPrefix: prefix)
     }
 
+    /// Each line causes a rotation, which fails while the folder is missing.
+    @Test func file_isWrittenAgain_afterAFailure() throws {
+        let logs = folder.path + "/logs"
+        try Files.makeDirectories(logs, mode: 0o755)
+        let configuration = try AgentConfiguration.development(#"log_file = "\#(logs)/a.log"  log_rotate_bytes = 1"#)
+        let host = Host(loop: try EventLoop(), plan: WorldPlan(configuration, seed: 1))
+        defer { host.close() }
+        let log = try ProcessLog(of: host, configuration)
+        log.writesToOutput = false
+        try Files.rename(logs, to: logs + ".away")
+        log.flush()
+
+        try Files.rename(logs + ".away", to: logs)
+        host.writeLog(.info, "after the failure", [:], at: 0)
+        log.flush()
+        expect(String(decoding: folder.content("logs/a.log"), as: UTF8.self), contains: "after the failure")
+    }
+
     @Test func jsonLines_haveNumbersAndObjects() throws {
         let log = try startupLog("log_json = true").joined()
         for member in [#""tally":2,"term":2"#, #""leader":{}"#, #""peer":{"Suffrage":0,"ID":""#] {

@@ -10,6 +10,24 @@ import Testing
 struct SyslogTests {
     private let folder = TemporaryDirectory()
 
+    @Test func lines_reachADaemonThatHasRestarted() throws {
+        let path = folder.path + "/log"
+        let address = try require(SocketAddress(unixPath: path))
+        let first = try Sockets.open(address.family, .datagram)
+        try Sockets.bind(first, to: address)
+        let syslog = try Syslog(facility: "local3", paths: [path])
+        closeDescriptor(first)
+        try Files.remove(path)
+
+        let second = try Sockets.open(address.family, .datagram)
+        defer { closeDescriptor(second) }
+        try Sockets.bind(second, to: address)
+        syslog.write(Array("again".utf8), at: Instant(nanoseconds: 0))
+        var buffer = [UInt8](repeating: 0, count: 1000)
+        let count = try buffer.withUnsafeMutableBytes { try Sockets.receive(second, into: $0) }
+        expect(String(decoding: buffer.prefix(count), as: UTF8.self), hasSuffix: "again")
+    }
+
     @Test(arguments: [
         ("2006-01-02T15:04:05.000Z [ERROR] agent: a", 155, "agent: a"),
         ("2006-01-02T15:04:05.000Z [WARN]  agent: [ERROR] a", 156, "agent: [ERROR] a"),

@@ -7,7 +7,7 @@ import FakeConsulLibC
 /// every event loop iteration. With several agents, each line names its agent. In a large cluster, only the servers'
 /// logs are written, and only once the cluster is ready. Use `consul monitor` to see a client agent's log.
 ///
-/// If the log file cannot be written, it is closed, and the process continues.
+/// While the log file cannot be written, its lines are lost, and the process continues.
 final class ProcessLog: EventLoop.Participant {
     private struct Line {
         let time: Instant
@@ -84,8 +84,8 @@ final class ProcessLog: EventLoop.Participant {
         if writesToOutput {
             print(lines.flatMap(\.bytes))
         }
-        if let file, (try? file.write(lines.map(\.bytes))) == nil {
-            self.file = nil
+        if let error = file?.writeOrDrop(lines.map(\.bytes)) {
+            Terminal.printError("fake-consul: dropping lines until the log file can be written: \(error.message)")
         }
 
         if let syslog {

@@ -6,6 +6,7 @@ import FakeConsulLibC
 /// Sends lines to syslog as datagrams (`enable_syslog`). Lines that it does not accept are lost.
 final class Syslog {
     private let descriptor: Int32
+    private let address: SocketAddress
     private let facility: Int
 
     static let paths = ["/dev/log", "/var/run/syslog", "/var/run/log"]
@@ -33,6 +34,7 @@ final class Syslog {
 
             if (try? Sockets.connect(opened, to: address)) != nil {
                 descriptor = opened
+                self.address = address
                 return
             }
 
@@ -63,7 +65,12 @@ final class Syslog {
         }
 
         let header = "<\(facility * 8 + severity)>\(Self.timestamp(time)) consul[\(getpid())]: \(prefix)"
-        _ = try? Sockets.send(descriptor, Array(header.utf8) + message)
+        let packet = Array(header.utf8) + message
+        if (try? Sockets.send(descriptor, packet)) == nil {
+            // A daemon that has restarted has a new socket.
+            _ = try? Sockets.connect(descriptor, to: address)
+            _ = try? Sockets.send(descriptor, packet)
+        }
     }
 
     private static func number(of facility: String) -> Int? {

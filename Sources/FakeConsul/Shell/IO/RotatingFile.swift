@@ -41,6 +41,7 @@ package final class RotatingFile {
     private var descriptor: Int32 = -1
     private var openedAt = Instant(nanoseconds: 0)
     private var written = 0
+    private var isFailing = false
     private var lastTimestamp: Int64 = 0
 
     /// Opens the file, and removes old ones. Its directory must exist.
@@ -78,8 +79,12 @@ package final class RotatingFile {
         }
     }
 
-    /// Writes lines. No line is split between two files.
+    /// Writes lines. No line is split between two files. After an error, the next call tries again.
     package func write(_ lines: [[UInt8]]) throws(IOError) {
+        if descriptor < 0 {
+            try openNewFile()
+        }
+
         var waiting: [UInt8] = []
         for line in lines {
             if needsRotation(after: waiting.count) {
@@ -92,6 +97,18 @@ package final class RotatingFile {
         }
 
         try put(waiting)
+    }
+
+    /// Writes lines, or drops them if that fails. Returns the error, unless the previous call has failed too.
+    package func writeOrDrop(_ lines: [[UInt8]]) -> IOError? {
+        do {
+            try write(lines)
+            isFailing = false
+            return nil
+        } catch {
+            defer { isFailing = true }
+            return isFailing ? nil : error
+        }
     }
 
     private func put(_ bytes: [UInt8]) throws(IOError) {

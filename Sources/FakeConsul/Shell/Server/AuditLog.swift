@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// Writes HTTP API requests and their response statuses to the configured sinks (Consul Enterprise's `audit`). If
-/// writing to a sink fails, the agent logs the error once and stops using the sink.
+/// writing to a sink fails, the agent logs the error once, and drops events until the sink works again.
 final class AuditLog: EventLoop.Participant {
     private weak var host: Host?
     private var sinks: [(name: String, file: RotatingFile)] = []
@@ -98,13 +98,9 @@ final class AuditLog: EventLoop.Participant {
         guard !pendingLines.isEmpty else { return }
 
         let lines = pendingLines.takeAll()
-        sinks = sinks.filter { name, file in
-            do throws(IOError) {
-                try file.write(lines)
-                return true
-            } catch {
+        for (name, file) in sinks {
+            if let error = file.writeOrDrop(lines) {
                 fail(name, error)
-                return false
             }
         }
     }
