@@ -95,13 +95,3 @@ extension ACLToken {
         return token.hashed
     }
 }
-
-extension ACLTables {
-    func newTokenID(_ random: inout SeededRandom) -> String {
-        random.uuid { !isFree(tokenID: $0) }
-    }
-
-    func isFree(tokenID id: String) -> Bool {
-        tokens[secondary: .uuid(id)] == nil && tokens[KVKey(id)] == nil && !ACLUUID.isReserved(id)
-    }
-}

@@ -64,7 +64,7 @@ enum ACLPolicyEndpoint: Endpoint {
 
     private static func set(_ policy: ACLPolicy, _ call: Call) -> Operation {
         call.aclWrite("policy", in: call.primaryDatacenter) { (view) throws(ConsulError) in
-            var policy = try validated(policy, in: view.store.acl, view.agent.identity.release)
+            var policy = try ACLValidation.validated(policy, in: view.store.acl, view.agent.identity.release)
             if policy.id.isEmpty {
                 policy.id = view.newID { $0.acl.policy(withID: $1) != nil || ACLUUID.isReserved($1) }
             }
@@ -74,52 +74,6 @@ enum ACLPolicyEndpoint: Endpoint {
             return .change(ACLCommand(kind: .policy, policies: [policy.hashed])) {
                 .json(store.acl.policy(withID: id) ?? ACLPolicy())
             }
-        }
-    }
-
-    /// Returns the policy if it is valid (`PolicySet`).
-    private static func validated(
-        _ policy: ACLPolicy,
-        in acl: ACLTables,
-        _ release: ConsulRelease
-    ) throws(ConsulError) -> ACLPolicy {
-        guard !policy.name.isEmpty else { throw .internal("Invalid Policy: no Name is set") }
-
-        try attempt(ACLNames.validatePolicy(policy.name))
-        if !policy.id.isEmpty && !UUIDText.isValid(policy.id) {
-            throw .internal("Policy ID invalid UUID")
-        }
-
-        try checkIdentity(of: policy, in: acl)
-        _ = try attempt(ACLRules(parsing: policy.rules, isStrict: release.has(.ruleKeysOnce)))
-        return policy
-    }
-
-    private static func checkIdentity(of policy: ACLPolicy, in acl: ACLTables) throws(ConsulError) {
-        let sameName = acl.policy(named: policy.name)
-        let name = GoQuote.quote(policy.name)
-        if policy.id.isEmpty {
-            guard sameName == nil else {
-                throw .internal("Invalid Policy: A Policy with Name \(name) already exists")
-            }
-            return
-        }
-
-        guard let existing = acl.policy(withID: policy.id) else {
-            throw .internal("cannot find policy \(policy.id)")
-        }
-
-        if existing.name != policy.name && sameName != nil {
-            throw .internal("Invalid Policy: A policy with name \(name) already exists")
-        }
-
-        guard let builtin = ACLPolicy.builtinName(policy.id) else { return }
-
-        if policy.datacenters != nil {
-            throw .internal("Changing the Datacenters of the \(builtin) policy is not permitted")
-        }
-        if policy.rules != existing.rules {
-            throw .internal("Changing the Rules for the builtin \(builtin) policy is not permitted")
         }
     }
 

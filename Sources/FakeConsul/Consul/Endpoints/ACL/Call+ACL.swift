@@ -195,3 +195,23 @@ extension LeaderView {
         agent.requests.acl.isPrimary ? nil : agent.requests.acl.primaryDatacenter
     }
 }
+
+extension LeaderView {
+    /// Returns the token as Consul stores it, after it has collected the service identities in a map (`Deduplicate`).
+    func inStoredOrder(_ token: ACLToken) -> ACLToken {
+        guard token.serviceIdentities.count > 1 else { return token }
+
+        var token = token
+        token.serviceIdentities = cluster.random.storedOrders.inMapOrder(token.serviceIdentities)
+        return token.hashed
+    }
+
+    var tokenWriter: ACLTokenWriter {
+        ACLTokenWriter(
+            acl: store.acl,
+            now: now,
+            storesTokens: agent.hasLocalTokens,
+            isPrimary: agent.requests.acl.isPrimary
+        )
+    }
+}

@@ -140,7 +140,7 @@ struct ACLTokenWriter {
         )
     }
 
-    private func normalized(_ token: ACLToken) throws(ConsulError) -> ACLToken {
+    func normalized(_ token: ACLToken) throws(ConsulError) -> ACLToken {
         var token = token
         token.roles = try ACLLink.resolved(token.roles, "role", named: { acl.role(named: $0)?.id }) {
             id throws(ConsulError) in
@@ -200,26 +200,16 @@ extension ACLLink {
     }
 }
 
-extension LeaderView {
-    /// Returns the token as Consul stores it, after it has collected the service identities in a map (`Deduplicate`).
-    func inStoredOrder(_ token: ACLToken) -> ACLToken {
-        guard token.serviceIdentities.count > 1 else { return token }
-
-        var token = token
-        token.serviceIdentities = cluster.random.storedOrders.inMapOrder(token.serviceIdentities)
-        return token.hashed
-    }
-
-    var tokenWriter: ACLTokenWriter {
-        ACLTokenWriter(
-            acl: store.acl,
-            now: now,
-            storesTokens: agent.hasLocalTokens,
-            isPrimary: agent.requests.acl.isPrimary
-        )
-    }
-}
-
 extension ConsulError {
     static let cannotWriteGlobalToken = ConsulError.internal("Cannot upsert global tokens within this datacenter")
+}
+
+extension ACLTables {
+    func newTokenID(_ random: inout SeededRandom) -> String {
+        random.uuid { !isFree(tokenID: $0) }
+    }
+
+    func isFree(tokenID id: String) -> Bool {
+        tokens[secondary: .uuid(id)] == nil && tokens[KVKey(id)] == nil && !ACLUUID.isReserved(id)
+    }
 }
