@@ -127,7 +127,7 @@ extension FakeConsul {
     /// Restarts the simulation with only its seed data, and closes all client connections. The seed, the ports and the
     /// configuration stay the same.
     ///
-    /// - Throws: ``FakeConsulError`` inside `simulate`.
+    /// - Throws: ``FakeConsulError`` inside `simulate`, or if the seed data, which is read again, has become invalid.
     public func reset() throws(FakeConsulError) {
         try hostOutsideSimulation("reset").reset()
         termBeforeFault = nil

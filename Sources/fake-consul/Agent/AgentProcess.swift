@@ -82,7 +82,11 @@ final class AgentProcess {
         host.onStop = { [weak self] status in self?.loop.later { self?.stop(with: status) } }
 
         for warning in warnings {
-            writeLog(.warn, warning)
+            if warning.hasPrefix(AgentConfiguration.seedWarning) {
+                ConfigurationLoader.printOnce(warning)
+            } else {
+                writeLog(.warn, warning)
+            }
         }
 
         warnAboutRealConsulFiles()

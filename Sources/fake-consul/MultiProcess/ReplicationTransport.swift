@@ -194,6 +194,14 @@ final class ReplicationTransport: HostReplication {
             return completion(.failure(FakeConsulError("this process has lost contact with a majority of processes")))
         }
 
+        do throws(FakeConsulError) {
+            if try host.planWithNewSeedData() != nil {
+                throw FakeConsulError("nothing was reset: several processes need a restart to load changed seed data")
+            }
+        } catch {
+            return completion(.failure(error))
+        }
+
         var completion: ((Result<Void, FakeConsulError>) -> Void)? = completion
         resetCompletions.append { completion.take()?($0) }
         self.handle(.proposed(.reset))

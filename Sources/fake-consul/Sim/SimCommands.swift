@@ -4,7 +4,9 @@ import FakeConsul
 import FakeConsulLibC
 
 extension Subcommand {
-    static var simulation: [Subcommand] { statusCommands + faultCommands + clockCommands + wireCommands }
+    static var simulation: [Subcommand] {
+        statusCommands + faultCommands + clockCommands + wireCommands + [saveSeedData]
+    }
 
     static let sim = group(
         "sim",
@@ -19,7 +21,7 @@ extension Subcommand {
             ),
             ("Service instances", ["scale", "deploy", "untidy"]),
             ("Virtual time", ["clock", "advance", "sleep"]),
-            ("Manage the simulation", ["listen", "reset"]),
+            ("Manage the simulation", ["listen", "reset", "save"]),
         ],
         subcommands: simulation
     )

@@ -154,7 +154,7 @@ struct HostListeningTests {
     @Test func reset_opensWhatWasClosed() throws {
         let served = try RunningHost(["-sim-servers=2"])
         _ = served.onLoop { $0.refuseConnections(to: 1, because: .process) }
-        _ = served.onLoop { $0.reset() }
+        try served.onLoop { host in Result { try host.reset() } }?.get()
         try expect(
             TestClient.exchange("GET /v1/agent/self", at: served.ports[1]),
             contains: #""NodeName": "s2""#

@@ -201,7 +201,7 @@ struct HostPersistenceTests {
         let host = try start()
         _ = send("PUT", "/v1/kv/a", "1", to: host)
         _ = send("PUT", "/v1/agent/service/register", #"{"Name":"web"}"#, to: host)
-        host.reset()
+        try host.reset()
         expectEqual(send("PUT", "/v1/kv/b", "1", to: host), "true")
 
         host.close()

@@ -34,7 +34,8 @@ extension AgentConfiguration {
             return try load(tree, configuredRelease, inputs, report)
         }
 
-        let seedData = try inputs.environment.readSeedData(path)
+        var seedData = try inputs.environment.readSeedData(path)
+        seedData.inputs = inputs
         let seeded = try seedData.settings(under: tree, release, report)
         do {
             var loaded = try load(seeded, configuredRelease, inputs, report)
@@ -117,6 +118,7 @@ extension AgentConfiguration {
         try configuration.fill(from: StanzaReader(tree, report: report), inputs.environment, &definitions)
         try configuration.checkAgentReleases()
         try configuration.validate(inputs.environment, report, definitions.errors)
+        try configuration.addSeedRecords(report)
         return configuration
     }
 

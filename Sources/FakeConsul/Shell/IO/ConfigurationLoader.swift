@@ -103,37 +103,78 @@ package enum ConfigurationLoader {
         )
     }
 
-    private static let maxSeedDepth = 4
+    private static let maxSeedDepth = 16
     private static let maxSeedFiles = 10_000
     private static let maxSeedSize = 64 << 20
 
-    static let seedData: SeedData.Reader = { (path) throws(FormatError) in try readSeedData(at: path) }
+    /// Hidden files that belong to tools, and need no note.
+    private static let toolFiles: Set = [".git", ".gitattributes", ".gitignore", ".gitkeep", ".DS_Store"]
 
-    /// Reads a file, or the `.hcl` and `.json` files of a folder and its subfolders, in the order of their names.
-    private static func readSeedData(at root: String) throws(FormatError) -> SeedData {
-        var files: [ConfigurationSource] = []
-        var pending = [(path: root, depth: 0)]
+    static let seedData: SeedData.Reader = { (path) throws(FormatError) in
+        let files = try seedFiles(at: path)
+        let absolute = path.hasPrefix("/") ? path : (Files.realPath(of: ".") ?? ".") + "/" + path
+        try reject(if: status(path) == .absent, "seed data: \(absolute) does not exist")
+        try reject(if: files.isEmpty, "seed data: \(absolute) has no files")
+        return SeedData(path: path, files: files)
+    }
+
+    /// Throws if an agent could not start from a folder after these files were written to it.
+    package static func checkSeedData(
+        at root: String,
+        with new: [(name: String, bytes: [UInt8])],
+        release: String
+    ) throws(FormatError) {
+        let kept = try seedFiles(at: root).filter { file in !new.contains { $0.name == file.name } }
+        let added = new.map { SeedData.File(path: root + "/" + $0.name, name: $0.name, bytes: $0.bytes) }
+        let files = (kept + added).sorted { $0.name < $1.name }
+        try checkSeedSize(files.reduce(0) { $0 + $1.bytes.count }, count: files.count, of: root)
+        _ = try AgentConfiguration.development(
+            "",
+            simulation: ["seed_data": .string(root), "consul_version": .string(release)],
+            readSeedData: { _ in SeedData(path: root, files: files) }
+        )
+    }
+
+    /// Reads a file, or the files of a folder and its subfolders in the order of their names.
+    private static func seedFiles(at root: String) throws(FormatError) -> [SeedData.File] {
+        var files: [SeedData.File] = []
+        var pending: [(path: String, depth: Int)] = status(root) == .absent ? [] : [(root, 0)]
         var size = 0
+        var count = 0
         while let (path, depth) = pending.popLast() {
-            if status(path) == .directory {
+            let parts = path.split(separator: "/").suffix(max(1, depth))
+            var found = stat()
+            if depth > 0, let name = parts.last, name.hasPrefix(".") {
+                if !toolFiles.contains(String(name)) {
+                    printOnce("seed data: skipping \(GoQuote.quote(path)), because it is hidden")
+                }
+            } else if stat(path, &found) != 0 {
+                throw FormatError("seed data: \(path): \(SystemError.last.message)")
+            } else if found.st_mode & S_IFMT == S_IFDIR {
                 try reject(if: depth > maxSeedDepth, "seed data: \(path) is nested too deeply")
                 let prefix = path.hasSuffix("/") ? path : path + "/"
-                pending += try names(in: path).filter { !$0.hasPrefix(".") }.reversed().map { (prefix + $0, depth + 1) }
-            } else if let format = ConfigurationFormat(fileName: path), status(path) == .file {
-                files.append(ConfigurationSource(name: path, format: format, text: try read(path, limit: maxSeedSize)))
-                size += files.last?.text.count ?? 0
+                let names = try names(in: path)
+                pending += names.reversed().map { (prefix + $0, depth + 1) }
+                count += names.count
+            } else {
+                // Reading a pipe could block forever.
+                try reject(if: found.st_mode & S_IFMT != S_IFREG, "seed data: \(path) is not a regular file")
+                let bytes = try read(path, limit: maxSeedSize)
+                files.append(SeedData.File(path: path, name: parts.joined(separator: "/"), bytes: bytes))
+                size += bytes.count
             }
 
-            try reject(
-                if: size > maxSeedSize || files.count + pending.count > maxSeedFiles,
-                "seed data: \(root) has more than \(maxSeedFiles) files, or more than \(maxSeedSize >> 20) MiB"
-            )
+            try checkSeedSize(size, count: count, of: root)
         }
 
-        let absolute = root.hasPrefix("/") ? root : (Files.realPath(of: ".") ?? ".") + "/" + root
-        try reject(if: status(root) == .absent, "seed data: \(absolute) does not exist")
-        try reject(if: files.isEmpty, "seed data: \(absolute) has no .hcl or .json file")
-        return SeedData(files: files)
+        return files
+    }
+
+    private static func checkSeedSize(_ size: Int, count: Int, of root: String) throws(FormatError) {
+        try reject(
+            if: size > maxSeedSize || count > maxSeedFiles,
+            "seed data: \(root) has more than \(maxSeedFiles) files, or more than \(maxSeedSize >> 20) MiB"
+        )
     }
 
     /// Reads the configuration file at a path. For a directory, reads all its configuration files, sorted by name.

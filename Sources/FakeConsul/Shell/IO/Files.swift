@@ -165,7 +165,7 @@ package enum Files {
         try remove(temporary)
     }
 
-    static func rename(_ path: String, to newPath: String) throws(IOError) {
+    package static func rename(_ path: String, to newPath: String) throws(IOError) {
         let result = FakeConsulLibC.rename(path, newPath)
         guard result == 0 else { throw .last("rename", "\(path) \(newPath)") }
     }

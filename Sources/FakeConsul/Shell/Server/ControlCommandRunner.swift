@@ -73,8 +73,7 @@ final class ControlCommandRunner {
             host.clock.resume(rate: rate)
             complete(.success(()))
         case .reset:
-            host.reset()
-            complete(.success(()))
+            complete(Result { () throws(FakeConsulError) in try host.reset() })
         case .export(let target):
             ExporterScrape.run(target, on: host) { [weak host] in host?.respond(id, $0) }
             // Wakes the host to complete the scrape's requests. With a paused clock, nothing else does.

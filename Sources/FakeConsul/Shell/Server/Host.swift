@@ -167,7 +167,10 @@ package final class Host {
 
     /// Recreates the world from its plan and deletes all stored data. Only the time is kept, because it never goes
     /// back.
-    func reset() {
+    ///
+    /// - Throws: `FakeConsulError`, before any change, if the seed data has become invalid.
+    func reset() throws(FakeConsulError) {
+        plan = try planWithNewSeedData() ?? plan
         resetCount += 1
         cancelPendingWork()
         listeners.closeInstances()

@@ -9,6 +9,7 @@ enum SimWorldEndpoint {
         (.get, "/sim/v1/openapi.json", { _ in .json { $0.document(SimDocument.json) } }),
         (.post, "/sim/v1/reset", reset),
         (.get, "/sim/v1/seed", { .json(["seed": String($0.cluster.random.seed)]) }),
+        (.get, "/sim/v1/seed-data", { .json(try SeedExport.document(of: $0.cluster)) }),
         (
             .get,
             "/sim/v1/trace",

@@ -121,8 +121,11 @@ extension Cluster {
             agent.metrics.measure(.leaderBarrier, since: leadership.since, at: now)
         }
         agent.aclCache.tokens.entries.removeAll()
-        writeSeedKeys(on: agent, server)
+        let isNew = writeSeedKeys(on: agent, server)
         leadership.begin()
+        if isNew {
+            writeSeedRecords(on: agent)
+        }
         guard !leadership.hasEnded else { return }
 
         restoreProvidedTokens(on: agent, server)
@@ -135,15 +138,29 @@ extension Cluster {
     }
 
     /// Only a new cluster gets them. A cluster that has saved data, or was wiped by a fault, does not.
-    private func writeSeedKeys(on agent: Agent, _ server: Server) {
-        guard !isSeeded, agent.identity.datacenter == agents[0].identity.datacenter else { return }
+    ///
+    /// - Returns: true for a new cluster.
+    private func writeSeedKeys(on agent: Agent, _ server: Server) -> Bool {
+        guard !isSeeded, agent.identity.datacenter == agents[0].identity.datacenter else { return false }
 
         isSeeded = true
         let settings = agents[0].configuration.simulation
-        guard server.store.autopilot == nil || settings.copy != nil else { return }
+        guard server.store.autopilot == nil || settings.copy != nil else { return false }
 
         for pair in settings.seedKeys {
             propose(.kv(.set, pair), on: agent) { _, _ in }
+        }
+        return true
+    }
+
+    /// These follow the built-in ACLs and the bootstrap entries, which they can refer to and replace.
+    private func writeSeedRecords(on agent: Agent) {
+        for var command in agents[0].configuration.simulation.seedCommands {
+            if case .acl(var change) = command, change.tokens.first?.createTime == .zeroValue {
+                change.tokens[0].createTime = clock(of: agent)
+                command = .acl(change)
+            }
+            propose(command, on: agent) { _, _ in }
         }
     }
 

@@ -174,7 +174,8 @@ extension JSONValue {
         case .object(let members):
             return .object(
                 members.map { member in
-                    let isFree = ["meta", "header", "config", "tagged_addresses"].contains(member.name)
+                    let freeNames = ["meta", "header", "config", "arguments", "tagged_addresses", "taggedaddresses"]
+                    let isFree = freeNames.contains(member.name.lowercased())
                     let isCheck = ["check", "checks"].contains(member.name)
                     let isID = isCheckOfService && member.name == "id"
                     let name = isID ? "CheckID" : String(member.name.filter { $0 != "_" })

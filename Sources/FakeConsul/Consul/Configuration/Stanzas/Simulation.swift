@@ -25,10 +25,12 @@ extension AgentConfiguration {
         var keepsTokens = false
         /// True if the copy may be served beyond loopback, and to any `Host` name.
         var allowsRemote = false
-        /// The files of `seed_data`, for error messages.
+        /// The files of `seed_data`, for error messages and resets.
         var seedData: SeedData?
         /// The keys that the first leader writes.
         var seedKeys: [KVPair] = []
+        /// The other data that the first leader writes.
+        var seedCommands: [Command] = []
         /// The numbers of leading services and checks that are from the seed data.
         var seedServiceCount = 0
         var seedCheckCount = 0
@@ -102,7 +104,8 @@ extension AgentConfiguration {
             .bool("cold_start", \.startsCold),
             .bool("paused", \.startsPaused),
             .custom("seed", .uint, \.seed) { $1.seed = $0.tree.int("seed").map { UInt64(clamping: $0) } },
-            // `SeedData` sets these three.
+            // `SeedData` sets these four.
+            .custom("seed_records", .any, \.seedCommands),
             .uint("seed_services", \.seedServiceCount),
             .uint("seed_checks", \.seedCheckCount),
             .custom("seed_keys", .string, \.seedKeys) { stanza, simulation in

@@ -19,7 +19,7 @@ enum ACLBootstrapEndpoint: Endpoint {
             let token = ACLToken.management(
                 accessor: accessor,
                 secret: secret,
-                description: "Bootstrap Token (Global Management)",
+                description: ACLToken.bootstrapDescription,
                 at: view.now
             )
 

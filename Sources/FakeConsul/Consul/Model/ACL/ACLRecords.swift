@@ -30,6 +30,7 @@ struct ACLToken: Sendable, Equatable, ACLHashed {
     static let anonymousSecret = "anonymous"
     /// Replaces token secrets in responses to clients that cannot write ACLs.
     static let redactedSecret = "<hidden>"
+    static let bootstrapDescription = "Bootstrap Token (Global Management)"
 
     var isUnprivileged: Bool {
         policies.isEmpty && roles.isEmpty && serviceIdentities.isEmpty && nodeIdentities.isEmpty

@@ -1,12 +1,33 @@
 // SPDX-License-Identifier: MIT
 
-/// The files of `simulation.seed_data`: Consul's configuration files, and the output of `consul kv export`.
+/// The files of `simulation.seed_data`.
 ///
 /// Their contents replace that setting, so that a recording or another process doesn't need the folder.
 struct SeedData: Sendable {
     typealias Reader = @Sendable (_ path: String) throws(FormatError) -> SeedData
 
-    let files: [ConfigurationSource]
+    struct File: Sendable, Equatable {
+        /// The path as the user knows it, for error messages.
+        let path: String
+        /// The path within the folder.
+        let name: String
+        let bytes: [UInt8]
+
+        private static let keyFolder = "kv/"
+
+        /// Nil for a plain file, which is the value of a key.
+        fileprivate var source: ConfigurationSource? {
+            guard !name.hasPrefix(Self.keyFolder), let format = ConfigurationFormat(fileName: name) else { return nil }
+            return ConfigurationSource(name: path, format: format, text: bytes)
+        }
+
+        fileprivate var pair: KVPair { KVPair(key: KVKey(String(name.trimmingPrefix(Self.keyFolder))), value: bytes) }
+    }
+
+    let path: String
+    let files: [File]
+    /// The other sources of the configuration, for loading it again.
+    @Boxed var inputs: AgentConfiguration.Inputs? = nil
 
     /// Consul's default for `kv_max_value_size`.
     private static let defaultMaxValueSize = 512 << 10
@@ -18,29 +39,56 @@ struct SeedData: Sendable {
         _ report: ConfigurationReport
     ) throws(FormatError) -> ConfigurationTree {
         var tree = ConfigurationTree()
-        for file in files where !file.isExport {
-            tree.merge(try file.seedSettings(release, report))
+        var records: [SeedRecord] = []
+        for file in files {
+            guard let source = file.source else {
+                records.append(SeedRecord(kind: .key, file: file.path, body: file.pair.exported))
+                continue
+            }
+
+            if let found = try source.seedRecords(release) {
+                records += found
+            } else {
+                tree.merge(try source.seedSettings(release, report))
+            }
         }
         for list in ["services", "checks"] {
             tree.set(["simulation", "seed_" + list], to: .int(tree.records(list).count))
         }
         tree.merge(others)
 
-        var entries: [JSONValue] = []
-        for file in files where file.isExport {
-            entries += try file.entries(
-                maxValueSize: tree.table("limits").int("kv_max_value_size") ?? Self.defaultMaxValueSize
-            )
-        }
-        tree.set(["simulation", "seed_keys"], to: .string(JSONValue.array(entries).orderedJSON))
+        let keys = records.filter { $0.kind == .key }
+        try check(keys, maxValueSize: tree.table("limits").int("kv_max_value_size") ?? Self.defaultMaxValueSize)
+
+        // Flags have 64 bits, which only a string keeps. The other records stay JSON, so that recordings hide secrets.
+        let rest: JSONMembers = ["records": records.filter { $0.kind != .key }]
+        tree.set(["simulation", "seed_keys"], to: .string(JSONValue.array(keys.map(\.body)).orderedJSON))
+        tree.set(["simulation", "seed_records"], to: .value(rest.document))
         tree.set(["simulation", "seed_data"], to: .string(""))
         return tree
     }
 
+    private func check(_ keys: [SeedRecord], maxValueSize: Int) throws(FormatError) {
+        for key in keys {
+            do throws(FormatError) {
+                let pair = try KVPair(exported: key.body)
+                try reject(if: pair.value.count > maxValueSize, "the value is larger than \(maxValueSize) bytes")
+            } catch {
+                guard let source = files.first(where: { $0.path == key.file })?.source else {
+                    throw key.error(error.message)
+                }
+                throw source.error(error.message, inLine: source.line(ofFirst: ["[\(key.position ?? 0)]"]))
+            }
+        }
+    }
+
     /// Prefixes one of Consul's errors with the place of a value that it quotes, if a file has that.
     func locate(_ message: String) -> String {
+        guard !files.contains(where: { message.hasPrefix($0.path + ":") }) else { return message }
+
+        let sources = files.compactMap(\.source)
         for value in message.quotedParts.reversed() {
-            for file in files where !file.isExport {
+            for file in sources.filter({ !$0.isList }) + sources.filter(\.isList) {
                 if let line = file.line(ofValue: value) {
                     return file.error(message, inLine: line).message
                 }
@@ -67,10 +115,43 @@ extension KVPair {
 
         self.init(key: KVKey(name), value: value, flags: flags)
     }
+
+    var exported: JSONValue {
+        .object(merging: ["key": key.text, "flags": flags, "value": Base64.standard.encode(value)])
+    }
 }
 
 extension ConfigurationSource {
-    fileprivate var isExport: Bool { format == .json && text.first { $0 > UInt8(ascii: " ") } == UInt8(ascii: "[") }
+    fileprivate var isList: Bool { format == .json && text.first { $0 > UInt8(ascii: " ") } == UInt8(ascii: "[") }
+
+    /// Returns the data in a file, or nil if the file has an agent's settings.
+    fileprivate func seedRecords(_ release: ConsulRelease) throws(FormatError) -> [SeedRecord]? {
+        do throws(FormatError) {
+            try reject(if: text.allSatisfy { $0 <= UInt8(ascii: " ") }, "the file is empty; fill it or delete it")
+            var body = format == .json ? try JSONParser.parse(text, .whole) : try HCL.decode(GoText.string(text))
+            if case .array(let elements) = body {
+                var records: [SeedRecord] = []
+                for (position, element) in elements.enumerated() {
+                    let kind = try SeedRecord.Kind(of: element) ?? .key
+                    records.append(SeedRecord(kind: kind, file: name, position: position, body: element))
+                }
+                return records
+            }
+
+            if SeedRecord.isRules(body) {
+                let policy = (name.split(separator: "/").last ?? "").prefix { $0 != "." }
+                body = .object(merging: ["Name": String(policy), "Rules": GoText.string(text)])
+            }
+
+            guard let kind = try SeedRecord.Kind(of: body) else { return nil }
+            if kind == .configEntry, format == .hcl {
+                body = try ClientConfigEntry(parsing: text, release).json
+            }
+            return [SeedRecord(kind: kind, file: name, body: body)]
+        } catch {
+            throw self.error(error.message, inLine: line(ofFirst: []))
+        }
+    }
 
     fileprivate func seedSettings(
         _ release: ConsulRelease,
@@ -84,7 +165,8 @@ extension ConfigurationSource {
             let words = message.split { " '\n".contains($0) }.reversed().map(String.init)
             let repeated = ["service", "check"].first { message.contains("'\($0)' expected a map") }
             let hint = repeated.map { "; to define several in one file, name each block \($0)s" } ?? ""
-            throw self.error(message + hint, inLine: line(ofFirst: words))
+            let advice = message.contains("invalid config key") ? SeedRecord.advice(readAs: "an agent's settings") : ""
+            throw self.error(message.trimmingWhitespace() + hint + advice, inLine: line(ofFirst: words))
         }
 
         guard !tree.isForProduction else {
@@ -101,21 +183,6 @@ extension ConfigurationSource {
         return tree
     }
 
-    fileprivate func entries(maxValueSize: Int) throws(FormatError) -> [JSONValue] {
-        var path = ""
-        do throws(FormatError) {
-            let entries = try JSONParser.parse(text, .whole).elements
-            for (index, entry) in entries.enumerated() {
-                path = "[\(index)]"
-                let pair = try KVPair(exported: entry)
-                try reject(if: pair.value.count > maxValueSize, "the value is larger than \(maxValueSize) bytes")
-            }
-            return entries
-        } catch {
-            throw self.error(error.message, inLine: line(ofFirst: [path]))
-        }
-    }
-
     // Consul's own errors have no lines, so these methods find them afterwards.
 
     fileprivate func error(_ message: String, inLine line: Int?) -> FormatError {
@@ -123,7 +190,7 @@ extension ConfigurationSource {
     }
 
     /// Returns the line of a syntax error, or else that of the first of these fields that the file has.
-    private func line(ofFirst paths: [String]) -> Int? {
+    fileprivate func line(ofFirst paths: [String]) -> Int? {
         do {
             let document = try LocatedDocument(
                 parsing: text,

@@ -1,0 +1,2 @@
+default: small
+fallback: large
