@@ -149,6 +149,9 @@ package final class World {
 
     /// Switches to another cluster that has the same agents. No wire rules may be active.
     func replace(_ new: Cluster) {
+        if new.journal.contents == nil, cluster.journal.contents != nil {
+            new.journal.contents = RequestLog()
+        }
         cluster = new
         api = HTTPAPI(cluster: new, router: Self.router)
         dns = DNSResponder(cluster: new)

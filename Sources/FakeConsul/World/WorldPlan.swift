@@ -11,7 +11,7 @@ package struct WorldPlan {
     /// True if agents of other processes may join.
     package var isMultiProcess = false
     /// True if the journal keeps the headers and bodies of requests.
-    var keepsRequestContents = false
+    package var keepsRequestContents = false
     /// The addresses for service instances.
     var instanceAddresses = InstanceAddressRange() { didSet { completeAgents() } }
     /// The target for recordings of this plan's worlds; nil for none.

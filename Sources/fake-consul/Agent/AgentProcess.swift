@@ -132,6 +132,7 @@ final class AgentProcess {
         }
 
         plan.isMultiProcess = plan.agents.count == 1 && !plan.hasInstances
+        plan.keepsRequestContents = true
         plan.recording = try RecordingFile.open(configuration.simulation)
 
         // With `-dev`, Consul looks for operator-provided files in the working directory.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import FakeConsulLibC
 
 extension Subcommand {
     static let wireCommands: [Subcommand] = [
@@ -42,6 +43,10 @@ extension Subcommand {
 
     private static func journal(_ call: CommandCall) throws {
         let expected = expectations.filter { call.values[$0] != nil }
+        if call.isOn("follow"), !expected.isEmpty || !call.arguments.isEmpty || call.isOn("summary") {
+            throw CommandError("-follow: cannot be combined with clear, -summary or an expectation")
+        }
+
         if call.arguments == ["clear"] {
             guard expected.isEmpty else { throw CommandError("clear: cannot be combined with an expectation") }
             return try call.report("DELETE", "/sim/v1/journal") { response in
@@ -85,7 +90,37 @@ extension Subcommand {
             return try summarize(call, filter)
         }
 
-        try call.report("GET", "/sim/v1/journal" + filter) { $0.elements.map(entry) }
+        let resource = "journal?" + (["bodies=true"] + query).joined(separator: "&")
+        if call.isOn("follow") {
+            return try follow(resource, call)
+        }
+        try call.report("GET", "/sim/v1/" + resource) { $0.elements.isEmpty ? ["No requests"] : $0.elements.map(entry) }
+    }
+
+    /// Prints each request when it has ended, until the command is interrupted or the simulation stops.
+    private static func follow(_ resource: String, _ call: CommandCall) throws {
+        // Numbers start again after a reset.
+        let identify = { (request: JSONValue) in ["number", "at", "client"].map { request.text($0) } }
+        var limit = try call.integer("limit") ?? 1000
+        guard limit >= 0 else { throw CommandError("-limit: must not be negative") }
+
+        let unlimited = resource.split(separator: "&").filter { !$0.hasPrefix("limit=") }.joined(separator: "&")
+        var since = "1970-01-01T00:00:00Z"
+        var seen: Set<[String]> = []
+        while true {
+            // The clock is read first, so that the rounds overlap and miss no request.
+            let now = try call.read("clock").text("now")
+            let query = "&limit=\(Int.max)&ended_since=\(PercentEncoding.encodeQueryPart(since))"
+            let requests = try call.read(unlimited + query).elements
+            for request in requests.suffix(limit) where !seen.contains(identify(request)) {
+                Terminal.print(call.isJSON ? request.orderedJSON : entry(request))
+            }
+
+            seen = Set(requests.map(identify))
+            since = now
+            limit = .max
+            usleep(250_000)
+        }
     }
 
     private static func summarize(_ call: CommandCall, _ query: String) throws {
@@ -136,7 +171,18 @@ extension Subcommand {
         let path = value.text("path") + (query.isEmpty ? "" : "?" + query)
         let status = (value["status"] ?? value["dns_status"])?.text ?? "-"
         let head = ["at", "agent", "method"].map { value[$0]?.text ?? "" }.joined(separator: " ")
-        return "\(head) \(path) \(status)" + (value["duration"].map { " \($0.text)" } ?? "")
-            + (value["rule"].map { " rule \($0.text)" } ?? "")
+        var line = "\(head) \(path) \(status)"
+        line += value["duration"].map { " \($0.text)" } ?? ""
+        line += value["rule"].map { " rule \($0.text)" } ?? ""
+
+        let reason = value.text("explanation")
+        if !reason.isEmpty, reason != "wire rule " + value.text("rule") {
+            line += " (\(reason.shortened(to: 500)))"
+        }
+        if let body = value["body"] {
+            line +=
+                " body: " + body.text.split(whereSeparator: \.isWhitespace).joined(separator: " ").shortened(to: 200)
+        }
+        return line
     }
 }

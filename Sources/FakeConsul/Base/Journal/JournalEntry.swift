@@ -170,6 +170,10 @@ extension JournalEntry: JSONWritable {
                 json.member("token", token)
             }
 
+            if let text, !text.isEmpty {
+                json.member("body", text)
+            }
+
             json.member("held_for", heldFor)
             if let blockedFor {
                 json.member("blocked_for", blockedFor)

@@ -112,6 +112,11 @@ extension WireAction: JSONWritable {
         switch json {
         case .string(let name):
             try self.init(name, .object([]), at: path)
+        case .object where json["status"] != nil:
+            throw FakeConsulError(
+                #"status is an option of the action respond: write {"respond": {"status": 500}}"#,
+                field: path
+            )
         case .object(let members) where members.count == 1:
             try self.init(
                 members[0].name,
@@ -127,6 +132,16 @@ extension WireAction: JSONWritable {
     }
 
     private init(_ name: String, _ options: JSONValue, at path: String) throws(FakeConsulError) {
+        let fields = Self.codecs.filter { $0.name == name }.flatMap { $0.members.map(\.name) }.unique
+        if !fields.isEmpty, !options.text.isEmpty {
+            throw FakeConsulError(
+                "must be an object, not \(options.errorSummary); its fields are " + fields.joined(separator: ", "),
+                field: path.isEmpty ? name : path + "." + name
+            )
+        }
+
+        // An unknown name is the more useful error.
+        let options = Self.names.contains(name) ? options : .object([])
         var object = try StrictObject(options, at: path.isEmpty ? name : path + "." + name)
         guard let action = try WireAction(name, reading: &object) else {
             throw FakeConsulError(

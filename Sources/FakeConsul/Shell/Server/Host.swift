@@ -185,6 +185,7 @@ package final class Host {
 
     /// Switches to another world. The pending work of the current one must have been cancelled.
     package func replaceWorld(with new: World) {
+        new.cluster.journal.contents = plan.keepsRequestContents ? RequestLog() : nil
         new.webhooks = world.webhooks
         new.timeline = world.timeline.take()
         new.timeline?.follow(new.cluster)

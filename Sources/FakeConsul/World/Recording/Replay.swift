@@ -24,6 +24,7 @@ package final class Replay {
         agents = try plan.agents + recording.joinedPlans()
         self.cluster = cluster
         world = World(plan, now: recording.origin.now)
+        world.cluster.journal.contents = RequestLog()
         world.cluster.readDataFile = { [weak self] _, _ in self?.takeFile() }
     }
 

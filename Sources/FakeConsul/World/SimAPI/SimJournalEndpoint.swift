@@ -15,7 +15,21 @@ enum SimJournalEndpoint {
     private static func list(_ call: SimCall) throws -> SimResult {
         let limit = try call.count("limit", default: 1000)
         let (reader, match) = try read(call)
-        return .json(reader.entries(match, limit: limit))
+        var records = reader.records(match)
+        if let text = call.query["ended_since"],
+            let start = try JournalMatch(json: .object([("since", .string(text))]), at: "ended_since").since
+        {
+            records = records.filter { record in record.endedAt.map { $0 >= start } ?? false }
+        }
+
+        var entries = records.suffix(limit).map(reader.entry)
+        if call.query["bodies"] == "true", let contents = call.cluster.journal.contents {
+            var mask = TokenMask()
+            for index in entries.indices {
+                entries[index].body = contents[entries[index].number].flatMap { mask.contents(of: $0).body }
+            }
+        }
+        return .json(entries)
     }
 
     private static func summarize(_ call: SimCall) throws -> SimResult {

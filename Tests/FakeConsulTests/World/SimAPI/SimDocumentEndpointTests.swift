@@ -288,9 +288,9 @@ struct SimDocumentEndpointTests {
         expect(checker.problems.isEmpty, "\(checker.problems)")
 
         for (name, schema) in SimDocument.schemas.members where !Self.asked.contains(name) {
-            // Only DNS queries have a DNS status, and only simulation tests have processes.
+            // Only DNS queries have a DNS status, only simulation tests have processes, and a test world has no bodies.
             let missing = Set(schema.memberNames.map { name + "." + $0 }).subtracting(checker.seen).subtracting([
-                "JournalEntry.dns_status", "JournalEntry.process",
+                "JournalEntry.dns_status", "JournalEntry.process", "JournalEntry.body",
             ])
             expectEqual(missing, [])
         }
