@@ -20,6 +20,7 @@ final class AgentProcess {
     let log: ProcessLog
     var notifier = ServiceNotifier(socket: Environment["NOTIFY_SOCKET"])
     var isReady = false
+    private let registration = SimulationRegistry.Registration()
     /// The faults of `-sim-random-faults`.
     var randomFaults: (fault: Fault, duration: Duration)?
 
@@ -29,6 +30,7 @@ final class AgentProcess {
     ///   - warnings: warnings about the configuration, for the log.
     ///   - scenarios: the scenarios that the web UI offers.
     ///   - configurationPaths: the configuration files and directories.
+    ///   - isPrivate: true if the simulation belongs to one command, so that other agents must not join it.
     ///   - replicationTimeouts: how long to wait for the other processes of the cluster.
     ///   - reload: reads the configuration again, for SIGHUP.
     init(
@@ -36,6 +38,7 @@ final class AgentProcess {
         warnings: [String] = [],
         scenarios: ScenarioLibrary? = nil,
         configurationPaths: [String] = [],
+        isPrivate: Bool = false,
         replicationTimeouts: ReplicationTimeouts = .init(),
         reload: @escaping () throws -> AgentConfiguration
     ) throws(FakeConsulError) {
@@ -64,7 +67,11 @@ final class AgentProcess {
 
         do throws(IOError) {
             try listen()
-            try host.startReplication(configuration, timeouts: replicationTimeouts)
+            try host.startReplication(
+                configuration,
+                opensDefaultPorts: !isPrivate && configuration.ports.http != 0,
+                timeouts: replicationTimeouts
+            )
         } catch {
             let hint =
                 error.message.contains("address already in use") ? "\nTo choose free ports, pass -http-port 0." : ""
@@ -90,6 +97,18 @@ final class AgentProcess {
         }
 
         warnAboutRealConsulFiles()
+        host.onListen = { [weak self] in self?.register() }
+        register()
+    }
+
+    private func register() {
+        let entry = SimulationRegistry.Entry(
+            address: host.listeners.controlAddress,
+            agents: host.plan.agents.indices.flatMap(host.listeners.apiAddresses),
+            seedData: configuration.seedDataPath ?? "",
+            dataDirectory: host.storage.isEmpty ? "" : configuration.identity.dataDirectory
+        )
+        registration.publish(entry)
     }
 
     private static func makeHost(
@@ -292,6 +311,7 @@ final class AgentProcess {
 
     func run(until signals: SignalSource) -> Int32 {
         loop.run()
+        registration.remove()
         if !configuration.identity.pidFile.isEmpty {
             try? Files.remove(configuration.identity.pidFile)
         }

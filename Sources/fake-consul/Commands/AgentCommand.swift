@@ -66,7 +66,7 @@ enum AgentCommand {
     }
 
     /// Starts the agent or the cluster that the flags and files describe.
-    static func start(_ flags: AgentFlags) throws -> AgentProcess {
+    static func start(_ flags: AgentFlags, isPrivate: Bool = false) throws -> AgentProcess {
         let (configuration, warnings) = try ConfigurationLoader.load(flags)
         try configuration.checkBeforeStart()
         if flags.randomFaultsDuration == nil, !flags.excludedFaults.isEmpty {
@@ -82,7 +82,8 @@ enum AgentCommand {
             configuration,
             warnings: warnings + ConfigurationLoader.bindWarnings(for: configuration),
             scenarios: .library,
-            configurationPaths: flags.configurationPaths
+            configurationPaths: flags.configurationPaths,
+            isPrivate: isPrivate
         ) { try ConfigurationLoader.load(flags, copy: configuration.simulation.copy).configuration }
 
         process.randomFaults = flags.randomFaultsDuration.map { (.randomFaults(kinds, seed: process.seed), $0) }

@@ -125,7 +125,7 @@ enum RunCommand {
     private static func start(_ flags: AgentFlags) throws -> AgentProcess {
         var flags = flags
         flags.translatesSite = flags.isDevMode
-        return try AgentCommand.start(flags)
+        return try AgentCommand.start(flags, isPrivate: true)
     }
 
     private static func explain(_ error: FlagSet.ParseError) -> String {

@@ -14,7 +14,13 @@ extension Host {
     /// Lets other processes join this one, and this one join others.
     ///
     /// Processes with several agents or with service instances (simulated backends) always run standalone.
-    func startReplication(_ configuration: AgentConfiguration, timeouts: ReplicationTimeouts) throws(IOError) {
+    ///
+    /// - Parameter opensDefaultPorts: false to open only the ports that the user has set, or that a join needs.
+    func startReplication(
+        _ configuration: AgentConfiguration,
+        opensDefaultPorts: Bool,
+        timeouts: ReplicationTimeouts
+    ) throws(IOError) {
         let identity = plan.agents[0].identity
         let join = configuration.join
         if plan.hasInstances, !join.lan.isEmpty || !join.wan.isEmpty {
@@ -28,22 +34,25 @@ extension Host {
             configuration.encryption.key.isEmpty ? [] : SHA256.hash(Array(configuration.encryption.key.utf8))
         let replication = ReplicationTransport(self, localPeer: hello, timeouts: timeouts)
         let addresses = configuration.addresses
-        var endpoints = [(addresses.serfLAN, identity.serfLANPort, JoinPurpose.lan)]
+        var endpoints = [(addresses.serfLAN, identity.serfLANPort, JoinPurpose.lan, "serf_lan")]
         if identity.isInWANPool {
-            endpoints.append((addresses.serfWAN, identity.serfWANPort, .wan))
+            endpoints.append((addresses.serfWAN, identity.serfWANPort, .wan, "serf_wan"))
         }
 
         for case .ip(let ip, let port) in identity.isServer ? addresses.grpcTLS : [] {
-            endpoints.append((ip, port, .peering))
+            endpoints.append((ip, port, .peering, "grpc_tls"))
         }
 
-        for (ip, port, purpose) in endpoints where port > 0 {
+        for (ip, port, purpose, setting) in endpoints where port > 0 {
+            let joins = purpose == .lan && !join.lan.isEmpty || purpose == .wan && !join.wan.isEmpty
+            guard opensDefaultPorts || joins || configuration.settings.table("ports")[setting] != nil else { continue }
+
             let address = ListenAddress.tcp(ip: ip.description, port: UInt16(clamping: port))
             do throws(IOError) {
                 try replication.listen(at: address, for: purpose)
             } catch {
                 // Agents that don't join anything may be configured with the same port, so only fail if this one joins.
-                if purpose == .lan && !join.lan.isEmpty || purpose == .wan && !join.wan.isEmpty {
+                if joins {
                     throw error
                 }
             }

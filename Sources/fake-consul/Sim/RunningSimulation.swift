@@ -7,8 +7,10 @@ struct RunningSimulation {
     let address: String
     /// The names of the agents, or of groups such as `c1 to c50`; empty if the simulation is busy or requires a token.
     let agents: [String]
+    /// The HTTP addresses of the agents, and of the first agent of each group.
+    let listeners: [String]
     /// The address of the first agent's HTTP API.
-    let http: String
+    var http: String { listeners.first ?? "" }
 
     /// How long a simulation has to respond before it counts as busy.
     static let defaultTimeout = Duration.seconds(2)
@@ -39,7 +41,7 @@ struct RunningSimulation {
         let groups = cluster?.list("groups") ?? []
         self.address = address
         self.agents = (agents.map { $0.text("name") } + groups.map { $0.text("agents") }).map(Self.escaped)
-        http = Self.escaped(agents.first?.text("http") ?? "")
+        listeners = (agents + groups).map { Self.escaped($0.text("http")) }
     }
 
     /// Escapes control characters, because a terminal would interpret them.

@@ -51,11 +51,23 @@ extension Subcommand {
                 "POST",
                 "/sim/v1/clock/sleep",
                 body: Array(#"{"for":"\#(duration)"}"#.utf8),
-                lines
+                lines(after: "Slept for \(duration)")
             )
         },
-        sim("reset") { call in try call.report("POST", "/sim/v1/reset", lines) },
+        sim("reset", action: reset),
     ]
+
+    private static func reset(_ call: CommandCall) throws {
+        let simulation = try call.simulation
+        var lines = ["Reset the simulation at \(simulation.address): removed its data, faults and journal"]
+        if !simulation.dataDirectory.isEmpty {
+            lines.append("Emptied the data directory \(simulation.dataDirectory)")
+        }
+        if !simulation.seedData.isEmpty {
+            lines.append("Loaded the seed data from \(simulation.seedData)")
+        }
+        try call.report("POST", "/sim/v1/reset") { _ in lines }
+    }
 
     private static func clock(_ call: CommandCall) throws {
         switch call.arguments {
@@ -65,14 +77,19 @@ extension Subcommand {
             }
             try call.report("GET", "/sim/v1/clock", lines)
         case ["pause"]:
-            try call.report("PUT", "/sim/v1/clock", body: Array(#"{"mode":"paused"}"#.utf8), lines)
+            try call.report(
+                "PUT",
+                "/sim/v1/clock",
+                body: Array(#"{"mode":"paused"}"#.utf8),
+                lines(after: "Paused the clock")
+            )
         case ["resume"]:
             let rate = try call.number("rate") ?? 1
             try call.report(
                 "PUT",
                 "/sim/v1/clock",
                 body: Array(#"{"mode":"running","rate":\#(rate)}"#.utf8),
-                lines
+                lines(after: "Resumed the clock")
             )
         default:
             let words = call.arguments.joined(separator: " ")
@@ -92,7 +109,9 @@ extension Subcommand {
             "POST",
             "/sim/v1/clock/advance",
             body: heartbeats.json(advancingBy: duration),
-            lines
+            lines(
+                after: "Advanced the clock " + (duration.map { "by " + GoDuration.format($0) } ?? "to the next event")
+            )
         )
     }
 
@@ -102,6 +121,10 @@ extension Subcommand {
             throw CommandError("DURATION: must be a duration such as 30s, 1m30s or 24h, not \(text)")
         }
         return text
+    }
+
+    private static func lines(after action: String) -> (JSONValue) -> [String] {
+        { [action + ": " + lines($0).joined(separator: "\n")] }
     }
 
     private static func lines(_ clock: JSONValue) -> [String] {
@@ -523,55 +546,17 @@ extension JSONValue {
 extension CommandCall {
     var isJSON: Bool { isOn("json") }
 
-    private func address() throws -> String {
-        try values["sim-addr"] ?? Environment["CONSUL_SIM_ADDR"] ?? Self.onlySimulation.get()
-    }
-
-    /// The address of the only simulation on the default ports. Fails if there are several, because the command could
-    /// disrupt another user's simulation.
-    private static let onlySimulation = Result { () throws(CommandError) -> String in
-        let found = RunningSimulation.addresses()
-        if found.count == 1 {
-            return found[0]
-        }
-
-        guard !found.isEmpty else {
-            throw CommandError(
-                """
-                No simulation is running on ports 8400 to 8409.
-                Start one with `fake-consul agent -dev`, or set CONSUL_SIM_ADDR to the address that the agent printed.
-                """
-            )
-        }
-
-        let rows = found.map { RunningSimulation(at: $0) }.map { simulation in
-            let first = simulation.agents.prefix(5)
-            let rest = simulation.agents.dropFirst(5)
-            let names = first.joined(separator: ", ") + (rest.isEmpty ? "" : " and \(rest.count) more")
-            return [
-                simulation.address,
-                simulation.http,
-                names.isEmpty ? "(busy, or requires a token)" : names,
-            ]
-        }
-
-        let table = Terminal.table([["Address", "HTTP", "Agents"]] + rows).joined(separator: "\n")
-        throw CommandError(
-            """
-            Several simulations are running:
-
-            \(table)
-
-            Choose one: pass its address with -sim-addr, or set CONSUL_SIM_ADDR.
-            """
-        )
+    /// The simulation that the command controls.
+    fileprivate var simulation: SimulationRegistry.Entry {
+        get throws { try SimulationChoice.simulation(at: values["sim-addr"]) }
     }
 
     /// Sends a request to the simulation.
     ///
     /// - Throws: `CommandError` with the simulation's own message if it rejects the request.
     func send(_ method: String, _ target: String, _ body: [UInt8] = []) throws -> ConsulResponse {
-        let address = try address()
+        let simulation = try simulation
+        let address = simulation.address
         let token = values["sim-token"] ?? Environment["CONSUL_SIM_TOKEN"] ?? ""
         let response: ConsulResponse
         do {
@@ -589,6 +574,10 @@ extension CommandCall {
         }
 
         if response.status == 200 {
+            if !isJSON {
+                let agent = simulation.agents.first.map { ", whose first agent is at \($0)" } ?? ""
+                ConfigurationLoader.printOnce("using the simulation at \(address)\(agent)")
+            }
             return response
         }
 

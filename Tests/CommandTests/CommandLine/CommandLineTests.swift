@@ -262,7 +262,8 @@ struct CommandLineTests {
         )
         expectEqual(outcome.status, 0, "\(outcome)")
         expect(outcome.output, contains: "running", "\(outcome)")
-        expectEqual(outcome.errors, "")
+        let notes = outcome.errors.split(separator: "\n")
+        expectEqual(notes.map { $0.hasPrefix("fake-consul: using the simulation at ") }, [true, true, true, true])
     }
 
     @Test func simStatus_showsReleasesAndVoters_andAnUpgradeIsNoFault() async throws {

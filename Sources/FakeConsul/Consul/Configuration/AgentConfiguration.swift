@@ -52,7 +52,7 @@ package struct AgentConfiguration: Sendable, ConfigurationPart {
     /// The number of leading `watches` that are from production files.
     package internal(set) var productionWatchCount = 0
 
-    var settings = ConfigurationTree()
+    package var settings = ConfigurationTree()
     var environment = ConfigurationEnvironment(hostName: "", interfaces: NetworkInterfaces(addresses: []))
 
     init() {}

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsulLibC
+
 /// Owns the listeners of a host's agents, of its service instances and of the control API. Closes and reopens them when
 /// the simulation stops an agent or blocks its port.
 package final class AgentListeners {
@@ -133,9 +135,12 @@ package final class AgentListeners {
 
     /// Makes an agent also serve HTTP and HTTPS at its address in the catalog, on the first agent's ports. Does nothing
     /// if that is not an available loopback address.
-    func openCatalogAddress(_ ip: IPAddress, of agent: Int) {
-        guard ip.isLoopback, ip != .loopbackV4 else { return }
+    ///
+    /// - Returns: the addresses at which another program listens.
+    func openCatalogAddress(_ ip: IPAddress, of agent: Int) -> [String] {
+        guard ip.isLoopback, ip != .loopbackV4 else { return [] }
 
+        var taken: [String] = []
         for first in entries[0]?.ports ?? [] where first.service != .dns {
             // Only one cluster can have a port at 127.0.0.1, so clusters never compete for the other addresses.
             guard case .tcp("127.0.0.1", let number) = first.address,
@@ -152,8 +157,17 @@ package final class AgentListeners {
                 entries[agent]?.ports.append(port)
             } catch {
                 // The agent still has its own port.
+                if error.code == EADDRINUSE, !apiAddresses(of: 0).contains(address.text) {
+                    taken.append(address.text)
+                }
             }
         }
+        return taken
+    }
+
+    /// Returns all addresses at which an agent serves HTTP or HTTPS, including its catalog address.
+    package func apiAddresses(of agent: Int) -> [String] {
+        entries[agent]?.ports.filter { $0.service != .dns }.map(\.address.text) ?? []
     }
 
     /// Stores an agent's addresses without opening listeners.

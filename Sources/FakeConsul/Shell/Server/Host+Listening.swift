@@ -51,7 +51,12 @@ extension Host {
     /// Lets monitors reach an agent that they have found in the catalog. A single agent listens only as configured.
     private func listenAtCatalogAddress(of agent: Int) {
         if plan.agents.count > 1, let ip = IPAddress(plan.agents[agent].identity.address) {
-            listeners.openCatalogAddress(ip, of: agent)
+            for address in listeners.openCatalogAddress(ip, of: agent) {
+                ConfigurationLoader.printOnce(
+                    "another program listens at \(address), so clients that find \(plan.agents[agent].name) "
+                        + "in the catalog will reach that program instead"
+                )
+            }
         }
     }
 
@@ -86,6 +91,7 @@ extension Host {
             return .text("the agent runs in another process; see /sim/v1/cluster for its address", .badRequest)
         }
 
+        defer { onListen?() }
         do throws(IOError) {
             for agent in own {
                 try listen(onDemand: agent)
@@ -285,7 +291,7 @@ extension InstanceAddressRange {
             addresses.block = UInt64(0x7f00_0000 + number * size)
             let last = IPAddress(v4: UInt32(addresses.block) + UInt32(size - 1))
             do throws(IOError) {
-                let lock = try ListenAddress.tcp(ip: last.description, port: 8400).open()
+                let lock = try lockBlock(endingAt: last)
                 addresses.replaceUnavailablePorts(of: plan.copy)
                 return (addresses, lock)
             } catch {
@@ -307,6 +313,16 @@ extension InstanceAddressRange {
         }
 
         return (addresses, -1)
+    }
+
+    /// Returns a socket that only one process can have. On Linux, that needs no port.
+    private static func lockBlock(endingAt last: IPAddress) throws(IOError) -> Int32 {
+        guard Platform.hasAbstractSockets, let name = SocketAddress(unixName: "@fake-consul/\(last)") else {
+            return try ListenAddress.tcp(ip: last.description, port: 8400).open()
+        }
+
+        closeDescriptor(try ListenAddress.tcp(ip: last.description, port: 0).open())
+        return try ListenAddress.bind(.stream, to: name, as: "unix") { _ in }
     }
 
     /// Finds substitutes for those of a copy's ports that are privileged, or that another program uses.

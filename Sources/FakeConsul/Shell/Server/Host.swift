@@ -44,6 +44,8 @@ package final class Host {
     package var onFailure: ((String) -> Void)?
     /// Called when a client asks an agent to reload its configuration.
     package var onReload: ((Int) -> String?)?
+    /// Called when agents' listeners have been opened on demand.
+    package var onListen: (() -> Void)?
     /// Receives every change of an application process, in order.
     var onApplicationChange: ((ApplicationProcess) -> Void)?
     /// Performs the probes of an isolated world, and the effects on their connections. Returns false for other effects.
