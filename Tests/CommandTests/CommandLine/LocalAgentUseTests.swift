@@ -18,8 +18,9 @@ struct LocalAgentUseTests {
             while [ ! -e ready ] && kill -0 $!; do sleep 0.05; done
             eval "$(grep ^export log)"
             export CONSUL_HTTP_ADDR=$(tr -d ' \\n' < ready | sed -E 's/.*"http":\\["([^"]*)".*/\\1/')
+            agent=$!
             \(script)
-            kill $!; wait; cat log
+            kill $agent; wait; cat log
             """
         let process = try TestProcess(
             ["/bin/bash", "-c", text, BuiltCommand.path],
@@ -60,6 +61,90 @@ struct LocalAgentUseTests {
         expectEqual(["blue", "web-2", "web-4"].map { first.contains($0) }, [true, true, true], first)
         let second = try await agent(flags, show)
         expectEqual(["green", "web-2", "web-4"].map { second.contains($0) }, [true, true, false], second)
+    }
+
+    @Test(.enabled(if: TestSystem.hasProgram("curl"), "needs curl"))
+    func savedFolder_givesEqualResponses() async throws {
+        let functions = #"""
+            api() { curl -sS -H "X-Consul-Token: $CONSUL_HTTP_TOKEN" "$CONSUL_HTTP_ADDR/v1/$1" "${@:2}"; }
+            put() { api "$1" -f -o /dev/null -X PUT -d "$2"; }
+            dump() {
+                "$0" sim advance 10s >&2
+                for path in 'kv/?recurse' acl/{tokens,policies,roles,policy/name/router} agent/{services,checks} \
+                    catalog/nodes health/service/{router,ai-provider,web,sql} config/service-defaults; do
+                    api "$path" -f
+                done | grep -Ev '"(Create|Modify)Index"'
+            }
+
+            """#
+        let changes = #"""
+            put txn '[{"KV": {"Verb": "set", "Key": "../../a\n", "Value": "/wA=", "Flags": 18446744073709551615}}]'
+            put kv/config/ ''
+            put kv/config/router 1
+            put acl/role '{"Name": "app", "Policies": [{"Name": "router"}]}'
+            put acl/token '{"Roles": [{"Name": "app"}]}'
+            put agent/service/register '{"Name": "web", "Meta": {"a_b": "c"}, "Check": {"TTL": "1h"}}'
+            put agent/check/pass/service:web ''
+            put catalog/register '{"Node": "rds", "Address": "192.0.2.1", "Service": {"Service": "sql"},
+                "Checks": [{"Name": "up"}, {"Name": "ready", "ServiceID": "sql"}]}'
+            put session/create '{}'
+            dump > before
+            mkdir saved; echo mine > mine; ln -s ../mine saved/kv.json
+            "$0" sim save saved
+            "$0" sim save saved -force
+            """#
+
+        let flags = "-dev -sim-paused -log-level err -sim-seed-data "
+        var output = try await agent(
+            flags + "'\(SourceFile.root)/Examples/seed-data' -sim-acl deny",
+            functions + changes
+        )
+        output += try await agent(flags + "saved", functions + "dump > after; diff before after && echo Equal")
+        for text in ["saved is not empty", "Not saved: 1 session", "Equal"] {
+            expect(output, contains: text)
+        }
+        expect(!output.contains("curl:"), output)
+        expectEqual(folder.content("mine"), Array("mine\n".utf8))
+        expectEqual(folder.permissions(of: "saved/tokens.json"), 0o600)
+    }
+
+    @Test(arguments: [
+        (#"unset CONSUL_SIM_ADDR; "$0" sim crash leader && "$0" sim reset"#, "Reset the simulation at 127.0.0.1:"),
+        (
+            #"CONSUL_SIM_ADDR= CONSUL_HTTP_ADDR=http://localhost:${CONSUL_HTTP_ADDR#*:}/ "$0" sim advance 1s"#,
+            "Advanced"
+        ),
+        (#"CONSUL_SIM_ADDR= CONSUL_HTTP_ADDR=192.0.2.1:8500 "$0" sim reset"#, "no simulation has an agent there"),
+        (#""$0" run -- env CONSUL_SIM_ADDR=$CONSUL_SIM_ADDR "$0" sim reset"#, "belongs to the simulation at"),
+        (#""$0" kv put -token anonymous a blue 2> /dev/null; "$0" sim journal"#, "(Permission denied"),
+        (#""$0" sim wire '{"action": {"status": 500}}'"#, #"{"respond": "#),
+        (
+            #"""
+            "$0" kv put a 1
+            exec 3< <("$0" sim journal -follow); read first <&3
+            "$0" sim reset; "$0" kv put b 2; read second <&3
+            kill $agent; echo "${first##*body:},${second##*body:},$(cat <&3)."
+            """#,
+            " 1, 2,."
+        ),
+    ])
+    func sim_findsItsSimulation_andExplainsItself(script: String, text: String) async throws {
+        try await expect(agent("-dev -sim-acl deny -log-level err", script), contains: text)
+    }
+
+    @Test(.enabled(if: TestSystem.isLinux, "needs several loopback addresses"))
+    func simulation_takesNoFixedPort_andWarnsOfATakenCatalogAddress() async throws {
+        let probe =
+            "for port in 8301 8302 8503; do (: < /dev/tcp/127.0.9.9/$port) 2> /dev/null || echo -n closed,; done"
+        let port = try freePort()
+        let script = """
+            \(probe)
+            "$0" run -bind 127.0.9.9 -client 127.0.0.2 -http-port \(port) -dns-port -1 -sim-addr 127.0.0.1:0 -- \\
+                bash -c '\(probe); "$0" run -sim-servers 2 -http-port \(port) -dns-port -1 -- true' "$0"
+            """
+        let output = try await agent("-dev -bind 127.0.9.9 -client 127.0.9.9 -log-level err", script)
+        expect(output, contains: String(repeating: "closed,", count: 6))
+        expect(output, contains: "another program listens at 127.0.0.2:\(port)")
     }
 
     @Test(arguments: [("agnet", "agent"), ("sim kill leader", "crash"), ("scenario rnu", "run")])

@@ -64,6 +64,80 @@ struct SeedDataTests {
         expectEqual(loaded.services.count, 2)
     }
 
+    private static let secret = "22222222-2222-4222-8222-222222222222"
+
+    @Test(arguments: [0, 1])
+    func folder_takesConsulsOtherFormats_inAnyOrder(clients: Int) async throws {
+        let files = [
+            "a-router.hcl": #"Kind = "service-router"  Name = "web""#,
+            "a-token.json": #"{"SecretID": "\#(Self.secret)", "Roles": [{"Name": "app"}]}"#,
+            "b-role.json": #"{"Name": "app", "Policies": [{"Name": "reader"}, {"Name": "writer"}]}"#,
+            "reader.hcl": #"key_prefix "" { policy = "read" }"#,
+            "writer.json": #"{"service": {"web": {"policy": "write"}}}"#,
+            "defaults.json": #"{"Kind": "service-defaults", "Name": "web", "Protocol": "http"}"#,
+            "api.json": #"{"ID": "api-1", "Name": "api", "Meta": {"a_b": "c"}, "Check": {"TTL": "1h"}}"#,
+            "disk.json": #"{"Name": "disk", "TTL": "1h"}"#,
+            "rds.json": #"{"Node": "rds", "Address": "192.0.2.1", "Service": {"Service": "sql"}}"#,
+            "config/data.yml": "a: 1",
+            "kv/app.json": #"{"name": "value"}"#,
+        ]
+        for (name, text) in files {
+            try Files.makeDirectories(Files.directory(of: folder.path + "/" + name), mode: 0o700)
+            write(text, to: name)
+        }
+
+        let options = FakeConsul.Options(
+            clients: clients,
+            acl: .denyByDefault,
+            seedData: folder.path,
+            seed: 1,
+            clock: .manual
+        )
+        try await withFakeConsul(options) { consul in
+            for (path, text) in [
+                ("kv/config/data.yml?raw&token=" + Self.secret, "a: 1"), ("kv/app.json?raw", "value"),
+                ("config/service-router/web", "web"), ("catalog/service/api", "a_b"), ("catalog/service/sql", "rds"),
+                ("health/state/critical", "disk"),
+            ] {
+                try await expect(consul.call("GET", "/v1/" + path).text, contains: text)
+            }
+        }
+
+        var mask = TokenMask()
+        let origin = WorldOrigin(configuration: ConfigurationRecord(try FakeConsul.configuration(for: options)))
+        let recorded = mask.masked(origin).configuration
+        expect(!recorded.settings.orderedJSON.contains(Self.secret))
+        expectEqual(try recorded.load().simulation.seedCommands.count, 7)
+    }
+
+    @Test(arguments: [
+        ("", "x.json: the file is empty"),
+        (#"{"SecretID": "dev"}"#, "must be a UUID"),
+        (#"{"SecretID": "anonymous", "Policies": [{"Name": "none"}]}"#, "x.json: No such ACL policy"),
+        (#"[{"Name": "a", "Rules": ""}, {"Name": "a", "Rules": ""}]"#, "x.json: entry 2: "),
+        (#"{"Kind": "service-router", "Name": "web"}"#, "does not permit advanced routing"),
+        (#"{"Name": "a", "TTL": "1s", "ServiceID": "none"}"#, "x.json:1: Failed to register check"),
+        (#"{"Name": "a", "Prot": 1}"#, "read as a service registration"),
+        (#"{"Name": "a", "Service": {"Service": "web"}}"#, "prepared query"),
+        (#"{"retries": 3}"#, "move it into the subfolder kv"),
+        (#"{"ports": {"dns": 53}}"#, "needs a restart"),
+        (#"{"datacenter": "other"}"#, "needs a restart"),
+    ])
+    func reset_changesNothing_untilTheFileIsValid(text: String, reason: String) async throws {
+        try await withFakeConsul(.init(acl: .denyByDefault, seedData: folder.path, seed: 1, clock: .manual)) { consul in
+            try await consul.kv.put("color", "green")
+            write(text, to: "x.json")
+            let error = await #expect(throws: FakeConsulError.self) { try await consul.reset() }
+            expect(error?.reason ?? "", contains: reason)
+            try await expectEqual(consul.kv.list().map(\.text), ["green"])
+
+            write(#"[{"key": "color", "value": "cmVk"}, {"Name": "new"}]"#, to: "x.json")
+            try await consul.reset()
+            try await expectEqual(consul.kv.list().map(\.text), ["red"])
+            try await expectEqual(consul.health.instances(of: "new").count, 1)
+        }
+    }
+
     @Test func scenario_findsTheFolderBesideItsFile() throws {
         let text =
             #"seed_data = "."  step { crash = "follower"  for = "1s" }  expect { that = "value of color = blue" }"#
