@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 """A cluster that an experiment can ask and break, as processes (real or simulated) or as one simulation."""
-import http.client, json, os, re, shutil, signal, socket, struct, subprocess, threading, time
+import http.client, json, math, os, re, shutil, signal, socket, struct, subprocess, threading, time
 from concurrent.futures import Future
 
 now, sleep = time.monotonic, time.sleep
@@ -230,6 +230,13 @@ class Cluster:
         states = [check["Status"] for check in answer.list[0]["Checks"]]
         return next((s for s in ("critical", "warning") if s in states), "passing")
 
+    def rtt(self, a, b):
+        """The milliseconds between two nodes, as `consul rtt` computes them from the catalog's coordinates."""
+        known = {entry["Node"]: entry["Coord"] for entry in self.get("s1", "coordinate/nodes").list}
+        raw = math.dist(known[a]["Vec"], known[b]["Vec"]) + known[a]["Height"] + known[b]["Height"]
+        adjusted = raw + known[a]["Adjustment"] + known[b]["Adjustment"]
+        return 1000 * (adjusted if adjusted > 0 else raw)
+
     def new_token(self, name, rules):
         """Makes a policy and a token with it. Returns the token."""
         self.must("s1", "acl/policy", {"Name": name, "Rules": rules})
@@ -247,6 +254,8 @@ class Processes(Cluster):
     def open(self, addresses, port):
         self.process, self.addresses, self.ip = {}, addresses, dict(zip(self.names, addresses))
         self.ports = dict(zip(["http", "dns", "server", "serf_lan", "serf_wan", "grpc_tls"], range(port, port + 6)))
+        if self.real and b"Consul v1.7." in subprocess.check_output([self.binary, "version"]):
+            del self.ports["grpc_tls"]
         for name in self.names:
             if name in self.servers[3:]:                 # a fourth and fifth server join a cluster that runs
                 until(lambda: self.get("s1", "status/leader").json, 60)
@@ -326,6 +335,9 @@ class Simulation(Cluster):
 
     def thaw(self, *names):
         self.fault("resume", names)
+
+    def slow(self, name, seconds):
+        self.fault("slow", [name], latency="%dms" % round(1000 * seconds))
 
     def running(self, name):
         return self.get(name, "agent/version", timeout=2).said not in ("refused", "closed")
