@@ -82,6 +82,20 @@ struct WireRuleTable {
         return name
     }
 
+    /// Counts a DNS answer for the rules that stand for a single agent's slow link, and returns their total delay.
+    mutating func delayDNSAnswer() -> Duration {
+        var total = Duration.zero
+        for index in entries.indices where entries[index].plan.isLatency {
+            entries[index].matched += 1
+            entries[index].applied += 1
+            entries[index].affected += 1
+            for delay in entries[index].plan.delays {
+                total += delay.sample(from: &entries[index].random)
+            }
+        }
+        return total
+    }
+
     /// Returns the rules that apply to the request, in order. A final rule ends the list.
     ///
     /// - Parameter serial: The only rule to try; nil for all.

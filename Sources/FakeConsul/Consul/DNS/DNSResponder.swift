@@ -253,7 +253,13 @@ final class DNSResponder {
     }
 
     private func send(_ bytes: [UInt8]?, to id: RequestID) {
-        cluster.effects.append(.respondDNS(id, bytes))
+        let delay: Duration =
+            bytes == nil || cluster.faults.rules.isEmpty ? .zero : cluster.faults.rules.delayDNSAnswer()
+        guard delay > .zero else { return cluster.effects.append(.respondDNS(id, bytes)) }
+
+        cluster.journal.recordFaultEffect(on: id, .interception)
+        cluster.requests.expectArrival(at: cluster.now + delay)
+        cluster.schedule(after: delay, owner: self) { $0.cluster.effects.append(.respondDNS(id, bytes)) }
     }
 
     private func respond(to pending: PendingDNSRequest, failingWith failureMode: Fault.DNSFailureMode) {
