@@ -323,7 +323,7 @@ extension Limit {
         ),
         Limit(
             "bandwidth",
-            "Links have latency and loss, but no limit on their bandwidth, and Consul's own work takes no time.",
+            "Links have no limit on their bandwidth, and Consul's own work takes no time. A large message between agents only costs [TCP's round trips](cluster-behaviour.md#slow-links).",
             .harmless(
                 "The verdict is that of a network and of servers with capacity to spare. `slow` and `slow_disk` add delays"
             )

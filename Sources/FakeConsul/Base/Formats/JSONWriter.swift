@@ -7,6 +7,8 @@ package struct JSONWriter {
     let pretty: Bool
     private let indentation: StaticString
     private(set) var depth = 0
+    /// The number of bytes that base64 has added to binary values.
+    private(set) var base64Overhead = 0
     private var isFirst = true
     private var afterKey = false
     /// True to write every nil list as null (`FieldTraits.neverNull`).
@@ -102,6 +104,7 @@ package struct JSONWriter {
     /// Writes bytes like Go writes a `[]byte`: in base64, or null for a nil slice.
     mutating func base64(_ value: [UInt8]?) {
         guard let value else { return null() }
+        base64Overhead += value.count / 3
         beginValue()
         bytes.append(UInt8(ascii: "\""))
         value.withUnsafeBufferPointer { Base64.standard.append($0, to: &bytes) }

@@ -9,6 +9,14 @@ extension Links {
         case lost
     }
 
+    func minRoundTrip(between a: MachineID, and b: MachineID) -> Duration {
+        quality(from: a, to: b).latency + quality(from: b, to: a).latency
+    }
+
+    func meanRoundTrip(between a: MachineID, and b: MachineID) -> Duration {
+        (minRoundTrip(between: a, and: b) + maxRoundTrip(between: a, and: b)) / 2
+    }
+
     /// Decides what happens to a client's packet and its acknowledgement.
     func transmit(over link: LinkEnds, using random: inout SeededRandom) -> Transmission {
         guard !isHealthy else { return .delivered(there: .zero, back: .zero) }

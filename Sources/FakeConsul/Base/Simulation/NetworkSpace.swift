@@ -19,7 +19,10 @@ struct NetworkSpace {
         let count = distances.count
         guard count > 1 else { return [Point](repeating: Point(), count: count) }
 
-        let heights = (0..<count).map { height(of: $0, distances) }
+        // Vivaldi moves a single distant point away from the others, so that it stays nearest to itself.
+        let detours = (0..<count).map { height(of: $0, distances) }
+        let limit = detours.sorted()[count - 2]
+        let heights = detours.map { min($0, limit) }
         var residuals = distances
         var greatest = 0.0
         for row in 0..<count {

@@ -74,6 +74,10 @@ extension DNSResponder {
         ) { (view) throws(ConsulError) in
             result = try run(&view)
             var reply = Reply.empty
+            // The body is never sent to a client, but its size matters on a slow link.
+            if case .instances(let instances) = result {
+                reply = .json(instances)
+            }
             reply.lookup = lookup.serviceLookup(result)
             return reply
         }
@@ -109,7 +113,7 @@ extension DNSResponder {
                 )
             )
 
-            return .empty
+            return .json(result.instances)
         }
 
         // Use a separate cache entry, because HTTP responses have a different format.

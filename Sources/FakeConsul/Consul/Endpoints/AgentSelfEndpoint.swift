@@ -35,7 +35,10 @@ enum AgentSelfEndpoint: Endpoint {
         let statistics = AgentStatistics(agent: agent, cluster: cluster).groups
         let member = agent.member
         let meta = agent.local.node.meta
-        let coordinate = configuration.agent.disableCoordinates ? nil : cluster.coordinate(of: agent)
+        let settled = configuration.agent.disableCoordinates ? nil : cluster.coordinate(of: agent)
+        let coordinate = settled.map {
+            cluster.estimate(of: $0, by: agent, members: cluster.membership.memberCount(seenBy: agent))
+        }
         return .json { json in
             json.object { json in
                 json.append(["Config": config])

@@ -42,6 +42,7 @@ enum CatalogEndpoint: Endpoint {
     /// Returns a read operation with the settings that all catalog queries share.
     private static func read(
         _ options: QueryOptions,
+        hasStableBody: Bool = true,
         cacheType: String? = nil,
         cacheKey: String? = nil,
         staysInCache: Bool = false,
@@ -51,7 +52,7 @@ enum CatalogEndpoint: Endpoint {
             Read(
                 options: options,
                 showsConsistency: true,
-                hasStableBody: true,
+                hasStableBody: hasStableBody,
                 addsMetadataToErrors: true,
                 cacheType: cacheType,
                 cacheKey: cacheKey,
@@ -98,7 +99,7 @@ enum CatalogEndpoint: Endpoint {
         let meta = call.nodeMeta
         let source = call.source
         let options = try call.queryOptions()
-        return read(options) { (view) throws(ConsulError) in
+        return read(options, hasStableBody: source.node.isEmpty) { (view) throws(ConsulError) in
             let filter = try CompiledFilter.compile(options, for: Node.self)
             let found = view.store.catalog.listNodes(meta: meta, watch: &view.watch)
             let allowed = try view.visible(found.value) { filter.applied(to: $0) }
@@ -159,7 +160,8 @@ enum CatalogEndpoint: Endpoint {
         let name = try call.name(orReject: "Missing service name")
         call.declare(.readService(name, tags: tags ?? []))
         let previous = PreviousResult<[UInt8]>([])
-        return read(options, cacheType: "catalog-services") { (view) throws(ConsulError) in
+        return read(options, hasStableBody: source.node.isEmpty, cacheType: "catalog-services") {
+            (view) throws(ConsulError) in
             let authorizer = try view.initialAuthorizer()
             if connect && !authorizer.mayRead(service: name, ofPeer: peer) {
                 return .json([ServiceNode](), changeStatus: .stateUnread)

@@ -28,7 +28,7 @@ enum CoordinateEndpoint: Endpoint {
         return .read(Read(options: options, addsMetadataToErrors: true)) { (view) throws(ConsulError) in
             let seen = try view.visible(view.store.coordinates.list(watch: &view.watch))
             let narrowed = ACLFilterResult(
-                elements: narrowed(seen.elements, to: segment),
+                elements: view.estimates(of: narrowed(seen.elements, to: segment)),
                 isFiltered: seen.isFiltered
             )
             return .json(narrowed, index: view.store.coordinates.index)
@@ -50,7 +50,7 @@ enum CoordinateEndpoint: Endpoint {
                 return Reply(.notFound, index: index).with(.late)
             }
 
-            let renamed = found.map {
+            let renamed = view.estimates(of: found).map {
                 NodeCoordinate(node: name, segment: $0.segment, coordinate: $0.coordinate)
             }
             return .json(renamed, index: index)

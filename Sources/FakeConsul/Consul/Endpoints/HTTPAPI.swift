@@ -140,6 +140,7 @@ struct HTTPAPI {
         )
 
         caller.closesConnection = request.closesConnection(afterReading: 0)
+        caller.bodySize = request.body.count
         warnAboutMistakes(in: request, to: route, at: agent)
         if let reply = earlyReply(route, request, at: agent) {
             return cluster.submit(.reply(reply), from: caller)

@@ -58,7 +58,7 @@ enum HealthEndpoint: Endpoint {
             Read(
                 options: options,
                 showsConsistency: true,
-                hasStableBody: true,
+                hasStableBody: source.node.isEmpty,
                 addsMetadataToErrors: true
             )
         ) { (view) throws(ConsulError) in
@@ -100,7 +100,7 @@ enum HealthEndpoint: Endpoint {
         var read = Read(
             options: options,
             showsConsistency: true,
-            hasStableBody: true,
+            hasStableBody: source.node.isEmpty,
             cacheType: "health-services"
         )
 

@@ -15,11 +15,11 @@ extension ReadView {
             return values
         }
 
-        let origin = store.coordinates.of(source.node)
+        let origin = estimates(of: store.coordinates.of(source.node))
         guard !origin.isEmpty else { return values }
 
         let distances = values.map { value in
-            CoordinateTable.distance(from: origin, to: store.coordinates.of(node(value))) ?? .max
+            CoordinateTable.distance(from: origin, to: estimates(of: store.coordinates.of(node(value)))) ?? .max
         }
         return values.indices.sorted { (distances[$0], $0) < (distances[$1], $1) }.map { values[$0] }
     }

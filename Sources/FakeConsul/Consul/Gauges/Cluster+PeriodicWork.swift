@@ -155,19 +155,16 @@ extension Cluster {
         let position = fraction * Double(voters.count)
         let follower = voters[Int(position)]
         let roundTrip = roundTrip(from: leader, to: follower.id)
-        let silence = time - follower.lastContact
-        if !follower.isQuiescent, silence > roundTrip * 2 + raft.timings.heartbeatTimeout / 5 {
-            return silence
+        if follower.isSilent(at: time, roundTrip: roundTrip, raft.timings) {
+            return time - follower.lastContact
         }
 
-        // Several messages are in flight, so responses are less than a round trip apart. The numbers are fitted to the
-        // measurements in `cluster-behaviour.md`.
         let moment = position - position.rounded(.down)
-        return max(raft.timings.contactInterval, min(roundTrip * 0.8, .milliseconds(550))) * moment
+        return raft.timings.responseInterval(roundTrip: roundTrip) * moment
     }
 
     private func roundTrip(from agent: Agent, to peer: ServerID) -> Duration {
         guard let number = agentsByServerID[peer] else { return .zero }
-        return .seconds(coordinates.roundTripTime(between: agent, and: agents[number]))
+        return links.meanRoundTrip(between: agent.machine, and: agents[number].machine)
     }
 }

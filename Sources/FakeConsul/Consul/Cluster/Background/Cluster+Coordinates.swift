@@ -1,15 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// The agents' network coordinates.
 extension Cluster {
-    /// Returns an agent's coordinate in the gossip pool of its datacenter.
-    func coordinate(of agent: Agent) -> Coordinate {
-        let datacenter = agent.identity.datacenter
-        return coordinates.coordinate(of: agent, pool: "lan " + datacenter, among: agents) {
-            $0.identity.datacenter == datacenter
-        }
-    }
-
     /// Returns the servers of each datacenter with their coordinates, as a server knows them from the WAN pool (`consul
     /// agent/router GetDatacenterMaps`).
     func datacenterMaps(knownTo agent: Agent) -> [DatacenterMap] {
@@ -22,7 +13,7 @@ extension Cluster {
 
             let coordinate = NodeCoordinate(
                 node: server.identity.nodeName,
-                coordinate: coordinates.coordinate(of: server, pool: "wan", among: agents, where: \.identity.isServer)
+                coordinate: wanCoordinate(of: server)
             )
 
             maps[server.identity.datacenter, default: []].append(coordinate)
@@ -58,8 +49,8 @@ extension Cluster {
     static let coordinateBatchPeriod = Duration.seconds(5)
 
     /// Schedules updates from all agents, because a change of the links' quality changes the coordinates.
-    func linkQualitiesChanged() {
-        guard coordinates.takeLinkChange() else { return }
+    func linkQualitiesChanged(includesCuts: Bool) {
+        guard coordinates.takeLinkChange(includesCuts: includesCuts) else { return }
         for agent in agents where links[agent.machine] != .dead {
             agent.coordinates?.sendLater()
         }

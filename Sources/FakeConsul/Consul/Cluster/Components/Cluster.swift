@@ -249,6 +249,8 @@ final class RandomStreams {
     /// The selection of the agents that a fault affects.
     lazy var faults = root.fork("faults")
     lazy var coordinates = root.fork("coordinates")
+    /// The arrival of the followers' responses that confirm a leader.
+    lazy var responsesInFlight = root.fork("responses in flight")
     lazy var preparedQueries = root.fork("prepared queries")
     lazy var leaves = root.fork("leaf certificates")
     lazy var peerings = root.fork("peerings")

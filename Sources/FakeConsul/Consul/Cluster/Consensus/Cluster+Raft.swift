@@ -72,7 +72,9 @@ extension Cluster {
             server.raft.now = cluster.now
 
             do throws(RaftError) {
-                server.verifications[try server.raft.verifyLeader()] = completion
+                let id = try server.raft.verifyLeader()
+                server.verifications[id] = completion
+                cluster.expectResponsesInFlight(for: id, at: leader, server)
             } catch {
                 return completion(cluster, .failure(.internal(error.message)))
             }

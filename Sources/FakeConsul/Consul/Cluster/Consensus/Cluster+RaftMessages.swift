@@ -120,7 +120,9 @@ extension Cluster {
                 snapshot = route.server.snapshotState.map(Boxed.init)
             }
 
-            tcp.send(from: connection.socket, delivery(of: request, along: route)) { [snapshot] cluster in
+            let isSlow = tcp.isSlow(connection.socket)
+            let size = isSlow ? connection.recordPayload(of: request, snapshot: snapshot?.wrappedValue) : 0
+            tcp.send(from: connection.socket, delivery(of: request, along: route), size: size) { [snapshot] cluster in
                 cluster.receive(request, snapshot, from: source, on: connection, at: target)
             }
         }
@@ -149,7 +151,7 @@ extension Cluster {
     private func scheduleTimeout(of connection: RaftConnection, along route: Route) {
         guard connection.deadline == nil, let since = connection.busySince else { return }
 
-        connection.deadline = machines.runAfter(since + RaftConnection.timeout - now, at: route.source) { cluster in
+        connection.deadline = machines.runAfter(since + connection.timeout - now, at: route.source) { cluster in
             connection.deadline = nil
             cluster.fail(connection, connection.socket.state == .dialing ? .dialTimeout : .timeout, along: route)
         }
@@ -285,6 +287,40 @@ extension Cluster {
         }
     }
 
+    // MARK: Implied responses
+
+    /// Completes a verification with the responses that a real leader would have in flight. It keeps sending empty
+    /// requests, and the response to an earlier one confirms it, too (`hashicorp/raft replication.go`).
+    ///
+    /// Only followers that still follow the leader count, so that consistent reads stay linearizable.
+    func expectResponsesInFlight(for id: VerificationID, at leader: Agent, _ server: Server) {
+        guard !links.isUniform else { return }
+
+        var waits: [Duration] = []
+        for follower in server.raft.followers where follower.hasVote {
+            guard let peer = agentsByServerID[follower.id].map({ agents[$0] }),
+                let other = peer.server,
+                other.id == follower.id,
+                other.raft.term == server.raft.term,
+                links.isReliable(between: leader.machine, and: peer.machine)
+            else { continue }
+
+            let roundTrip = links.meanRoundTrip(between: leader.machine, and: peer.machine)
+            guard !follower.isSilent(at: now, roundTrip: roundTrip, server.raft.timings) else { continue }
+
+            let interval = server.raft.timings.responseInterval(roundTrip: roundTrip)
+            waits.append(min(roundTrip, random.responsesInFlight.duration(upTo: interval)))
+        }
+
+        let members = server.raft.membership.latest
+        let needed = members.quorum - (members.hasVote(server.id) ? 1 : 0)
+        guard needed > 0, waits.count >= needed else { return }
+
+        machines.resumeRequest(after: waits.sorted()[needed - 1], at: leader) { cluster in
+            server.verifications.removeValue(forKey: id)?(cluster, .success(()))
+        }
+    }
+
     // MARK: Quiescence
 
     /// Makes a leader and a follower quiescent if their links are so good that heartbeats would change nothing.
@@ -360,6 +396,22 @@ extension Cluster {
                 }
             }
         }
+    }
+}
+
+extension RaftTimings {
+    /// Returns the time between two responses of a real follower. Several messages are in flight, so on a slow link it
+    /// is less than a round trip. The numbers are fitted to the measurements in `cluster-behaviour.md`.
+    func responseInterval(roundTrip: Duration) -> Duration {
+        max(contactInterval, min(roundTrip * 0.8, .milliseconds(550)))
+    }
+}
+
+extension FollowerProgress {
+    /// Returns true if the follower's last response is older than its link's latency can explain.
+    func isSilent(at time: Instant, roundTrip: Duration, _ timings: RaftTimings) -> Bool {
+        let limit: Duration = roundTrip * 2 + timings.heartbeatTimeout / 5
+        return !isQuiescent && time - lastContact > limit
     }
 }
 

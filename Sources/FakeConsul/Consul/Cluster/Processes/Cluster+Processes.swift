@@ -237,7 +237,7 @@ extension Cluster {
         checkQuiescence()
         tcp.linksChanged(at: agent?.machine)
         membership.topologyChanged(at: agent, join: joins.begin)
-        linkQualitiesChanged()
+        linkQualitiesChanged(includesCuts: agent == nil)
         watchPeriodicCalls()
         serverAgents.forEach(countContacts)
         if let agent, agent.configuration.isObserved {

@@ -328,11 +328,9 @@ extension Cluster {
 
     /// Returns the datacenters that a server knows: its own first, then the others, nearest first.
     func datacenters(knownTo agent: Agent) -> [String] {
-        let others = agent.remoteServers.compactMap { name, servers in
-            servers.order
-                .map { links.quality(from: agent.machine, to: agents[$0].machine).latency }
-                .min()
-                .map { (distance: $0, name: name) }
+        let known = agent.remoteServers.filter { !$0.value.order.isEmpty }
+        let others: [(distance: Int64, name: String)] = known.map { name, servers in
+            (known.count > 1 ? wanDistance(from: agent, to: servers.order) : 0, name)
         }
 
         return [agent.identity.datacenter] + others.sorted { $0 < $1 }.map(\.name)

@@ -168,7 +168,8 @@ extension Cluster: ParkedQueriesDelegate {
             now: now,
             knowsLeader: server.knowsLeader,
             lastContact: server.lastContact(at: now),
-            oldestHopRelease: read.oldestHopRelease
+            oldestHopRelease: read.oldestHopRelease,
+            isKeptInCache: read.usesCache && !read.agesInCache
         )
     }
 

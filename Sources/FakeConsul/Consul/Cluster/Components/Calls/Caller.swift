@@ -22,6 +22,8 @@ final class Caller {
     var keyWarning: String?
     /// True if the connection closes after the response, because the handler has not read the request's body.
     var closesConnection = false
+    /// The size of the request's body, which is about that of the RPC that carries it.
+    var bodySize = 0
 
     init(
         id: RequestID,

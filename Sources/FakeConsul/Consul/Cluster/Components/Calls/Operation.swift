@@ -205,6 +205,8 @@ struct ReadView {
     var knowsLeader = true
     var lastContact = Duration.zero
     var oldestHopRelease: ConsulRelease?
+    /// True if a real agent would serve the same result from its cache until the index changes.
+    var isKeptInCache = false
     /// True if the result has a list in random order.
     var hasRandomOrder = false
 

@@ -3,6 +3,9 @@
 /// Simulates calls between agents, which share one connection to each server. The error messages are those of Consul's
 /// pool and Go's network library (`consul agent/pool/pool.go`).
 final class RPCNetwork {
+    /// The bytes that a yamux stream can send before the receiver must allow more. Consul keeps this default.
+    private static let streamWindow = 256 << 10
+
     private let machines: Machines<Cluster>
     private let tcp: TCPNetwork
     /// The connections that each agent has dialed, oldest first.
@@ -155,7 +158,28 @@ final class RPCNetwork {
         }
 
         call.sentAt = now
-        tcp.send(from: connection.socket, .buffered) { $0.rpc.arrived(call, on: connection, in: $0) }
+        let size = tcp.isSlow(connection.socket) ? call.caller.bodySize : 0
+        send(size, of: call, from: connection.socket, .buffered) { $0.rpc.arrived(call, on: connection, in: $0) }
+    }
+
+    /// Sends a request or a response, one stream window at a time. Other calls use the connection in between.
+    private func send(
+        _ size: Int,
+        of call: RPCCall,
+        from socket: TCPSocket,
+        _ delivery: TCPSocket.Delivery,
+        _ arrived: @escaping (Cluster) -> Void
+    ) {
+        guard size > Self.streamWindow, call.transport == .rpc, let peer = socket.peer else {
+            return tcp.send(from: socket, delivery, size: size, arrived)
+        }
+
+        tcp.send(from: socket, size: Self.streamWindow) { cluster in
+            cluster.tcp.send(from: peer) { cluster in
+                guard call.stage != .ended else { return }
+                cluster.rpc.send(size - RPCNetwork.streamWindow, of: call, from: socket, delivery, arrived)
+            }
+        }
     }
 
     private func failWithoutSending(_ call: RPCCall, from source: Agent, _ reason: String) {
@@ -203,7 +227,13 @@ final class RPCNetwork {
         guard let server = connection.socket.peer else { return }
 
         call.stage = .outcome
-        tcp.send(from: server) { cluster in
+        var size = 0
+        // A real agent would have served a cache hit without this call.
+        if tcp.isSlow(server), case .success(let shared) = outcome, shared.readInfo?.cache?.isHit != true {
+            size = shared.messageSize
+        }
+
+        send(size, of: call, from: server, .awaited) { cluster in
             guard case .outcome = call.stage else { return }
             cluster.rpc.end(call, on: connection)
             if call.transport == .rpc, case .success = outcome {

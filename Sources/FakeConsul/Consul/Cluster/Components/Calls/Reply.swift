@@ -135,6 +135,22 @@ struct Reply {
         return reply
     }
 
+    /// Estimates the size of the RPC response. MessagePack is about as long as compact JSON, but needs no base64.
+    func estimateMessageSize() -> Int {
+        switch body {
+        case .none:
+            return 0
+        case .text(let text):
+            return text.utf8.count
+        case .bytes(let bytes, _):
+            return bytes.count
+        case .json(let write):
+            var json = JSONWriter()
+            write(&json)
+            return json.bytes.count - json.base64Overhead
+        }
+    }
+
     static func bool(_ value: Bool) -> Reply {
         .json { $0.bool(value) }
     }
@@ -175,6 +191,7 @@ typealias ClusterCompletion<Value> = (Cluster, Result<Value, ConsulError>) -> Vo
 final class SharedReply {
     let reply: Reply
     let readInfo: ReadInfo?
+    private(set) lazy var messageSize: Int = reply.estimateMessageSize()
     private var rendered: [(form: ResponseFormat, agent: Int, response: Response)] = []
 
     init(_ reply: Reply, readInfo: ReadInfo? = nil) {

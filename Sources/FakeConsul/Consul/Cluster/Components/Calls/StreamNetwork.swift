@@ -333,10 +333,19 @@ final class StreamNetwork {
             stream.deliveredIndex = max(index, 1) - 1
         }
 
+        // Only the first result is sent in full, and later ones as changes. Protobuf has no field names, which are
+        // about half of the JSON.
+        var size = 0
+        if tcp.isSlow(serverEnd), stream.eventsInTransit == 0, stream.subscription?.hasReceived == false,
+            case .success(let update) = event
+        {
+            size = update.reply.estimateMessageSize() / 2
+        }
+
         let isHeldUp = serverEnd.losses > 0 || links[agent.machine] == .frozen
         stream.pendingEvent = isHeldUp ? event : nil
         stream.eventsInTransit += 1
-        sendMessage(of: stream, from: serverEnd) { [event] cluster in
+        sendMessage(of: stream, from: serverEnd, size: size) { [event] cluster in
             guard stream.subscription != nil else { return }
             stream.eventsInTransit -= 1
             stream.deliveredIndex = index
@@ -355,9 +364,10 @@ final class StreamNetwork {
     private func sendMessage(
         of stream: SubscriptionStream,
         from socket: TCPSocket,
+        size: Int = 0,
         _ arrived: @escaping (Cluster) -> Void
     ) {
-        tcp.send(from: socket, .awaited, arrived)
+        tcp.send(from: socket, .awaited, size: size, arrived)
 
         let isAwaited = stream.subscription?.view.map { $0.latest == nil || parked.hasQueries(for: $0) } ?? false
         if isAwaited || socket.lastArrival - now <= Cluster.maxClockLead {

@@ -9,6 +9,8 @@ final class RaftConnection {
 
     /// The time within which a request must get its reply (`consul agent/consul/server.go`).
     static let timeout = Duration.seconds(10)
+    /// A snapshot gets one timeout for this many bytes (`DefaultTimeoutScale`).
+    private static let timeoutScale = 256 << 10
 
     let socket: TCPSocket
     let purpose: Purpose
@@ -26,12 +28,37 @@ final class RaftConnection {
     var waiting: [RaftMessage<Command>] = []
     /// True once the peer has logged that the connection was reset.
     var hasLoggedReset = false
+    /// The indexes of the entries that were last sent over a slow link. Those of a snapshot start at zero.
+    private var lastPayload: ClosedRange<LogIndex>?
+    /// The timeout for that payload.
+    private(set) var timeout = RaftConnection.timeout
 
     init(_ socket: TCPSocket, for purpose: Purpose, peerID: ServerID, peer: AgentIdentity) {
         self.socket = socket
         self.purpose = purpose
         self.peerID = peerID
         self.peer = peer
+    }
+
+    /// Records a request on a slow link, and returns its size. `RaftNode` repeats a request while it has no reply. A
+    /// real leader waits instead, so repeated data doesn't count.
+    func recordPayload(of request: RaftMessage<Command>, snapshot: StateSnapshot?) -> Int {
+        switch request {
+        case .appendEntries(let append):
+            guard let first = append.entries.first, let last = append.entries.last else { return 0 }
+            let new = append.entries.filter { lastPayload?.contains($0.index) != true }
+            lastPayload = first.index...last.index
+            timeout = Self.timeout
+            return new.reduce(0) { $0 + $1.binaryEncoding.count }
+        case .installSnapshot(let install):
+            let indexes: ClosedRange<LogIndex> = 0...install.mark.index
+            guard lastPayload != indexes, let size = snapshot?.binaryEncoding.count else { return 0 }
+            lastPayload = indexes
+            timeout = Self.timeout * max(1, size / Self.timeoutScale)
+            return size
+        default:
+            return 0
+        }
     }
 }
 

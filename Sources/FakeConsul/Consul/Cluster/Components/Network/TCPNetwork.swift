@@ -4,7 +4,8 @@
 ///
 /// It models outcomes, not packets. A transmission succeeds if both the data and its acknowledgement get through.
 /// Otherwise, the socket sends nothing more until a retransmission has succeeded, as with a congestion window of one
-/// segment. A healthy, idle connection schedules no events.
+/// segment. On a slow link, a large message also waits for the `CongestionWindow`. A healthy, idle connection schedules
+/// no events.
 final class TCPNetwork {
     /// Consul's timeout for all three protocols (`pool.DefaultDialTimeout`, and the Raft transport's `Timeout`).
     private static let dialTimeout = Duration.seconds(10)
@@ -120,12 +121,21 @@ final class TCPNetwork {
 
     // MARK: Sending
 
+    /// Returns true if the size of a message matters. Sizes are expensive to compute, so senders check this first.
+    func isSlow(_ socket: TCPSocket) -> Bool {
+        !links.isUniform && links.maxRoundTrip(between: socket.machine, and: socket.remote) > Cluster.maxClockLead
+    }
+
     /// Sends a message. It arrives after all earlier ones, unless the connection ends first.
-    func send(from socket: TCPSocket, _ delivery: TCPSocket.Delivery = .awaited, _ arrived: @escaping (Cluster) -> Void)
-    {
+    func send(
+        from socket: TCPSocket,
+        _ delivery: TCPSocket.Delivery = .awaited,
+        size: Int = 0,
+        _ arrived: @escaping (Cluster) -> Void
+    ) {
         guard socket.isUsable else { return }
 
-        let message = TCPSocket.Message(delivery: delivery, arrived: arrived)
+        let message = TCPSocket.Message(delivery: delivery, size: size, arrived: arrived)
         guard socket.losses == 0, socket.sendQueue.isEmpty, let peer = socket.peer else {
             return socket.sendQueue.append(message)
         }
@@ -153,7 +163,8 @@ final class TCPNetwork {
             if !socket.awaitsAcknowledgement, peer.state == .open {
                 socket.awaitsAcknowledgement = true
                 for message in socket.sendQueue.takeAll() {
-                    deliver(message, from: socket, to: peer, after: delay)
+                    let wait = waitForWindow(of: socket, size: message.size)
+                    deliver(message, from: socket, to: peer, after: wait + delay)
                 }
             }
 
@@ -169,6 +180,14 @@ final class TCPNetwork {
         if socket.state == .closing {
             remove(socket)
         }
+    }
+
+    private func waitForWindow(of socket: TCPSocket, size: Int) -> Duration {
+        guard size > 0 || socket.window.isInUse else { return .zero }
+
+        let roundTrip = links.meanRoundTrip(between: socket.machine, and: socket.remote)
+        // Only Raft has no keep-alive, because a real leader sends requests all the time.
+        return socket.window.send(size, at: now, roundTrip: roundTrip, canPause: socket.keepAlive != nil)
     }
 
     private func packet(from source: MachineID, to target: MachineID) -> LinkOutcome {
@@ -203,6 +222,7 @@ final class TCPNetwork {
 
     private func backOff(_ socket: TCPSocket) {
         socket.losses += 1
+        socket.window = CongestionWindow()
         let link = LinkEnds(source: socket.machine, target: socket.remote)
         guard let pause = links.backoff(on: link, losses: socket.losses, isOrphan: socket.state == .closing) else {
             return socket.state == .closing ? remove(socket) : fail(socket, .timeout, after: .zero)

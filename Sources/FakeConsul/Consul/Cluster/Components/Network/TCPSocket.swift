@@ -54,6 +54,8 @@ final class TCPSocket {
 
     struct Message {
         let delivery: Delivery
+        /// The size in bytes; zero if it is too small to matter, or if the link is fast.
+        var size = 0
         let arrived: (Cluster) -> Void
     }
 
@@ -86,6 +88,7 @@ final class TCPSocket {
     var isStalled = false
     /// The arrival time of the latest message. Later messages don't overtake it.
     var lastArrival: Instant
+    var window = CongestionWindow()
 
     /// True if the peer has closed the connection in order, after its last message.
     var hasReceivedEnd = false
