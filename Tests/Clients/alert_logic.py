@@ -125,15 +125,22 @@ def check_report_of_real_prometheus():
         "Expiry": "consul_agent_tls_cert_expiry < 14 * 86400",
         "NotSimulated": "consul_serf_snapshot_compact > 0",
     }
-    group = [{"alert": name, "expr": query, "labels": {"severity": "critical"}} for name, query in rules.items()]
+    group = [
+        {"alert": name, "expr": query, "labels": {"severity": "critical"}}
+        for name, query in rules.items()
+    ]
     with copy_of_examples() as folder:
         (folder / "rules.yml").write_text(json.dumps({"groups": [{"name": "a", "rules": group}]}))
         flags = ["-only=dead-server", "-seed=1", "-report", folder / "a.html"]
-        text = subprocess.check_output([BINARY, "alerts", "test", folder / "pipeline/monitor.hcl", *flags], text=True)
+        text = subprocess.check_output(
+            [BINARY, "alerts", "test", folder / "pipeline/monitor.hcl", *flags], text=True
+        )
         html = (folder / "a.html").read_text()
 
     assert re.search(r"never fired:\n  Expiry\n  NotSimulated +Consul has", text), text
-    assert re.search(r'"alert":"ServerDown".{,200}"firing":\[\[.{,30}"pages":\[\d.{,200}"points":\[\[', html)
+    chart, _ = json.JSONDecoder().raw_decode(html, html.index('{"alert":"ServerDown"'))
+    assert 60 < chart["firing"][0][0] < chart["pages"][0], chart
+    assert {value for _, value in chart["curves"][0]["points"]} == {0, 1}, chart
 
 
 def all_pages(outage):

@@ -195,6 +195,18 @@ extension ScenarioProgramTests {
         ),
     ]
 
+    @Test func start_thatComputesForLongerThanItsStartsIn_isNoticed() async throws {
+        let text = """
+            program "app" {
+              command   = "test -e $TMPDIR/a && (ulimit -t 2; while :; do :; done); touch $TMPDIR/a; exec sleep 999"
+              starts_in = "10ms"
+            }
+            step { at = "2s"  restart = "app" }
+            expect { always = "leader elected" }
+            """
+        try await expect(run(text).output, contains: "which is more than its starts_in")
+    }
+
     /// The limit on its CPU time ends the loop after two seconds, however busy the machine is.
     @Test(arguments: [("2s", 3), ("1m", 0)] as [(String, Int32)])
     func slowStart_onlyWithdrawsATimeLimit_thatItCouldExceed(limit: String, status: Int32) async throws {
