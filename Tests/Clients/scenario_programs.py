@@ -122,7 +122,7 @@ def main():
         return
 
     failures = []
-    for case in (case for case in CASES if case.name in names or case.tool in names):
+    for case in (case for case in CASES if case.name in names or case.name.split("-")[0] in names):
         if not shutil.which(case.tool):
             print(f"SKIPPED: {case.name}, because {case.tool} is not installed", flush=True)
             continue
