@@ -2,6 +2,7 @@
 from cluster import *
 WATCHES = [{"type": "key", "key": "k%d" % i, "args": ["true"]} for i in range(8)]
 CLUSTER = dict(servers=1, clients=0, config={"limits": {"http_max_conns_per_client": 12}, "watches": WATCHES})
+PROCESSES = True
 
 
 def run(c):

@@ -64,7 +64,7 @@ struct AgentWatchesTests {
         expectEqual(world.cluster.requests.blockedClientCount, 0)
     }
 
-    /// Real agents called at once after 13 of 16 and 18 of 24 restarts.
+    /// Real agents called at once after 60 of 88 restarts.
     @Test(arguments: [false, true])
     func firstCall_usuallyComesAtOnce_afterARestartWithData(wipes: Bool) throws {
         let world = try TestWorld(servers: 1, clients: 1, json: Self.watch(Self.key))
@@ -78,7 +78,7 @@ struct AgentWatchesTests {
             world.advance(by: .seconds(5))
             expectEqual(log.inputs(at: "c1").count, before + 1)
         }
-        expect(atOnce, isIn: wipes ? 0..<1 : 14..<24)
+        expect(atOnce, isIn: wipes ? 0..<1 : 13..<23)
     }
 
     @Test func watches_areRefused_beyondTheConnectionLimit() throws {

@@ -138,7 +138,7 @@ extension Cluster {
 
     /// The measured chances that serf's rejoin comes before `retry_join`, and before the first queries of watches.
     private static let rejoinBeforeRetryJoin = Ratio(2, in: 5)
-    private static let rejoinBeforeWatches = Ratio(4, in: 5)
+    private static let rejoinBeforeWatches = Ratio(3, in: 4)
 
     /// Decides the races between serf's `handleRejoin` and the rest of an agent's start. That join accepts old events,
     /// whereas `retry_join` ignores them. A watch that comes before it finds no server, and backs off.

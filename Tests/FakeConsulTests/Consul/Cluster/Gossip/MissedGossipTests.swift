@@ -65,7 +65,7 @@ struct MissedGossipTests {
         expectEqual(Self.eventNames(at: "c1", in: world), names)
     }
 
-    /// Real clusters had 6 to 11 late deliveries.
+    /// Real clusters had 5 to 11 late deliveries.
     @Test func fewEvents_areLate_amongEightAgents() throws {
         let world = try TestWorld(servers: 1, clients: 7)
         var late = 0
@@ -80,7 +80,7 @@ struct MissedGossipTests {
         expectEqual(Set(world.cluster.agents.map { $0.events.count }), [150])
     }
 
-    /// Real agents got the event after 9 and 11 of 24 restarts.
+    /// Real agents got the event after 9 to 14 of 24 restarts.
     @Test(arguments: [false, true])
     func restartedAgent_sometimesGetsMissedEvents_unlessItHasLeft(leaves: Bool) throws {
         let world = try TestWorld(servers: 1, clients: 1)
