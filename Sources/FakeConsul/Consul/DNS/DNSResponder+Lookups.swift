@@ -75,7 +75,7 @@ extension DNSResponder {
             result = try run(&view)
             var reply = Reply.empty
             // The body is never sent to a client, but its size matters on a slow link.
-            if case .instances(let instances) = result {
+            if case .instances(let instances, _) = result {
                 reply = .json(instances)
             }
             reply.lookup = lookup.serviceLookup(result)
