@@ -156,7 +156,7 @@ extension Cluster {
     /// These follow the built-in ACLs and the bootstrap entries, which they can refer to and replace.
     private func writeSeedRecords(on agent: Agent) {
         for var command in agents[0].configuration.simulation.seedCommands {
-            if case .acl(var change) = command, change.tokens.first?.createTime == .zeroValue {
+            if case .acl(var change) = command, let token = change.tokens.first, token.createTime == .zeroValue {
                 change.tokens[0].createTime = clock(of: agent)
                 command = .acl(change)
             }
