@@ -181,7 +181,8 @@ struct SeedExport {
                 if durations.contains(name), let nanoseconds = Int64(value.text) {
                     return (name, Duration.nanoseconds(nanoseconds).document)
                 }
-                return name == "H2PingUseTLS" && type.h2Ping.isEmpty ? nil : (name, value)
+                let isUnused = value == .object([]) || name == "H2PingUseTLS" && type.h2Ping.isEmpty
+                return isUnused ? nil : (name, value)
             }
         )
     }
