@@ -161,9 +161,11 @@ extension World {
             cluster.adoptRole(of: agent)
         }
 
+        // A client agent without registrations has only its ID and serf's files.
+        let isSameClient = isSame && !plan.identity.isServer && !plan.registrations[.serf].isEmpty
         cluster.restart(
             agent,
-            wipingData: !plan.isRestarted && !isRolledBack,
+            wipingData: !plan.isRestarted && !isRolledBack && !isSameClient,
             hasNewID: !isSame,
             newServerData: changesRole ? plan.durable : nil
         )

@@ -105,6 +105,25 @@ struct MissedGossipTests {
         expectEqual(Set(received).count < received.count, !leaves, "repeats events")
     }
 
+    @Test func restartedProcess_keepsItsID_andGetsMissedEvents_withoutRetryJoin() throws {
+        let world = TestWorld(WorldPlan(agents: [], seed: 3, isMultiProcess: true))
+        try world.joinProcesses([("s1", #""server":true,"bootstrap_expect":1"#), ("c1", #""server":false"#)])
+        let id = world["c1"].identity.nodeID
+        let record = AgentRecord(world["c1"])
+        try world.change { try $0.apply(.processExited(process: "c1")) }
+        try world.json("PUT", "/v1/event/fire/deploy", at: "s1")
+        world.advance(by: .seconds(2))
+
+        var process = PeerHello()
+        process.name = "c1"
+        process.datacenter = "dc1"
+        process.federation = "dc1"
+        try world.change { try $0.apply(.processJoined(process: process, [record])) }
+        world.advance(by: .seconds(1))
+        expectEqual(world["c1"].identity.nodeID, id)
+        expectEqual(Self.eventNames(at: "c1", in: world), ["deploy"])
+    }
+
     @Test func frozenAgent_hearsOfANewLeader_whenItResumes() throws {
         let world = try TestWorld(servers: 3, clients: 1)
         let before = Self.logCount(of: "New leader elected", at: world["c1"])
