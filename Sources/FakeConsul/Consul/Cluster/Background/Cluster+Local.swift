@@ -34,8 +34,10 @@ extension Cluster {
         }
 
         let isReady = isFirst && agent.incarnation > 1 && random.gossip.chance(Ratio(4, in: 5))
+        // A rejected agent sees the servers while its first sync is still failing, which would cancel a restart.
+        let restarts = isReady && !membership.isRejected(agent)
         withLocal(of: agent) {
-            isReady ? $0.restartSync(after: .zero, at: now) : $0.serverCameUp(at: now)
+            restarts ? $0.restartSync(after: .zero, at: now) : $0.serverCameUp(at: now)
         }
     }
 

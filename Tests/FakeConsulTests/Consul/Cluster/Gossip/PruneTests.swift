@@ -76,6 +76,8 @@ struct PruneTests {
         try removeFailedAgent(in: world, query: query)
         world.advance(by: .seconds(down))
         try world.inject(.restart("c1", atNewAddress: true))
+        world.advance(by: .seconds(4))
+        try expectEqual(world.json("/v1/catalog/nodes").elements.count, 2)
 
         let isBack = { world.cluster.membership.status(of: world["c1"], seenBy: world["s1"]) == .alive }
         expectEqual(world.wait(.seconds(25), until: isBack), down == 40)
