@@ -178,7 +178,12 @@ extension FakeConsul.Options {
                 simulation: simulation,
                 readDatacenter: DatacenterSource.readPrintingNotes,
                 readSeedData: ConfigurationLoader.seedData,
-                onSite: { ConfigurationLoader.printOnce($0.summary) }
+                onSite: { ConfigurationLoader.printOnce($0.summary) },
+                onNoEffect: { warning in
+                    if warning.hasPrefix(AgentConfiguration.seedWarning) {
+                        ConfigurationLoader.printOnce(warning)
+                    }
+                }
             )
         } catch {
             throw FakeConsulError(error.message)

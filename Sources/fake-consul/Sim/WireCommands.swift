@@ -107,7 +107,14 @@ extension Subcommand {
         let unlimited = resource.split(separator: "&").filter { !$0.hasPrefix("limit=") }.joined(separator: "&")
         var since = "1970-01-01T00:00:00Z"
         var seen: Set<[String]> = []
-        while true {
+        var worldStart: String?
+        for round in 0... {
+            // The history can be large.
+            let start = round % 8 == 0 ? try call.read("history").text("start") : worldStart
+            if let previous = exchange(&worldStart, with: start), previous != start {
+                Terminal.printError("The simulation was reset. The requests just before that may be missing.")
+            }
+
             // The clock is read first, so that the rounds overlap and miss no request.
             let now = try call.read("clock").text("now")
             let query = "&limit=\(Int.max)&ended_since=\(PercentEncoding.encodeQueryPart(since))"

@@ -118,6 +118,27 @@ struct LocalAgentUseTests {
         (#""$0" run -- env CONSUL_SIM_ADDR=$CONSUL_SIM_ADDR "$0" sim reset"#, "belongs to the simulation at"),
         (#""$0" kv put -token anonymous a blue 2> /dev/null; "$0" sim journal"#, "(Permission denied"),
         (#""$0" sim wire '{"action": {"status": 500}}'"#, #"{"respond": "#),
+        (#""$0" sim wire '{"action": "respond", "status": 500}'"#, #"{"respond": "#),
+        (#"mkdir s; echo | tee s/a > s/a~; "$0" run -sim-seed-data s -- true"#, #""s/a~", because it is a backup"#),
+        (#"echo '{"domain": "a"}' > a.json; "$0" run -sim-seed-data a.json -- true"#, "sets domain for the agents"),
+        (#"echo '{}' > a.json; "$0" scenario run leader-loss -seed-data a.json"#, "a.json has no data"),
+        (
+            #"""
+            echo '{"Name": "a", "Port": 1, "Connect": {"SidecarService": {}}}' > a.json
+            "$0" run -sim-seed-data a.json -- "$0" sim save s
+            echo $("$0" run -sim-seed-data s -- sh -c \
+                '"$0" catalog services; "$0" services deregister -id a >&2; "$0" catalog services' "$0")
+            """#,
+            "a a-sidecar-proxy consul consul"
+        ),
+        (
+            #"""
+            "$0" kv put a 1
+            exec 3< <("$0" sim journal -follow -json 2>&1); read first <&3
+            "$0" sim reset; read second <&3; echo "$second"
+            """#,
+            "just before that may be missing"
+        ),
         (
             #"""
             "$0" kv put a 1

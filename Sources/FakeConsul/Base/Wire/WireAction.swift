@@ -110,9 +110,10 @@ extension WireAction: JSONWritable {
 
     init(json: JSONValue, at path: String) throws(FakeConsulError) {
         switch json {
-        case .string(let name):
+        case .string(let name) where name != "respond":
             try self.init(name, .object([]), at: path)
-        case .object where json["status"] != nil:
+        case .string("respond"),
+            .object where json["status"] != nil:
             throw FakeConsulError(
                 #"status is an option of the action respond: write {"respond": {"status": 500}}"#,
                 field: path

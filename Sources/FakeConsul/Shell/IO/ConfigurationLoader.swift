@@ -148,6 +148,8 @@ package enum ConfigurationLoader {
                 if !toolFiles.contains(String(name)) {
                     printOnce("seed data: skipping \(GoQuote.quote(path)), because it is hidden")
                 }
+            } else if depth > 0, ["~", "#", ".bak", ".orig"].contains(where: path.hasSuffix) {
+                printOnce("seed data: skipping \(GoQuote.quote(path)), because it is a backup")
             } else if stat(path, &found) != 0 {
                 throw FormatError("seed data: \(path): \(SystemError.last.message)")
             } else if found.st_mode & S_IFMT == S_IFDIR {

@@ -60,7 +60,9 @@ package final class EmbeddedTestbed: Testbed {
                 simulation: settings,
                 readDatacenter: readDatacenter,
                 readSeedData: reader,
-                onNoEffect: onNoEffect
+                onNoEffect: {
+                    $0.hasPrefix(AgentConfiguration.seedWarning) ? ConfigurationLoader.printOnce($0) : onNoEffect($0)
+                }
             )
         }
 

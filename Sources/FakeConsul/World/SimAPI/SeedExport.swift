@@ -43,6 +43,8 @@ struct SeedExport {
         omit(acl.tokens.count - tokens.count, "token", " with an expiration time or from a login")
         omit(acl.authMethods.count, "auth method")
         omit(acl.bindingRules.count, "binding rule")
+        let intentions = state.configEntries.all.flatMap { body($0).list("Sources") }
+        omit(intentions.count { !$0.text("LegacyID").isEmpty }, "legacy intention ID", ", with metadata")
         omit(state.sessions.count, "session")
         omit(state.peerings.all.count, "peering")
         omit(cluster.instances.all.count, "simulated instance")
@@ -132,7 +134,17 @@ struct SeedExport {
         for agent in agents {
             let local = agent.local
             for service in local.state.allServices where !instances.contains("\(agent.number) \(service.id)") {
-                services.append(definition(of: service, at: local))
+                guard local.state.services[service.id]?.isSidecar != true else { continue }
+
+                // Only a sidecar inside its service's definition is deregistered with that service.
+                var fields = definition(of: service, at: local)
+                let sidecarID = service.id + "-sidecar-proxy"
+                if let sidecar = local.state.service(sidecarID), local.state.services[sidecarID]?.isSidecar == true {
+                    let nested: JSONMembers = ["SidecarService": definition(of: sidecar, at: local).without(["ID"])]
+                    let connect = (fields["Connect"] ?? .null).adding(nested)
+                    fields = fields.without(["Connect"]).adding(["Connect": connect])
+                }
+                services.append(fields)
             }
             for check in local.state.allChecks where check.serviceID.isEmpty {
                 guard let fields = definition(of: check, at: local)?.renaming("CheckID", to: "ID") else { continue }

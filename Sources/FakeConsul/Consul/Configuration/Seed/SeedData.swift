@@ -49,7 +49,21 @@ struct SeedData: Sendable {
             if let found = try source.seedRecords(release) {
                 records += found
             } else {
-                tree.merge(try source.seedSettings(release, report))
+                let settings = try source.seedSettings(release, report)
+                tree.merge(settings)
+
+                // An application's own JSON can look like settings.
+                let names = settings.json.members.map(\.name)
+                let unexpected = names.filter { !["service", "services", "check", "checks"].contains($0) }
+                let subject = AgentConfiguration.seedWarning + file.path
+                if names.isEmpty {
+                    report.warn("\(subject) has no data")
+                } else if source.format == .json, file.name != "agent.json", !unexpected.isEmpty {
+                    let list = abbreviated(unexpected) { $0 }
+                    report.warn(
+                        "\(subject) sets \(list) for the agents. To load it as a key, move it into the subfolder kv"
+                    )
+                }
             }
         }
         for list in ["services", "checks"] {

@@ -135,7 +135,8 @@ extension AgentConfiguration {
     ///   - simulation: settings for the `simulation` stanza, which override those in `text`.
     ///   - readDatacenter: reads the source of a copy; nil if there can't be one.
     ///   - onSite: called if `text` is the file of a production agent. If nil, such a file is used as it is.
-    ///   - onNoEffect: called with a warning that lists the settings which are not simulated, if there are any.
+    ///   - onNoEffect: called with a warning that lists the settings which are not simulated, and with each
+    ///     warning about the seed data.
     static func development(
         _ text: String,
         defaults: [String] = [],
@@ -160,7 +161,7 @@ extension AgentConfiguration {
         }
 
         let (configuration, warnings) = try load(inputs)
-        warnings.filter { $0.hasPrefix(ConfigurationReport.noEffect) }.forEach(onNoEffect)
+        warnings.filter { $0.hasPrefix(ConfigurationReport.noEffect) || $0.hasPrefix(seedWarning) }.forEach(onNoEffect)
         return configuration
     }
 }
