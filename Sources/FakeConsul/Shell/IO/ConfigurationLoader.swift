@@ -128,11 +128,11 @@ package enum ConfigurationLoader {
         let added = new.map { SeedData.File(path: root + "/" + $0.name, name: $0.name, bytes: $0.bytes) }
         let files = (kept + added).sorted { $0.name < $1.name }
         try checkSeedSize(files.reduce(0) { $0 + $1.bytes.count }, count: files.count, of: root)
-        _ = try AgentConfiguration.development(
-            "",
-            simulation: ["seed_data": .string(root), "consul_version": .string(release)],
-            readSeedData: { _ in SeedData(path: root, files: files) }
-        )
+
+        let flags = AgentFlags.development(simulation: ["seed_data": .string(root), "consul_version": .string(release)])
+        var machine = ConfigurationEnvironment(hostName: "node1", interfaces: NetworkInterfaces(addresses: []))
+        machine.readSeedData = { _ in SeedData(path: root, files: files) }
+        _ = try AgentConfiguration.load(AgentConfiguration.Inputs(flags: flags, files: [], environment: machine))
     }
 
     /// Reads a file, or the files of a folder and its subfolders in the order of their names.
