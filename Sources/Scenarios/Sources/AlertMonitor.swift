@@ -46,7 +46,7 @@ package protocol AlertEvaluator: AnyObject {
     func summary(countingFrom origin: Instant) -> AlertSummary
 }
 
-/// What Prometheus has seen in a run.
+/// A summary of Prometheus' alerts and targets in a run.
 package struct AlertSummary: Sendable {
     /// The names of all alerts under test.
     package var names: [String] = []

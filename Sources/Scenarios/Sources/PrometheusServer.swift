@@ -33,7 +33,7 @@ package struct PrometheusServer {
         pages = PageSource(in: run).pages
     }
 
-    /// Gets paths below `/api/v1/`, and completes with the `data` of each response, or null for one that has failed.
+    /// Gets paths below `/api/v1/`, and completes with the `data` of each response, or null for a failed request.
     package func get(_ paths: [String], after results: [JSONValue] = [], completion: @escaping ([JSONValue]) -> Void) {
         guard results.count < paths.count else { return completion(results) }
 

@@ -6,7 +6,7 @@ struct SeedExport {
     private let cluster: Cluster
     private let agents: [Agent]
     private let state: StateSnapshot
-    /// What seed data can't hold, such as `2 sessions`.
+    /// The data that can't be saved, such as `2 sessions`.
     private var omitted: [String] = []
 
     /// The settings that decide how the data loads and reads.

@@ -6,7 +6,7 @@ import Testing
 @testable import FakeConsul
 @testable import FakeConsulHarness
 
-/// What the catalog sees when an existing check is registered again.
+/// The changes in the catalog when an existing check is registered again.
 struct RepeatedCheckRegistrationTests {
     private static let probe = #""HTTP":"http://127.0.0.9/","Interval":"2s""#
     private static let registrations: [(String, String, Bool)] = [

@@ -77,7 +77,7 @@ private struct SeedWriter {
         }
     }
 
-    /// Returns the record's own ID, or else one that follows from its name.
+    /// Returns the record's own ID, or derives an ID from its name.
     private mutating func id(_ own: String, name: String, of record: SeedRecord) throws(ConsulError) -> String {
         var random = ids.fork(record.kind.rawValue + name)
         let id = own.isEmpty ? random.uuid() : own

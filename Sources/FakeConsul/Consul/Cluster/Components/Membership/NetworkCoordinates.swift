@@ -115,7 +115,7 @@ final class NetworkCoordinates {
 }
 
 extension Coordinate {
-    /// True for a coordinate that `NetworkCoordinates` has computed, rather than one that a client has written.
+    /// True if `NetworkCoordinates` computed the coordinate, and false if a client wrote it.
     var isSettled: Bool { error == NetworkCoordinates.settledError && adjustment == 0 }
 
     /// Returns an estimate of a settled coordinate. The ranges are fitted to five real agents on a flat network.
