@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Counts the runs until each bug of docs/reference/bugs-found.md is found. Needs Python 3.11.
+"""Counts the runs until each bug of docs/measurements/bugs-found.md is found. Needs Python 3.11.
 
 The exit status is 1 unless every bug is found in time from at least nine of ten starting seeds.
 """

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""What the tests of docs/reference/bugs-found.md have in common."""
+"""What the tests of docs/measurements/bugs-found.md have in common."""
 
 import time
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-// Package bugs finds the bugs of docs/reference/bugs-found.md in published Go libraries. So its tests fail, except with -calm.
+// Package bugs finds the bugs of docs/measurements/bugs-found.md in published Go libraries. So its tests fail, except with -calm.
 package bugs
 
 import (

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-// Package leaderelection finds one more bug of docs/reference/bugs-found.md, so its test fails. CI skips it, because Debian lacks
+// Package leaderelection finds one more bug of docs/measurements/bugs-found.md, so its test fails. CI skips it, because Debian lacks
 // the library.
 package leaderelection
 
