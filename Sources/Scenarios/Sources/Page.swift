@@ -130,12 +130,18 @@ extension Page {
 extension [Page] {
     /// The calls of one receiver that report a problem. When an alert resolves, Alertmanager also repeats the others of
     /// its group, which is no new page.
-    var reportingProblems: [Page] {
+    ///
+    /// A call is ambiguous if only its title describes the alerts, and counts fewer than the group's previous call.
+    /// Without `send_resolved`, such a call reports a new alert. With it, the call may only resolve an old one.
+    var reportingProblems: (certain: [Page], ambiguous: [Page]) {
         var firing: Set<[String: String]> = []
         var counts: [String: Int] = [:]
-        return filter { call in
-            if let (name, count) = call.group, let previous = counts.updateValue(count, forKey: name), count < previous
+        var ambiguous: [Page] = []
+        let certain = filter { call in
+            if let (name, count) = call.group, let previous = counts.updateValue(count, forKey: name),
+                count < previous, call.reportsProblem
             {
+                ambiguous.append(call)
                 return false
             }
 
@@ -144,6 +150,7 @@ extension [Page] {
             firing.subtract(call.alerts.resolved)
             return call.reportsProblem && !onlyResolves
         }
+        return (certain, ambiguous)
     }
 
     /// Returns the pages that a control run lacks.

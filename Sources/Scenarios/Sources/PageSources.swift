@@ -59,7 +59,7 @@ final class PageSource: PagingSource {
     private var knownUntil: Instant { min(run.testbed.now, run.alerts?.knownUntil ?? .latest) }
 
     var pages: [Page] {
-        let all = (run.alerts?.evaluator.pages ?? []) + receivers.flatMap(\.calls.reportingProblems)
+        let all = (run.alerts?.evaluator.pages ?? []) + receivers.flatMap(\.calls.reportingProblems.certain)
         return all.filter { $0.at <= knownUntil }.sorted { $0.at < $1.at }
     }
 
@@ -79,7 +79,9 @@ final class PageSource: PagingSource {
     }
 
     func gaps(for expectation: Expectation, in window: Window) -> [Gap] {
-        let ofCalls = run.gapsOfCalls(to: receivers, areAll: true, in: window)
+        let ofCalls =
+            run.gapsOfCalls(to: receivers, areAll: true, in: window)
+            + gapsOfAmbiguousCalls(for: expectation, in: window)
         guard let evaluator = run.alerts?.evaluator else { return ofCalls }
 
         let nearMiss = evaluator.nearMiss(since: run.startedAt + window.start).map {
@@ -97,6 +99,25 @@ final class PageSource: PagingSource {
                 [Gap(.passOfUpperLimit, "\($0.name) has paged before the scenario began, and is still firing")]
             }
         return (ofEarly ?? []) + (nearMiss ?? []) + ofRules + ofCalls + gapsOfUnsentAlerts(of: evaluator, in: window)
+    }
+
+    private func gapsOfAmbiguousCalls(for expectation: Expectation, in window: Window) -> [Gap] {
+        let end: Duration =
+            switch expectation.mode {
+            case _ where expectation.hasUpperLimit: window.end
+            case .within(let limit): window.start + limit
+            case .always, .never, .end: window.graceEnd ?? window.end
+            }
+        let calls = receivers.flatMap(\.calls.reportingProblems.ambiguous).filter {
+            let time = $0.at - run.startedAt
+            return time >= (window.countsFrom ?? time) && time <= end
+        }
+        return calls.prefix(1).map {
+            let text =
+                "\($0.text) counts fewer alerts than the previous call, and doesn't show whether one of them is new. "
+                + "Use a webhook receiver, or expect `calls of` this receiver"
+            return Gap(.tooLow, text)
+        }
     }
 
     /// A `duration` can end the scenario while Alertmanager still holds a page back.

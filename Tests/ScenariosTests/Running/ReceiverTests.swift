@@ -190,6 +190,6 @@ struct ReceiverTests {
             let request = try require(Request(method: "POST", target: "/", headers: [], body: Array(text.utf8)))
             return Page(request, body: JSONValue.reading(request.body), to: "pager", at: .simulationStart)
         }
-        expectEqual(calls.reportingProblems.count, count)
+        expectEqual(calls.reportingProblems.certain.count, count)
     }
 }
