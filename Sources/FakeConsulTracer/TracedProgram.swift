@@ -15,6 +15,8 @@ final class TracedProgram: ProgramHandle {
     var random: SeededRandom
     /// The end of its start, until which it can't listen.
     let listensAt: Instant
+    /// Describes its latest attempt to create a file that a program on another machine had created.
+    var lastConflict: String?
 
     private(set) var hasStarted = false
     private(set) var isFrozen = false
@@ -147,7 +149,13 @@ final class TracedProgram: ProgramHandle {
         }
 
         hasReportedExit = true
-        launch.onExit(status, output.finish())
+        let tail = output.finish()
+        if let lastConflict, status != 0, !isKilled,
+            ["file exists", "eexist", "alreadyexists"].contains(where: { tail.suffix(2_000).lowercased().contains($0) })
+        {
+            tracer.record(.sharedFiles, lastConflict)
+        }
+        launch.onExit(status, tail)
     }
 
     /// Does something that may wake a thread: now, or at the end of the freeze.
@@ -205,8 +213,9 @@ final class TracedProcess {
     /// The timer of `alarm` and `setitimer`.
     let alarm: ProgramTimer
     var posixTimers: [Int32: ProgramTimer] = [:]
-    /// Its latest attempt to create a file that a program on another machine had created.
-    var lastConflict: (text: String, at: Instant)?
+    /// Describes the file that a command such as `mkdir` has found, because a program on another machine created it.
+    /// Nil for other commands, whose exit status can have any cause.
+    var conflict: String?
 
     private var cpuClock: clockid_t?
 
@@ -243,8 +252,8 @@ final class TracedProcess {
 
     func exited(with status: Int32) {
         // Unlike `mkdir -p`, a command that takes a lock fails.
-        if let lastConflict, status != 0, lastConflict.at == program.tracer.testbed.now {
-            program.tracer.record(.sharedFiles, lastConflict.text)
+        if let conflict, status != 0 {
+            program.tracer.record(.sharedFiles, conflict)
         }
 
         alarm.disarm()

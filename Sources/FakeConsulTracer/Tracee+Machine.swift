@@ -122,7 +122,8 @@ extension Tracee {
             let words = shared.split(separator: "/").last?.lowercased().split { !$0.isLetter } ?? []
             let isLock = words.contains { ["lock", "lockdir", "lockfile"].contains($0) }
             isLock ? tracer.record(.sharedFiles, text) : tracer.recordNote(text)
-            process.lastConflict = (text, tracer.testbed.now)
+            program.lastConflict = text
+            process.conflict = ["mkdir", "ln", "link"].contains(name) ? text : nil
         }
         if !program.owns(path) {
             try tracer.checkUniqueness(of: path)

@@ -242,6 +242,40 @@ extension ScenarioProgramTests {
     @Test(
         .enabled(if: hasPython, "needs Python"),
         arguments: [
+            ("os.makedirs('d', exist_ok=True); assert not existed", 2, "AssertionError"),
+            ("os.mkdir('d')", 3, "(limit: shared files)"),
+        ] as [(String, Int32, String)]
+    )
+    func crash_isOnlyBlamedOnASharedFolder_ifItsErrorSaysSo(code: String, status: Int32, message: String) async throws {
+        let script = "import os, time; existed = os.path.exists('d'); \(code); time.sleep(999)"
+        let text = """
+            program "app" { command = "/usr/bin/python3 -c \\"\(script)\\""  replicas = 2 }
+            expect { that = "leader elected" }
+            """
+        try await file_getsItsVerdict(text: text, status: status, message: message)
+    }
+
+    @Test(
+        arguments: [
+            (#"at = "20s"  never = "pages > 0""#, 3), (#"at = "20s"  that = "pages > 0"  within = "30s""#, 3),
+            (#"at = "20s"  that = "pages > 0"  within = "5s""#, 2), (#"never = "pages > 0""#, 2),
+            (#"at = "40s"  never = "pages > 0""#, 0),
+        ] as [(String, Int32)]
+    )
+    func titleWithFewerAlerts_decidesNoExpectation(expectation: String, status: Int32) async throws {
+        let text = """
+            receiver "pager" {}
+            duration = "1m"
+            step { at = "10s"  run = "curl -s pager -d '[FIRING:2] A'" }
+            step { at = "30s"  run = "curl -s pager -d '[FIRING:1] A'" }
+            expect { \(expectation) }
+            """
+        try await file_getsItsVerdict(text: text, status: status, message: status == 3 ? "fewer alerts" : "pages")
+    }
+
+    @Test(
+        .enabled(if: hasPython, "needs Python"),
+        arguments: [
             (#"check { tcp = "$HOST:$PORT"  interval = "10m" }"#, #"expect { always = "instances of web = 1" }"#, 0),
             (#"Name = "b"  Port = "$OTHER""#, #"expect { always = "instances of b = 1" }"#, 0),
             (
