@@ -37,7 +37,7 @@ extension FakeConsul {
 
         let code: FakeConsulError.Code = result.verdict.isFailure ? .verificationFailed : .inconclusive
         let isOnlySkipped = code == .inconclusive && check(filter, expectation, countsSkippedTime: false).isPass
-        let advice = isOnlySkipped ? ". If it has ended, pass allowsSkippedTime: true" : ""
+        let advice = isOnlySkipped ? ". If no real timer was running, pass allowsSkippedTime: true" : ""
         let reason =
             "\(match.summary): \(result.verdict.reason)\(advice)" + world.journalReader.nearestRequests(to: match)
         throw FakeConsulError(code, reason).located(at: .init(fileID: fileID, filePath: filePath, line: line))

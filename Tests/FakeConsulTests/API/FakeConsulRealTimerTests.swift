@@ -158,7 +158,7 @@ struct FakeConsulRealTimerTests {
         }
     }
 
-    @Test func limit_mentionsAWokenClient_thatWaitsForARealTimer() async throws {
+    @Test func limit_isInconclusive_forAWokenClient_thatWaitsForARealTimer() async throws {
         try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
             let client = Task { [clock = consul.clock] in
                 _ = try await TestClient.status(of: Self.poll, at: consul.address)
@@ -169,31 +169,29 @@ struct FakeConsulRealTimerTests {
 
             try await consul.advance(by: .seconds(60))
             await expectError(.inconclusive) { try await consul.verify(.all, .atLeast(10)) }
-            await expect(
-                consul.check(.all, .atMost(10)).warning ?? "",
-                hasPrefix: "the clock skipped 59s after it had woken"
-            )
+            await expectError(.inconclusive) { try await consul.verify(.all, .atMost(10)) }
         }
     }
 
-    @Test func limit_mentionsARequest_thatAnotherClientsSleepMayHide() async throws {
+    @Test func limit_isInconclusive_forARequest_thatAnotherClientsSleepMayHide() async throws {
         try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
             _ = try await TestClient.status(of: Self.poll, at: consul.address)
             let ticker = try await startTicker(of: consul, sending: "GET /v1/kv/beat")
             defer { ticker.cancel() }
 
             try await consul.advance(by: .seconds(60))
-            await expect(
-                consul.check(JournalMatch(.get("/v1/kv/a")), .atMost(10)).warning ?? "",
-                hasPrefix: "GET /v1/kv/a was not repeated while the clock skipped 1m0s"
-            )
+            for limit in [JournalExpectation.atMost(10), .atLeast(10)] {
+                let error = await expectError(.inconclusive) { try await consul.verify(.get("/v1/kv/a"), limit) }
+                expect(error?.reason ?? "", contains: "GET /v1/kv/a was not repeated while the clock skipped 1m0s")
+            }
+            await expectError(.inconclusive) { try await consul.verify(.all, .atMost(10)) }
             await expectNil(consul.check(JournalMatch(.get("/v1/kv/beat")), .atMost(10)).warning)
             await expectNil(consul.check(.all, .atMost(10), countsSkippedTime: false).warning)
         }
     }
 
     @Test(arguments: [true, false])
-    func limit_mentionsARequest_thatAnotherClientsFirstSleepMayHide(isPoller: Bool) async throws {
+    func limit_isInconclusive_forARequest_thatAnotherClientsFirstSleepMayHide(isPoller: Bool) async throws {
         try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
             let earlyClock = isPoller ? consul.clock : nil
             _ = try await TestClient.status(of: Self.poll, at: consul.address)
@@ -204,10 +202,25 @@ struct FakeConsulRealTimerTests {
             defer { other.cancel() }
 
             try await consul.advance(by: .seconds(60))
-            await expect(
-                consul.check(JournalMatch(.get("/v1/kv/a")), .atMost(10)).warning ?? "",
-                hasPrefix: "GET /v1/kv/a was not repeated while the clock skipped 1m0s"
-            )
+            await expectError(.inconclusive) { try await consul.verify(.get("/v1/kv/a"), .atMost(10)) }
+        }
+    }
+
+    @Test func limit_passesWithAWarning_ifAClientWithTheClockBeginsWithAnotherRequest() async throws {
+        try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
+            let client = Task { [clock = consul.clock] in
+                _ = try await TestClient.status(of: Self.poll, at: consul.address)
+                while true {
+                    try await clock.sleep(for: .seconds(10))
+                    _ = try await TestClient.status(of: "GET /v1/kv/beat", at: consul.address)
+                }
+            }
+            defer { client.cancel() }
+
+            try await consul.advance(by: .seconds(65))
+            let result = await consul.check(.all, .exactly(7))
+            expect(result.isPass)
+            expect(result.warning ?? "", hasPrefix: "GET /v1/kv/a was not repeated")
         }
     }
 

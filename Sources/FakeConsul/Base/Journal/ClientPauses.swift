@@ -326,21 +326,39 @@ final class ClientPauses {
     }
 
     /// Describes a series that only counts as ended because of what may be another client; nil if there is none.
-    func presumedEnd(since: Instant?, until: Instant?, where isMatch: (JournalRecord) -> Bool) -> String? {
-        for series in newestFirst {
+    ///
+    /// - Returns: `isDecisive` is true if the selected requests may all be those of a client that has no clock, or if
+    ///   that series is known to be.
+    func presumedEnd(
+        since: Instant?,
+        until: Instant?,
+        where isMatch: (JournalRecord) -> Bool
+    ) -> (reason: String, isDecisive: Bool)? {
+        let all = newestFirst
+        let matching = all.filter { isMatch($0.request) }
+        let followsClock = matching.contains { $0.followsClock }
+        let sleepsOfOthers = Set(all.filter { !isMatch($0.request) }.map { $0.presumedEnd?.response.followingSleep })
+
+        var found: (reason: String, isDecisive: Bool)?
+        for series in matching {
             guard let (pause, response) = series.presumedEnd else { continue }
 
             // A client that is still in its own sleep after the response will probably repeat the request.
             let isInDoubt = response.followingSleep.map { $0 <= lastWokenSleep || response.isSleepInDoubt }
             guard isInDoubt ?? (clockUse == .kept),
-                let time = skippedRange(in: pause).flatMap({ Self.length(of: $0, since: since, until: until) }),
-                isMatch(series.request)
+                let time = skippedRange(in: pause).flatMap({ Self.length(of: $0, since: since, until: until) })
             else { continue }
 
-            return "\(series.key) was not repeated while the clock skipped \(time). If its client waits for a real "
-                + "timer, it has missed this time. If it doesn't, pass allowsSkippedTime: true"
+            let reason =
+                "\(series.key) was not repeated while the clock skipped \(time). If its client waits for a real "
+                + "timer, it has missed this time"
+            let mayBeAnothers = response.followingSleep.map { $0 <= lastWokenSleep || sleepsOfOthers.contains($0) }
+            if !response.hadClock || mayBeAnothers == true && !followsClock {
+                return (reason, true)
+            }
+            found = found ?? (reason, false)
         }
-        return nil
+        return found
     }
 
     /// Describes the time that the clock has skipped since a woken client has done nothing; nil if there is none.

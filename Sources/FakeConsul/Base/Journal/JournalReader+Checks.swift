@@ -50,7 +50,15 @@ extension JournalReader {
             if isTooFew {
                 pause = pause ?? journal.pauses.skippedAfterWakeUp
             } else {
-                warning = warning ?? journal.pauses.skippedAfterWakeUp ?? presumedEnd(in: check.match)
+                warning = warning ?? journal.pauses.skippedAfterWakeUp
+            }
+
+            if let (reason, isDecisive) = presumedEnd(in: check.match) {
+                if isDecisive {
+                    pause = pause ?? reason
+                } else if !isTooFew {
+                    warning = warning ?? reason + ". If it doesn't, pass allowsSkippedTime: true"
+                }
             }
         }
         if let pause {
@@ -189,7 +197,7 @@ extension JournalReader {
         }
     }
 
-    private func presumedEnd(in match: JournalMatch) -> String? {
+    private func presumedEnd(in match: JournalMatch) -> (reason: String, isDecisive: Bool)? {
         journal.pauses.presumedEnd(since: match.since, until: match.until) {
             JournalMatch(match.request).matches($0, agent: name(of: $0.agent))
         }
