@@ -6,9 +6,17 @@ import FakeConsul
 struct ACLKind {
     /// A flag for the value of one member.
     struct Field {
+        enum ValueType {
+            case string
+            /// A duration that isn't positive counts as an empty value.
+            case duration
+            /// The rules of a policy, which can also come from a file or from standard input.
+            case rules
+        }
+
         let flag: String
         let member: String
-        var type = "string"
+        var type = ValueType.string
         /// The flag's default value.
         var defaultValue = ""
         /// True if only `create` has the flag.
@@ -50,7 +58,7 @@ struct ACLKind {
             Field(flag: "name", member: "Name"),
             Field(flag: "accessor", member: "AccessorID", isCreateOnly: true),
             Field(flag: "secret", member: "SecretID", isCreateOnly: true),
-            Field(flag: "expires-ttl", member: "ExpirationTTL", type: "duration", isCreateOnly: true),
+            Field(flag: "expires-ttl", member: "ExpirationTTL", type: .duration, isCreateOnly: true),
         ],
         rows: Subcommand.since(.tokenNames, ["Name"]) + [
             "AccessorID", "SecretID", "Partition", "Namespace", "Description", "Local", "Auth Method", "Create Time",
@@ -71,7 +79,7 @@ struct ACLKind {
         required: ["name"],
         fields: [
             Field(flag: "name", member: "Name", canClear: true),
-            Field(flag: "rules", member: "Rules", canClear: true),
+            Field(flag: "rules", member: "Rules", type: .rules, canClear: true),
         ],
         rows: ["ID", "Name", "Partition", "Namespace", "Description", "Datacenters"],
         heading: "Name",
@@ -97,7 +105,7 @@ struct ACLKind {
             Field(flag: "type", member: "Type", isCreateOnly: true),
             Field(flag: "name", member: "Name"),
             Field(flag: "display-name", member: "DisplayName"),
-            Field(flag: "max-token-ttl", member: "MaxTokenTTL", type: "duration"),
+            Field(flag: "max-token-ttl", member: "MaxTokenTTL", type: .duration),
             Field(flag: "token-locality", member: "TokenLocality"),
             Field(flag: "token-name-format", member: "TokenNameFormat"),
         ],

@@ -5,6 +5,30 @@ import Scenarios
 
 /// The records that the flags of `create` and `update` describe.
 extension ACLRecords {
+    /// The raw value is the name in flags and messages.
+    private enum IdentityType: String, CaseIterable {
+        case service, node
+
+        /// The member of a token or role that lists these identities.
+        var listMember: String { self == .service ? "ServiceIdentities" : "NodeIdentities" }
+        var nameMember: String { self == .service ? "ServiceName" : "NodeName" }
+    }
+
+    /// The raw value is the flag.
+    private enum KubernetesSetting: String, CaseIterable {
+        case host = "kubernetes-host"
+        case caCertificate = "kubernetes-ca-cert"
+        case serviceAccountJWT = "kubernetes-service-account-jwt"
+
+        var member: String {
+            switch self {
+            case .host: "Host"
+            case .caCertificate: "CACert"
+            case .serviceAccountJWT: "ServiceAccountJWT"
+            }
+        }
+    }
+
     /// Returns a new record, or the current one with the changes that the flags specify.
     func record(changing current: JSONValue?) throws -> JSONValue {
         let kept = [kind.id] + kind.fields.filter(\.isCreateOnly).map(\.member)
@@ -14,19 +38,7 @@ extension ACLRecords {
         }
 
         for field in kind.allFields where current == nil || !field.isCreateOnly {
-            var text = call.values[field.flag] ?? field.defaultValue
-            if field.type == "duration", (Duration(goText: text) ?? .zero) <= .zero {
-                text = ""
-            }
-
-            if field.flag == "rules" {
-                let action = current == nil ? "Error loading rules" : "Error loading data source"
-                text = String(
-                    decoding: try call.withErrorPrefix(action) { try ArgumentData.load(text) },
-                    as: UTF8.self
-                )
-            }
-
+            let text = try value(of: field, isNew: current == nil)
             if !text.isEmpty || field.canClear && call.values[field.flag] != nil {
                 record = record.setting(field.member, to: .string(text))
             }
@@ -43,11 +55,9 @@ extension ACLRecords {
                 record = record.setting("Local", to: .bool(true))
             }
 
-            for (name, member) in [("service", "ServiceIdentities"), ("node", "NodeIdentities")] {
-                record = record.setting(
-                    member,
-                    to: .array(try identities(name, known: record.list(member)))
-                )
+            for type in IdentityType.allCases {
+                let list = try identities(type, known: record.list(type.listMember))
+                record = record.setting(type.listMember, to: .array(list))
             }
 
             for (other, member) in [(ACLKind.policy, "Policies"), (.role, "Roles")] {
@@ -65,6 +75,21 @@ extension ACLRecords {
             return record.setting("TemplatedPolicies", to: .array(templates))
         case .bindingRule:
             return try settingVariables(of: record, isNew: current == nil)
+        }
+    }
+
+    private func value(of field: ACLKind.Field, isNew: Bool) throws -> String {
+        let text = call.values[field.flag] ?? field.defaultValue
+        switch field.type {
+        case .string:
+            return text
+        case .duration:
+            let duration = Duration(goText: text) ?? .zero
+            return duration > .zero ? text : ""
+        case .rules:
+            let action = isNew ? "Error loading rules" : "Error loading data source"
+            let bytes = try call.withErrorPrefix(action) { try ArgumentData.load(text) }
+            return String(decoding: bytes, as: UTF8.self)
         }
     }
 
@@ -157,9 +182,8 @@ extension ACLRecords {
     }
 
     /// Returns the identities of a token or role.
-    ///
-    /// - Parameter name: `service` or `node`.
-    private func identities(_ name: String, known: [JSONValue]) throws -> [JSONValue] {
+    private func identities(_ type: IdentityType, known: [JSONValue]) throws -> [JSONValue] {
+        let name = type.rawValue
         let flag = "\(name)-identity"
         let given = call.list(flag)
         let added = call.list("append-" + flag)
@@ -170,15 +194,14 @@ extension ACLRecords {
             )
         }
 
-        let new = try (given + added).map { try Self.identity($0, name) }
+        let new = try (given + added).map { try Self.identity($0, type) }
         if kind.record == .token, added.isEmpty, !call.isOn("merge-\(name)-identities") {
             return new
         }
 
         return new.reduce(into: known) { known, identity in
-            let member = name == "service" ? "ServiceName" : "NodeName"
-            let index = known.firstIndex { $0[member] == identity[member] }
-            if let index, name == "service" {
+            let index = known.firstIndex { $0[type.nameMember] == identity[type.nameMember] }
+            if let index, type == .service {
                 known[index] = identity
             } else if index == nil || kind.record == .token && !known.contains(identity) {
                 // A role keeps the datacenter of an existing node identity.
@@ -188,28 +211,28 @@ extension ACLRecords {
     }
 
     /// Reads `web`, `web:dc1,dc2` or `node-1:dc1`.
-    private static func identity(_ text: String, _ name: String) throws -> JSONValue {
+    private static func identity(_ text: String, _ type: IdentityType) throws -> JSONValue {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false).map { JSONValue.string(String($0)) }
-        switch (name, parts.count) {
-        case ("service", 1):
+        switch (type, parts.count) {
+        case (.service, 1):
             return ["ServiceName": parts[0]]
-        case ("service", 2):
+        case (.service, 2):
             let datacenters = parts[1].text.split(separator: ",", omittingEmptySubsequences: false)
             return [
                 "ServiceName": parts[0],
                 "Datacenters": .array(datacenters.map { .string(String($0)) }),
             ]
-        case ("node", 2):
+        case (.node, 2):
             return ["NodeName": parts[0], "Datacenter": parts[1]]
         default:
-            throw CommandError("Malformed -\(name)-identity argument: \(GoQuote.quote(text))")
+            throw CommandError("Malformed -\(type.rawValue)-identity argument: \(GoQuote.quote(text))")
         }
     }
 
     private func configuration(of method: JSONValue, isNew: Bool) throws -> JSONValue {
         var configuration = method["Config"] ?? .null
         if !call.lacks("config") {
-            guard call.lacks("kubernetes-host", "kubernetes-ca-cert", "kubernetes-service-account-jwt") else {
+            guard KubernetesSetting.allCases.allSatisfy({ call.lacks($0.rawValue) }) else {
                 throw CommandError("Cannot use command line arguments with '-config' flag\(isNew ? "s" : "")")
             }
 
@@ -224,11 +247,8 @@ extension ACLRecords {
 
         guard method.text("Type") == "kubernetes" else { return configuration }
 
-        for (flag, member) in [
-            ("kubernetes-host", "Host"),
-            ("kubernetes-ca-cert", "CACert"),
-            ("kubernetes-service-account-jwt", "ServiceAccountJWT"),
-        ] {
+        for setting in KubernetesSetting.allCases {
+            let flag = setting.rawValue
             guard !call.lacks(flag) else {
                 if isNew || call.isOn("no-merge") {
                     throw CommandError("Missing required '-\(flag)' flag")
@@ -237,7 +257,7 @@ extension ACLRecords {
             }
 
             var text = call.text(flag)
-            if member == "CACert" {
+            if setting == .caCertificate {
                 let bytes = try call.withErrorPrefix("Invalid '-\(flag)' value") { try ArgumentData.load(text) }
                 if bytes.isEmpty {
                     throw CommandError("Kubernetes CA Cert is empty")
@@ -245,7 +265,7 @@ extension ACLRecords {
                 text = String(decoding: bytes, as: UTF8.self)
             }
 
-            configuration = configuration.setting(member, to: .string(text))
+            configuration = configuration.setting(setting.member, to: .string(text))
         }
 
         return configuration
