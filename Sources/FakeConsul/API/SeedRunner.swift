@@ -70,58 +70,58 @@ package struct SeedRunner: Sendable {
         in group: inout ThrowingDiscardingTaskGroup<any Error>
     ) async throws -> String? {
         let (changes, onChange) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
-        let capacity = Self.capacity.get()
-        let bytes = Memory.minimumBytes(for: configuration.simulation)
+        var queue = RunQueue()
         var nextProgress = ContinuousClock.now + Self.progressInterval
-        var first: SeedRun?
-        var active: [SeedRun] = []
-        var allowsInconclusive = true
         defer {
             search.rememberResult()
-            for run in active {
+            for run in queue.active {
                 run.discard()
             }
         }
 
         onChange.yield()
         for await _ in changes where !Task.isCancelled {
-            while let run = active.first, let result = run.result {
-                guard try result.get() else { return nil }
+            guard try queue.collectResults() else { return nil }
+            printProgress(ifDue: &nextProgress)
 
-                search.state { $0.skip(run.run) }
-                allowsInconclusive = allowsInconclusive && run.outcome?.allowsInconclusive != false
-                active.removeFirst()
+            while let run = reserveRun(after: queue, onChange: { onChange.yield() }) {
+                group.addTask { [previous = queue.active.last] in await perform(test, run, after: previous) }
+                queue.append(run)
             }
 
-            if .now >= nextProgress {
-                nextProgress = .now + Self.progressInterval
-                name.printProgress(search.state { $0.progress })
-            }
-
-            let simulates = first?.hasSimulated == true
-            // After a failed run, higher seeds would most likely be discarded.
-            let mayOverlap = isParallel && simulates && !active.contains { $0.outcome?.run.hasOwnFailure == true }
-            while active.isEmpty || mayOverlap, capacity.reserve(bytes: bytes, evenIfFull: active.isEmpty) {
-                guard let next = search.nextRun(includingReruns: active.isEmpty) else {
-                    capacity.releaseCore()
-                    capacity.releaseCluster()
-                    break
-                }
-
-                let run = SeedRun(next, of: search, named: name, hasPorts: !simulates, capacity: capacity) {
-                    onChange.yield()
-                }
-                group.addTask { [previous = active.last] in await perform(test, run, after: previous) }
-                first = first ?? run
-                active.append(run)
-            }
-
-            guard let lowest = active.first else {
-                return try conclude(allowsInconclusive: allowsInconclusive)
+            guard let lowest = queue.active.first else {
+                return try conclude(allowsInconclusive: queue.allowsInconclusive)
             }
             lowest.giveTurn()
         }
         throw CancellationError()
+    }
+
+    private func printProgress(ifDue deadline: inout ContinuousClock.Instant) {
+        guard .now >= deadline else { return }
+
+        deadline = .now + Self.progressInterval
+        name.printProgress(search.state { $0.progress })
+    }
+
+    /// Returns the search's next run, and reserves the capacity for it. Returns nil if no run may start now.
+    private func reserveRun(after queue: RunQueue, onChange: @escaping @Sendable () -> Void) -> SeedRun? {
+        let isAlone = queue.active.isEmpty
+        // After a failed run, higher seeds would most likely be discarded.
+        let mayOverlap = isParallel && queue.hasSimulated && !queue.hasFailure
+        guard isAlone || mayOverlap else { return nil }
+
+        let capacity = Self.capacity.get()
+        let bytes = Memory.minimumBytes(for: configuration.simulation)
+        guard capacity.reserve(bytes: bytes, evenIfFull: isAlone) else { return nil }
+
+        guard let next = search.nextRun(includingReruns: isAlone) else {
+            capacity.releaseCore()
+            capacity.releaseCluster()
+            return nil
+        }
+        let hasPorts = !queue.hasSimulated
+        return SeedRun(next, of: search, named: name, hasPorts: hasPorts, capacity: capacity, onChange: onChange)
     }
 
     private func perform(_ test: Test, _ run: SeedRun, after previous: SeedRun?) async {
@@ -169,6 +169,36 @@ package struct SeedRunner: Sendable {
         default:
             return search.addingNotes(to: "\(name.function): \(state.summary)")
         }
+    }
+}
+
+/// The runs of a test, whose results count in the order in which the runs have started.
+private struct RunQueue {
+    /// The runs whose results have not been collected yet.
+    private(set) var active: [SeedRun] = []
+    /// True if all collected runs accept an inconclusive result.
+    private(set) var allowsInconclusive = true
+    private var first: SeedRun?
+
+    /// True if the test has called `simulate` with its first seed.
+    var hasSimulated: Bool { first?.hasSimulated == true }
+    var hasFailure: Bool { active.contains { $0.outcome?.run.hasOwnFailure == true } }
+
+    mutating func append(_ run: SeedRun) {
+        first = first ?? run
+        active.append(run)
+    }
+
+    /// Removes the passed runs at the front. If the next run has failed, throws its error or returns false.
+    mutating func collectResults() throws -> Bool {
+        while let run = active.first, let result = run.result {
+            guard try result.get() else { return false }
+
+            run.search.state { $0.skip(run.run) }
+            allowsInconclusive = allowsInconclusive && run.outcome?.allowsInconclusive != false
+            active.removeFirst()
+        }
+        return true
     }
 }
 
