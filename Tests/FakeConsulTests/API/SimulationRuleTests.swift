@@ -50,12 +50,6 @@ struct SimulationRuleTests {
         }
     }
 
-    @Test(arguments: ClientRule.ofEveryRun)
-    func rule_isAPublicMember_withTheNameThatReportsShow(rule: ClientRule) {
-        let source = SourceFile.text(at: "Sources/FakeConsul/World/Rules/ClientRule.swift")
-        expect(source.contains("public static let \(rule.memberName) = Self(\n        name: \"\(rule.name)\""))
-    }
-
     /// The first failure is a 500. A later run breaks the connection.
     @Test(arguments: [(0, #""no such error" was violated"#), (418, #"Run 2 failed"#)])
     func violation_waitsForTheInvariantsOfLaterRuns(status: Int, text: String) async {

@@ -13,7 +13,7 @@ public struct ClientRule: Hashable, Sendable {
     package static let all = ofEveryRun + ofExams
 
     /// The name of the rule's static member, which is its name in camel case.
-    var memberName: String {
+    package var memberName: String {
         let words = name.split { !$0.isLetter }
         let rest = words.dropFirst().map { $0.prefix(1).uppercased() + $0.dropFirst() }
         return String(words[0]) + rest.joined()
@@ -93,7 +93,7 @@ package struct RuleFinding: Hashable, Sendable {
 
 /// The rules that need only requests and Consul's data.
 extension ClientRule {
-    static let ofEveryRun: [Self] = [
+    package static let ofEveryRun: [Self] = [
         .neverStarts, .losesUpdates, .breaksALock, .exits, .noBackOff, .noTimeout, .timesOutTooEarly,
         .ignoresAnIndexThatGoesBack, .missesRenewals, .doesNotReacquireItsLock, .leaksSessions, .registersOnce,
         .leaksRegistrations, .doesNotRestoreItsChecks, .missesHeartbeats, .neverBecomesHealthy, .recoversSlowly,
