@@ -65,7 +65,7 @@ extension PeerHello {
     package init(_ identity: AgentIdentity, startingAt now: Instant) {
         nodeName = identity.nodeName
         nodeID = identity.nodeID
-        address = "\(identity.address):\(identity.serfLANPort)"
+        address = identity.address.withPort(identity.serfLANPort)
         name = "\(nodeName).\(identity.datacenter)@\(address)"
         datacenter = identity.datacenter
         federation = identity.datacenter

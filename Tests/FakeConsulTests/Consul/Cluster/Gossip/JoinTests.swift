@@ -19,6 +19,10 @@ struct JoinTests {
         ("n1:1", "Failed to join 127.0.0.1:1: dial tcp 127.0.0.1:1: connect: connection refused"),
         ("999.1.1.1", "Failed to resolve 999.1.1.1: lookup 999.1.1.1: no such host"),
         ("db.example:8301", "Failed to resolve db.example:8301: lookup db.example: no such host"),
+        ("[::9]", "Failed to join [::9]:SERF: dial tcp [::9]:SERF: connect: connection refused"),
+        ("[::1]:x", #"Failed to resolve [::1]:x: strconv.ParseUint: parsing "x": invalid syntax"#),
+        ("[::1", "Failed to resolve [::1: address [::1: missing ']' in address"),
+        ("a:b:c", "Failed to resolve a:b:c: lookup a:b:c: no such host"),
     ])
     func join_takesNamesAndAddresses(_ address: String, _ failure: String) throws {
         let world = try TestWorld(flags: ["-dev"], json: #"{"node_name":"n1"}"#)
@@ -34,6 +38,17 @@ struct JoinTests {
             expectEqual(response.status, 500)
             expectEqual(response.text, Self.multi + failure + "\n\n")
         }
+    }
+
+    @Test func agentWithAnIPv6Address_canBeJoined() throws {
+        let world = try TestWorld(flags: ["-dev"], json: #"{"bind_addr":"::1"}"#)
+        let identity = world.cluster.agents[0].identity
+        for address in ["::1", "[::1]", "[0::1]:\(identity.serfLANPort)", "::1?wan=1"] {
+            expectEqual(world.text("PUT", "/v1/agent/join/\(address)").status, 200, address)
+        }
+
+        // The other processes of a cluster connect to this address.
+        expectEqual(PeerHello(identity, startingAt: world.now).address, "[::1]:\(identity.serfLANPort)")
     }
 
     private static func lines(_ cluster: Cluster) -> [String] {

@@ -168,19 +168,20 @@ final class Joins {
         let port = wan ? agent.identity.serfWANPort : agent.identity.serfLANPort
         // The host may be able to resolve names that the simulation doesn't know.
         let isForeign = isMultiProcess && !address.isEmpty
-        let addressWithPort = address.contains(":") ? address : address.withPort(port)
+        let addressWithPort = Self.addingPort(port, to: address)
         let foreign = isForeign ? addressWithPort : nil
+        let parts: (host: String, port: String)
         let resolved: String?
 
-        do {
-            resolved = try resolve(address, port: port)
+        do throws(FormatError) {
+            parts = try HostPort.split(addressWithPort)
+            resolved = try resolve(parts.host, port: parts.port)
         } catch {
             return completion(self, "Failed to resolve \(address): \(error.message)")
         }
 
         guard let target = resolved ?? foreign else {
-            let host = address.prefix { $0 != ":" }
-            return completion(self, "Failed to resolve \(address): lookup \(host): no such host")
+            return completion(self, "Failed to resolve \(address): lookup \(parts.host): no such host")
         }
 
         let contact = listener(at: target, wan: wan)
@@ -282,41 +283,32 @@ final class Joins {
             let identity = other.identity
             guard !wan || identity.isInWANPool else { return false }
             if wan {
-                return "\(identity.wanAddress):\(identity.serfWANPort)" == target
+                return identity.wanAddress.withPort(identity.serfWANPort) == target
             }
-            return "\(identity.address):\(identity.serfLANPort)" == target
+            return identity.address.withPort(identity.serfLANPort) == target
         }
 
         return owners.first { links[$0.machine] != .dead } ?? owners.last
     }
 
-    /// Resolves an address to `ip:port`. Only `localhost` and the agents' names are known; other names return nil.
-    private func resolve(_ address: String, port: Int) throws(FormatError) -> String? {
-        if address.utf8.first == UInt8(ascii: "[") {
-            return address
-        }
-        if address.contains(":") && IPAddress(address) != nil {
-            return "[\(address)]:\(port)"
-        }
+    /// Adds the default port to an address without one. An IPv6 address needs brackets to have a port.
+    private static func addingPort(_ port: Int, to address: String) -> String {
+        let colons = address.count { $0 == ":" }
+        let hasPort = address.hasPrefix("[") ? !address.hasSuffix("]") : colons == 1
+        return hasPort ? address : HostPort.removingBrackets(address).withPort(port)
+    }
 
-        let parts = address.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
-        let host = String(parts[0])
-        if host.isEmpty {
-            return nil
-        }
+    /// Resolves a host to `ip:port`. Only `localhost` and the agents' names are known; other names return nil.
+    private func resolve(_ host: String, port: String) throws(FormatError) -> String? {
+        guard !host.isEmpty else { return nil }
 
-        let target = parts.count == 2 ? String(parts[1]) : String(port)
-        _ = try GoNumber.uint(target, bits: 16)
-
-        if IPAddress(host) != nil {
-            return "\(host):\(target)"
-        }
-        if host == "localhost" {
-            return "127.0.0.1:\(target)"
+        let number = try GoNumber.uint(port, bits: 16)
+        if let ip = IPAddress(host == "localhost" ? "127.0.0.1" : host) {
+            return ip.description.withPort(number)
         }
 
         let named = agents.first { $0.identity.nodeName == host || $0.name == host }
-        return named.map { "\($0.identity.address):\(target)" }
+        return named?.identity.address.withPort(number)
     }
 
     // MARK: Retry join
