@@ -279,4 +279,13 @@ struct CheckpointTests {
         try pass(seconds: 6)
         expectEqual(["s1", "s2", "s3", "c1", "c2"].map { log.inputs(at: $0).count }, [2, 2, 2, 2, 2])
     }
+
+    @Test func leader_keepsMeasuringItsFollowers() throws {
+        try start()
+        try checkpoint()
+        world.advance(by: .seconds(30))
+
+        let name = "consul.raft.leader.lastContact_count"
+        expectGreaterThan(try world.cluster.metricValue(named: name, labels: [:], of: require(world.leader)), 100)
+    }
 }

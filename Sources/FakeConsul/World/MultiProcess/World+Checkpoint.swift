@@ -344,6 +344,7 @@ extension Cluster {
 
         recordRole(.leader, of: agent, server, at: since)
         countPeers(of: server)
+        countContacts(of: agent)
         beginLeadership(of: agent, server, since: since)
         server.leadership?.begin()
         server.leadership?.sessions?.resume(saved.sessionExpirations)
