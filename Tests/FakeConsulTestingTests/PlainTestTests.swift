@@ -241,6 +241,17 @@ struct PlainTestTests {
         expect(text, contains: "GET /v1/status/leader waits for the manual clock")
     }
 
+    @Test(.fakeConsul(servers: 1, clients: 1, acl: .denyByDefault, clock: .manual))
+    func diagnostics_doNotBlameACLs_forWhatAFilterExcludes() async throws {
+        let consul = try FakeConsul.current
+        let token = try await consul.createToken(rules: #"node "c1" { policy = "read" }"#)
+        for (query, isBlamed) in [("?filter=Node==c1", false), ("", true)] {
+            try await consul.withToken(token).send("GET", "/v1/catalog/nodes" + query)
+            let text = await consul.diagnostics ?? ""
+            expectEqual(text.contains("silently omitted"), isBlamed, text)
+        }
+    }
+
     @Test(.fakeConsul(servers: 3, clients: 1, seed: 1, clock: .manual))
     func journal_doesNotCallARegistrationABlockingQuery() async throws {
         let consul = try FakeConsul.current

@@ -19,7 +19,7 @@ extension FakeConsul {
     private var notes: [String] {
         let records = world.cluster.journal.inOrder.filter(\.isUnderTest)
         let denials = records.compactMap { record in
-            record.missingPermission.map {
+            record.neededPermission.map {
                 "\(record.summary) \(record.isError ? "was denied" : "silently omitted results"), because "
                     + "\(record.token.isNone ? "the anonymous" : "its") token lacks \($0)"
             }

@@ -117,6 +117,14 @@ extension JournalRecord {
     /// True if the returned data had been overwritten at least a second earlier. Followers always lag slightly.
     var isOutdated: Bool { outdatedFor >= .seconds(1) }
 
+    /// The missing permission, if it is likely to matter to the client.
+    ///
+    /// Consul applies ACLs before a filter, so the hidden results may be ones that the client didn't want.
+    var neededPermission: String? {
+        guard let missingPermission else { return nil }
+        return isError || isFiltered || !QueryParameters.parse(query).has("filter") ? missingPermission : nil
+    }
+
     var explanation: String {
         let message = networkError ?? message
         var reasons = message.isEmpty ? [] : [message]

@@ -25,7 +25,6 @@ package final class RequestAccess: Hashable, @unchecked Sendable {
     var allowsStale = false
     /// True if the response never ends.
     var isStream = false
-    var hasFilter = false
     /// True for a DNS query whose answer has no ports.
     package internal(set) var omitsPorts = false
     /// The names of the parameters, for telling apart the ways in which a client asks for one target.

@@ -7,7 +7,6 @@ extension HTTPAPI {
         let home = agent.identity.datacenter
         let access = RequestAccess(request.method, path: request.rawPath, query: query, datacenter: home)
         access.parameters = query.pairs.map { $0.name }.sorted().joined(separator: "&")
-        access.hasFilter = query.has("filter")
         // An invalid index is an attempt to block, too.
         let hasIndex = query["index"].map { !$0.isEmpty && UInt64($0) != 0 } ?? false
         if request.method == .get, hasIndex || query.has("hash") {

@@ -12,9 +12,8 @@ struct PermissionObserver {
 
     mutating func ended(_ request: ObservedRequest) {
         let record = request.record
-        guard let permission = record.missingPermission, findings.count < Self.maxFindings else { return }
-        // Consul applies ACLs before a filter, so the hidden results may be ones that the client didn't want.
-        guard record.isError || record.isFiltered || !request.access.hasFilter else { return }
+        guard let permission = record.neededPermission, findings.count < Self.maxFindings else { return }
+
         let endpoint = request.access.endpoint
         guard known[endpoint, default: []].count < Self.maxFindingsPerEndpoint,
             known[endpoint, default: []].insert(permission.filter { !$0.isNumber }).inserted
