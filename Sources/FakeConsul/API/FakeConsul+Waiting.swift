@@ -278,7 +278,7 @@ extension FakeConsul {
         public static func request(_ match: RequestMatch, count: Int = 1) -> Condition {
             Condition(cause: .either, minimum: count, awaitsRequest: true) { consul in
                 let reader = consul.world.journalReader
-                let found = reader.records(JournalMatch(match)).count(where: \.isUnderTest)
+                let found = reader.clientRecords(JournalMatch(match)).count
                 var unmet = UnmetCondition(
                     of: "match for \(match.summary)",
                     "matches for \(match.summary)",

@@ -156,7 +156,7 @@ struct LoadedRules: Sendable {
         let areKnown = names.count == selectors.count && !options.scraping.jobs.contains(where: \.renamesMetrics)
         let ofAgents = names.filter { $0 != "up" && catalog.exporterMetric($0) == nil }
         let telemetry = JSONValue.reading(Array(scenario.configuration.utf8))?["telemetry"]
-        let retention = (try? GoDuration.parse(telemetry?.text("prometheus_retention_time") ?? "")) ?? .zero
+        let retention = Duration(goText: telemetry?.text("prometheus_retention_time") ?? "") ?? .zero
         return ScrapeLog.Plan(
             scraping: options.scraping,
             token: token.isEmpty ? testbed.state.managementToken : token,

@@ -6,6 +6,16 @@ import Scenarios
 /// The labels of a target or a series. An empty value is the same as no label.
 typealias LabelSet = [String: String]
 
+extension LabelSet {
+    /// Returns the labels in Prometheus' notation, such as `up{job="consul"}`. The value of `nameLabel` is the name.
+    func text(namedBy nameLabel: String) -> String {
+        let others = filter { $0.key != nameLabel }.sorted { $0.key < $1.key }
+        let pairs = others.map { "\($0.key)=\(GoQuote.quote($0.value))" }.joined(separator: ",")
+        let name = self[nameLabel] ?? ""
+        return pairs.isEmpty ? name : "\(name){\(pairs)}"
+    }
+}
+
 /// One step of Prometheus' `relabel_configs`.
 struct RelabelRule: Sendable {
     enum Action: String, Sendable {

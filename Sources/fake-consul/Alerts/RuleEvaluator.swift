@@ -143,13 +143,13 @@ final class RuleEvaluator: AlertEvaluator {
     private static func alert(from sample: Promtool.Sample) -> ActiveAlert? {
         guard let rule = sample[RuleFile.ruleIDLabel].flatMap({ Int($0) }) else { return nil }
 
-        let labels = sample.labels.filter { !["__name__", "alertstate", RuleFile.ruleIDLabel].contains($0.name) }
-        let pairs = labels.filter { $0.name != "alertname" }.map { "\($0.name)=\(GoQuote.quote($0.value))" }
+        let pairs = sample.labels.filter { !["__name__", "alertstate", RuleFile.ruleIDLabel].contains($0.name) }
+        let labels = LabelSet(pairs.map { ($0.name, $0.value) }) { $1 }
         return ActiveAlert(
             rule: rule,
-            labels: LabelSet(labels.map { ($0.name, $0.value) }) { $1 },
+            labels: labels,
             isFiring: sample["alertstate"] == "firing",
-            text: (sample["alertname"] ?? "") + (pairs.isEmpty ? "" : "{\(pairs.joined(separator: ","))}")
+            text: labels.text(namedBy: "alertname")
         )
     }
 

@@ -365,7 +365,6 @@ final class ScrapeLog {
     }
 
     private static func name(of labels: LabelSet) -> String {
-        let pairs = labels.filter { $0.key != "__name__" }.map { "\($0.key)=\(GoQuote.quote($0.value))" }
-        return "\(labels["__name__"] ?? ""){\(pairs.sorted().joined(separator: ","))}"
+        labels.text(namedBy: "__name__")
     }
 }

@@ -226,7 +226,7 @@ extension Subcommand {
 
     private static func corrections(of call: CommandCall) throws -> [String: String] {
         var corrections: [String: String] = [:]
-        for pair in call.all.filter({ $0.flag == "target" }).flatMap({ $0.value.split(separator: ",") }) {
+        for pair in call.names("target") ?? [] {
             let parts = pair.split(separator: "=").map(String.init)
             guard parts.count == 2 else {
                 throw CommandError("-target: must be like 10.0.0.7:8500=s2 or JOB=clients, not \(pair)")
@@ -244,14 +244,9 @@ extension Subcommand {
 extension CommandCall {
     fileprivate var needsCharts: Bool { names("report")?.contains { $0.hasSuffix(".html") } == true }
 
-    /// Reads a flag that takes a list, and can be repeated.
-    func names(_ flag: String) -> [String]? {
-        values[flag] == nil ? nil : list(flag).flatMap { $0.split(separator: ",").map(String.init) }
-    }
-
     func duration(_ flag: String, in range: ClosedRange<Duration>) throws -> Duration? {
         guard let text = values[flag] else { return nil }
-        guard let duration = try? GoDuration.parse(text), range.contains(duration) else {
+        guard let duration = Duration(goText: text), range.contains(duration) else {
             let bounds = "\(GoDuration.format(range.lowerBound)) to \(GoDuration.format(range.upperBound))"
             throw CommandError("-\(flag): must be a duration from \(bounds), not \(text)")
         }

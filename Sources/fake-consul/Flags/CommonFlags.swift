@@ -56,6 +56,11 @@ enum CommonFlags {
 extension CommandCall {
     var allowsInconclusive: Bool { isOn("allow-inconclusive") }
 
+    /// Reads a flag that takes a list, and can be repeated.
+    func names(_ flag: String) -> [String]? {
+        values[flag] == nil ? nil : list(flag).flatMap { $0.split(separator: ",").map(String.init) }
+    }
+
     /// Reads `-seeds`: a range such as `5..10`, or a count, which stands for the seeds from 1.
     func seeds() throws -> ClosedRange<UInt64>? {
         guard let text = values["seeds"] else { return nil }
@@ -103,7 +108,7 @@ struct ReportFiles<Report> {
     /// Throws if a file can't be written, so that the error comes before a long run and not after it.
     init(_ call: CommandCall, json: Format, html: Format? = nil, junit: Format? = nil) throws {
         let formats: [(ending: String, format: Format?)] = [(".html", html), (".json", json), (".xml", junit)]
-        for path in call.list("report").flatMap({ $0.split(separator: ",").map(String.init) }) {
+        for path in call.names("report") ?? [] {
             guard let format = formats.first(where: { path.hasSuffix($0.ending) })?.format else {
                 let endings = formats.filter { $0.format != nil }.map(\.ending)
                 throw CommandError("-report: \(path) must end with \(endings.joined(separator: " or "))")

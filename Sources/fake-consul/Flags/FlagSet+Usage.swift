@@ -58,7 +58,7 @@ extension FlagSet {
             case _ where flag.isSwitch: Self.bool(value) != nil
             case "int": Int(value) != nil
             case "uint": UInt64(value) != nil
-            case "duration": (try? GoDuration.parse(value)) != nil
+            case "duration": Duration(goText: value) != nil
             default: true
             }
 

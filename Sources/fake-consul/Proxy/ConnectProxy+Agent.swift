@@ -51,19 +51,18 @@ extension ConnectProxy {
                     loop.perform { onUpdate(value) }
                 } catch {
                     failures += 1
-                    let delay = min(5 * failures * failures, 180)
+                    let delay = WatchState.retryDelay(afterFailures: failures)
                     loop.perform { [self] in
-                        let retry = Duration.seconds(delay)
                         log(
                             .error,
                             "Watch errored",
-                            ["type": type, "error": "\(error)", "retry": retry],
+                            ["type": type, "error": "\(error)", "retry": delay],
                             component: "watch"
                         )
                     }
 
                     known = ""
-                    sleep(UInt32(delay))
+                    sleep(UInt32(delay.components.seconds))
                 }
             }
         }

@@ -80,7 +80,7 @@ extension JournalReader {
         )
     }
 
-    private func clientRecords(_ match: JournalMatch) -> [JournalRecord] {
+    func clientRecords(_ match: JournalMatch) -> [JournalRecord] {
         records(match).filter { $0.isUnderTest }
     }
 

@@ -235,7 +235,7 @@ package final class ClientNetwork {
             switch target {
             case .address(let address): resolve(address, from: owner, isUDP: isUDP)
             case .receiver(let number): Destination(kind: .http, receiver: number)
-            case .anyAgent: Destination(kind: .http, receiver: firstAvailableAgent)
+            case .anyAgent: Destination(kind: .http, receiver: availableAgents().first?.number)
             }
 
         if case .port(let address, nil) = destination.kind, !isUDP, address.port != 0,
@@ -252,11 +252,13 @@ package final class ClientNetwork {
         return destination
     }
 
-    private var firstAvailableAgent: Int? {
+    /// Returns the agents of the first datacenter that accept connections.
+    private func availableAgents(ignoringRules: Bool = false) -> some Collection<Agent> {
         let datacenter = cluster.agents[0].identity.datacenter
-        return cluster.agents.first {
-            $0.identity.datacenter == datacenter && cluster.links[$0.machine] == .running && isListening($0.number)
-        }?.number
+        return cluster.agents.lazy.filter { [self] in
+            $0.identity.datacenter == datacenter && cluster.links[$0.machine] == .running
+                && isListening($0.number, ignoringRules: ignoringRules)
+        }
     }
 
     /// Returns the agent for a plain test's request that names none, so that its result doesn't depend on who leads.
@@ -267,10 +269,7 @@ package final class ClientNetwork {
             return leader.number
         }
 
-        let available = cluster.agents.lazy.filter { [self] in
-            $0.identity.datacenter == datacenter && cluster.links[$0.machine] == .running
-                && isListening($0.number, ignoringRules: request.isFromHelper)
-        }
+        let available = availableAgents(ignoringRules: request.isFromHelper)
         return (available.first { !$0.identity.isServer } ?? available.first)?.number
     }
 

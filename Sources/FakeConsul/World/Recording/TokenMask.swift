@@ -25,10 +25,14 @@ struct TokenMask {
             return (field.name.name.lowercased(), secret.map { scheme + placeholder(for: $0) } ?? field.value)
         }
 
-        let isData = request.body.isEmpty || Self.hasClientData(request) || !request.rawPath.hasPrefix("/v1/")
-        let isSafe = request.rawPath != "/v1/snapshot" && (isData || JSONValue.reading(request.body) != nil)
-        let body = Self.hasClientData(request) ? request.body : masked(request.body)
-        return (Dictionary(headers) { $0 + ", " + $1 }, isSafe ? body : nil)
+        return (Dictionary(headers) { $0 + ", " + $1 }, safeBody(of: request))
+    }
+
+    /// Returns nil if the body may have secrets that can't be replaced.
+    private mutating func safeBody(of request: Request) -> [UInt8]? {
+        guard request.rawPath != "/v1/snapshot" else { return nil }
+        guard !request.body.isEmpty, !Self.hasClientData(request) else { return request.body }
+        return request.rawPath.hasPrefix("/v1/") ? maskedJSON(request.body) : masked(request.body)
     }
 
     private static func hasClientData(_ request: Request) -> Bool {
@@ -190,7 +194,12 @@ struct TokenMask {
     /// Replaces secrets in a JSON document. A body without secrets is returned unchanged. Otherwise all members are
     /// preserved, including duplicates.
     private mutating func masked(_ body: [UInt8]) -> [UInt8] {
-        guard let document = JSONValue.reading(body) else { return body }
+        maskedJSON(body) ?? body
+    }
+
+    /// Returns nil if the body is not JSON.
+    private mutating func maskedJSON(_ body: [UInt8]) -> [UInt8]? {
+        guard let document = JSONValue.reading(body) else { return nil }
         let masked = masked(document)
         return masked == document ? body : Array(masked.orderedJSON.utf8)
     }

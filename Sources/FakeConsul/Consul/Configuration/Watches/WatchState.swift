@@ -63,10 +63,15 @@ package struct WatchState: BinaryRecord, Sendable {
         return .call(result)
     }
 
+    /// Returns how long a watch waits after this many consecutive failures.
+    package static func retryDelay(afterFailures failures: Int) -> Duration {
+        min(retryInterval * (failures * failures), maxBackoff)
+    }
+
     private mutating func backOff(at now: Instant) -> Step {
         failures += 1
         index = nil
-        let delay = min(Self.retryInterval * (failures * failures), Self.maxBackoff)
+        let delay = Self.retryDelay(afterFailures: failures)
         retryAt = now + delay
         return .retry(after: delay)
     }
