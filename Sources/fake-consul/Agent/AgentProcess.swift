@@ -73,8 +73,7 @@ final class AgentProcess {
                 timeouts: replicationTimeouts
             )
         } catch {
-            let hint =
-                error.message.contains("address already in use") ? "\nTo choose free ports, pass -http-port 0." : ""
+            let hint = error.isAddressInUse ? "\nTo choose free ports, pass -http-port 0." : ""
             throw FakeConsulError(.startFailed, "Failed to start listeners: \(error.message)\(hint)")
         }
 

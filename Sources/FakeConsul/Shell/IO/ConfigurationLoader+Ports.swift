@@ -24,7 +24,7 @@ extension ConfigurationLoader {
                 )
             } catch {
                 // Simulations with an ephemeral HTTP port are meant to run side by side.
-                if error.code != EADDRINUSE || configuration.ports.http != 0 {
+                if !error.isAddressInUse || configuration.ports.http != 0 {
                     warnings.append(ConfigurationReport.rejectionWarning("Failed to start \(name): \(error.message)"))
                 }
             }

@@ -59,6 +59,9 @@ package struct IOError: Error, Equatable, CustomStringConvertible {
     /// True if the process or the system has too many open files.
     var isOutOfDescriptors: Bool { code == EMFILE || code == ENFILE }
 
+    /// True if another listener has the address.
+    package var isAddressInUse: Bool { code == EADDRINUSE }
+
     /// True if the address does not belong to this machine.
     var isAddressUnavailable: Bool { code == EADDRNOTAVAIL }
 

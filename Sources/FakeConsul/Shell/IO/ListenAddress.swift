@@ -42,7 +42,7 @@ package enum ListenAddress: Sendable {
             do throws(IOError) {
                 _ = try SocketAddress(ip: wildcard, port: port).map(bind)
             } catch {
-                if error.code == EADDRINUSE {
+                if error.isAddressInUse {
                     throw error
                 }
             }

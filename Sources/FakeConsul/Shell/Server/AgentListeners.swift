@@ -157,7 +157,7 @@ package final class AgentListeners {
                 entries[agent]?.ports.append(port)
             } catch {
                 // The agent still has its own port.
-                if error.code == EADDRINUSE, !apiAddresses(of: 0).contains(address.text) {
+                if error.isAddressInUse, !apiAddresses(of: 0).contains(address.text) {
                     taken.append(address.text)
                 }
             }
