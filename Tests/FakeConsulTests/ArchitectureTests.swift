@@ -38,10 +38,11 @@ struct ArchitectureTests {
             ".randomElement()",
         ]
 
+        let searches = banned.map { ByteSearch($0) }
         expect(!Self.pureFiles.isEmpty)
         for file in Self.pureFiles {
             let code = file.code
-            for name in banned where ByteSearch(name).isFound(in: code) {
+            for (name, search) in zip(banned, searches) where search.isFound(in: code) {
                 Issue.record("\(file.path) uses \(name); the core must not use I/O, real time or unseeded randomness")
             }
         }

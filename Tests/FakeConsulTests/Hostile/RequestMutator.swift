@@ -5,11 +5,11 @@
 
 /// Mutates valid requests, deterministically for a seed.
 struct RequestMutator {
-    private var random: SplitMix
+    private var random: SeededRandom
     private var bytes: Mutator
 
     init(seed: UInt64) {
-        random = SplitMix(state: seed)
+        random = SeededRandom(seed: seed)
         bytes = Mutator(
             seed: seed,
             alphabet: Array("%/?&=+.;:#\"\\{}[],0-9eE \t\r\n\u{0}\u{7f}é".utf8) + [0x80, 0xff, 0xc0]
@@ -17,7 +17,7 @@ struct RequestMutator {
     }
 
     mutating func below(_ bound: Int) -> Int {
-        random.below(bound)
+        random.index(below: bound)
     }
 
     /// Returns the bytes of one mutated request.
@@ -174,5 +174,11 @@ extension JSONValue {
         default:
             text += Array(canonicalText.utf8)
         }
+    }
+}
+
+extension SeededRandom {
+    mutating func index(below count: Int) -> Int {
+        Int(below(UInt64(count)))
     }
 }

@@ -26,7 +26,9 @@ struct ContractCase: Sendable, CustomTestStringConvertible {
 
     /// The releases for which responses were recorded.
     static let releases = ["1.16", defaultRelease, "2.0"]
-    static let defaultRelease = "1.22"
+    static let defaultRelease = ConsulRelease.defaultRelease.description.split(separator: ".").prefix(2).joined(
+        separator: "."
+    )
     static let otherReleases = releases.filter { $0 != defaultRelease }
 
     /// Returns all cases in these areas, sorted by name. A newer release has some recordings of its own, and shares the

@@ -21,29 +21,29 @@ struct RequestParserMutationTests {
 
     @Test(arguments: Effort.seeds(2))
     func mutatedRequests_parseTheSame_howeverTheyAreSplit(seed: UInt64) {
-        var random = SplitMix(state: seed)
+        var random = SeededRandom(seed: seed)
         for round in 0..<Effort.rounds(10_000) {
             let bytes = mutated(&random)
             let whole = ParserHarness(ends: true).outputs(of: bytes)
 
             // Splitting is the more expensive half: every eighth input is enough to find a difference.
             if round % 8 == 0 {
-                let cut = ParserHarness(pieceSize: 1 + random.below(7), ends: true).outputs(of: bytes)
+                let cut = ParserHarness(pieceSize: 1 + random.index(below: 7), ends: true).outputs(of: bytes)
                 expectEqual(cut, whole, "seed \(seed) round \(round): \(bytes)")
             }
         }
     }
 
-    private func mutated(_ random: inout SplitMix) -> [UInt8] {
-        var bytes = Self.corpus[random.below(Self.corpus.count)]
-        for _ in 0...random.below(3) {
-            let place = random.below(bytes.count)
-            switch random.below(5) {
-            case 0: bytes[place] = Self.spice[random.below(Self.spice.count)]
-            case 1: bytes.insert(Self.spice[random.below(Self.spice.count)], at: place)
+    private func mutated(_ random: inout SeededRandom) -> [UInt8] {
+        var bytes = Self.corpus[random.index(below: Self.corpus.count)]
+        for _ in 0...random.index(below: 3) {
+            let place = random.index(below: bytes.count)
+            switch random.index(below: 5) {
+            case 0: bytes[place] = Self.spice[random.index(below: Self.spice.count)]
+            case 1: bytes.insert(Self.spice[random.index(below: Self.spice.count)], at: place)
             case 2: bytes.remove(at: place)
-            case 3: bytes[place] = UInt8(random.below(256))
-            default: bytes.removeLast(random.below(min(20, bytes.count)))
+            case 3: bytes[place] = UInt8(random.index(below: 256))
+            default: bytes.removeLast(random.index(below: min(20, bytes.count)))
             }
         }
 

@@ -26,6 +26,9 @@ extension FailureTests {
             return
         }
 
+        // A quick test covers the single agent.
+        guard placement != .singleAgent || !Self.namesForASingleAgent.contains(name) else { return }
+
         try client.checkSummary()
         expectRecovery(client)
     }
