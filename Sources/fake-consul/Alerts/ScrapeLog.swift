@@ -361,10 +361,6 @@ final class ScrapeLog {
     /// Returns the name of the series with these labels.
     private func register(_ labels: LabelSet) -> String {
         labelSets[labels["__name__"] ?? "", default: []].insert(labels)
-        return Self.name(of: labels)
-    }
-
-    private static func name(of labels: LabelSet) -> String {
-        labels.text(namedBy: "__name__")
+        return labels.text(namedBy: "__name__")
     }
 }
