@@ -63,7 +63,10 @@ extension Tracee {
     private func simulatedContent(of path: String) -> String? {
         switch path {
         case "/etc/resolv.conf":
-            return "nameserver 127.0.0.1\nsearch .\n"
+            // By default, resolvers search the domain of the host's name. Only a name with a domain gets `search .`,
+            // because that line hides DNS errors in Go 1.19.
+            let hasDomain = tracer.simulation.socketNetwork.machine(of: program.launch.agent).name.contains(".")
+            return "nameserver 127.0.0.1\n" + (hasDomain ? "search .\n" : "")
         case "/etc/hostname", "/proc/sys/kernel/hostname":
             return tracer.simulation.socketNetwork.machine(of: program.launch.agent).name + "\n"
         case "/etc/hosts":

@@ -630,7 +630,10 @@ PROBE(refused_unix) {
 
 // MARK: The machine
 
-PROBE(open) { CHECK(read(CALL(open, "/etc/resolv.conf", O_RDONLY), text, 99) > 0 && strstr(text, "127.0.0.1\n")); }
+PROBE(open) {
+    CHECK(read(CALL(open, "/etc/resolv.conf", O_RDONLY), text, 99) > 0 && strstr(text, "127.0.0.1\n"));
+    CHECK(!strstr(text, "search"));
+}
 PROBE(openat) { CHECK(read(CALL(openat, AT_FDCWD, "/etc/hosts", O_RDONLY), text, 99) > 0 && strstr(text, "127.0.255.")); }
 
 static long age(int file) {
