@@ -6,7 +6,7 @@ import FakeConsulLibC
 extension Subcommand {
     /// fake-consul's own commands, in the order of the help. To add one, create a file and list the command here.
     static var own: [Subcommand] {
-        [agent, run, sim, scenario, exam, alerts, topology, replay, lockstep]
+        [run, agent, sim, scenario, exam, alerts, topology, replay, lockstep]
     }
 
     /// Returns the available commands.
@@ -114,14 +114,36 @@ enum CommandLineTool {
         return 1
     }
 
+    /// The README and docs/README.md list the same tools, in the same words.
     private static let introduction = """
-        fake-consul is a Consul simulator for tests. It starts in milliseconds, and fails on demand.
+        fake-consul is a Consul simulator for tests. It starts in milliseconds, and
+        fails on demand. Choose the tool that you need:
 
-        Start here:
-            fake-consul agent -dev              Serves Consul's API at 127.0.0.1:8500
-            fake-consul run -- TEST_COMMAND     Gives an existing test suite its own Consul
-            fake-consul exam -- PROGRAM         Reports how a program handles Consul's failures
-            fake-consul help COMMAND            Describes a command and its options
+          A test fixture
+            Use it when a test needs its own Consul, with faults that you choose.
+            $ fake-consul run -- TEST_COMMAND
+
+          A local agent
+            Use it when you develop an application that needs Consul and its data.
+            $ fake-consul agent -dev
+
+          A chaos scenario
+            Use it to check that whole programs do what you expect in an outage.
+            $ fake-consul scenario run outage.hcl
+
+          An alert test
+            Use it to find out which outages page you, and how soon.
+            $ fake-consul alerts test rules.yml
+
+          The exam
+            Use it to search any program for bugs, without writing a test.
+            $ fake-consul exam -- PROGRAM
+
+          A simulation test
+            Use it to search Swift, Python or Go code for bugs, with your assertions.
+            See docs/tutorials.
+
+        `fake-consul help COMMAND` describes a command, with examples.
 
         Usage: fake-consul [--version] [--help] <command> [<args>]
         """
@@ -129,8 +151,10 @@ enum CommandLineTool {
     static func usage(of commands: [Subcommand]) -> String {
         let own = Subcommand.own.map(\.name)
         let others = commands.filter { !$0.name.contains(" ") && !own.contains($0.name) }.sorted { $0.name < $1.name }
+        // Only the drivers of simulation tests call `lockstep`.
+        let listed = Subcommand.own.filter { $0.name != Subcommand.lockstep.name }
         return introduction + "\n\n"
-            + list([("Simulation commands", Subcommand.own), ("Consul's commands", others)]) + "\n"
+            + list([("Simulation commands", listed), ("Consul's commands", others)]) + "\n"
     }
 
     /// Returns the commands' names and summaries, one per line, below their headings.

@@ -20,8 +20,20 @@ struct ReadmeTests {
         return block.split(separator: "\n").dropFirst().map(String.init)
     }
 
-    @Test func readme_isShort() {
-        expectLessThan(text.split(whereSeparator: \.isWhitespace).count, 650)
+    @Test func readmeHelpAndIndex_presentTheSameTools_inTheSameOrder() async throws {
+        let help = try await BuiltCommand.run(["-h"]).output
+        let index = SourceFile.text(at: "docs/README.md")
+
+        // Each tool is a name, and a sentence on when to use it.
+        let inReadme: [[Substring]] = text.matches(of: #/\n\| \[(.+)\]\(.+\) \| (.+) \|/#).map { [$0.1, $0.2] }
+        let inHelp: [[Substring]] = help.matches(of: #/\n {2}(\w.+)\n {4}(.+)/#).map { [$0.1, $0.2] }
+        let inIndex: [[Substring]] = index.matches(of: #/\n### (.+)\n\n(.+)/#).map { [$0.1, $0.2] }
+        expectEqual(inReadme.count, 6)
+        expectEqual(inHelp, inReadme)
+        expectEqual(inIndex, inReadme)
+
+        let headings: [Substring] = text.matches(of: #/\n### (.+)/#).map { $0.1 }
+        expectEqual(headings, inReadme.map { $0[0] })
     }
 
     /// `run` starts the same cluster as `agent`, but on free ports, and sets the address itself.

@@ -9,7 +9,7 @@ import Testing
 
 extension ReadmeTests {
     @Test(.enabled(if: TestSystem.permitsTracing, "needs Linux on x86-64, with ptrace and seccomp"))
-    func scenario_passes() async throws {
+    func scenario_failsAsShown_andPassesWithoutTheBug() async throws {
         let folder = TemporaryDirectory()
         let root = URL(fileURLWithPath: #filePath + "/../../../..").standardized.path
         try FileManager.default.createSymbolicLink(
@@ -18,10 +18,29 @@ extension ReadmeTests {
         )
         folder.write(Array(try block(containing: "expect {").joined(separator: "\n").utf8), to: "outage.hcl")
 
-        let command = try block(containing: "scenario run")[0].split(separator: " ").map(String.init)
-        let outcome = try await BuiltCommand.run(Array(command.dropFirst()), in: URL(fileURLWithPath: folder.path))
-        expectEqual(outcome.status, 0, "\(outcome)")
-        expect(outcome.output, hasPrefix: "All 4 seeds passed")
+        // The first line is `$ BUG=NAME fake-consul ARGUMENTS`.
+        let session = try block(containing: "scenario run")
+        let words = session[0].split(separator: " ").map(String.init)
+        let bug = String(words[1].trimmingPrefix("BUG="))
+        let arguments = Array(words.dropFirst(3))
+        let directory = URL(fileURLWithPath: folder.path)
+
+        let failed = try await BuiltCommand.run(arguments, environment: ["BUG": bug], in: directory)
+        expectEqual(failed.status, 2, "\(failed)")
+        var printed: ArraySlice<String> = failed.output.components(separatedBy: "\n").map(withoutNumbers)[...]
+        for line in session.dropFirst() where line != "..." {
+            let position = try require(printed.firstIndex(of: withoutNumbers(line)), "\(line)\n\(failed)")
+            printed = printed[position...].dropFirst()
+        }
+
+        let passed = try await BuiltCommand.run(arguments, in: directory)
+        expectEqual(passed.status, 0, "\(passed)")
+        expect(passed.output, hasPrefix: "PASS outage.hcl")
         withExtendedLifetime(folder) {}
+    }
+
+    /// Masks times and IDs, which can depend on the date and on the installed Python.
+    private func withoutNumbers(_ line: String) -> String {
+        line.replacing(#/[0-9a-f]{8}|\d+/#, with: "0")
     }
 }
