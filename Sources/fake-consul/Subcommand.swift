@@ -155,12 +155,18 @@ struct CommandHelp {
     /// The arguments in the usage line: `SELECTOR [options]`.
     var arguments = "[options]"
     /// The text above the options; empty for the summary.
-    var details = ""
+    var introduction = ""
     var flags: [FlagSet.Flag] = []
+    /// The text below the options, such as special cases and exit statuses.
+    var details = ""
 
     /// The text above the options, as `-help` prints it.
     var text: String {
-        let lines = (details.isEmpty ? summary + "." : details).split(separator: "\n", omittingEmptySubsequences: false)
+        Self.indented(introduction.isEmpty ? summary + "." : introduction)
+    }
+
+    private static func indented(_ text: String) -> String {
+        let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
         return lines.map { $0.isEmpty ? "" : "  " + $0 }.joined(separator: "\n")
     }
 
@@ -170,7 +176,8 @@ struct CommandHelp {
             sections
             .filter { !$0.flags.isEmpty }
             .map { "\n\n" + FlagSet($0.flags).section($0.title) }
-        return "Usage: \(command) \(arguments)\n\n\(text)" + options.joined()
+        let ending = details.isEmpty ? "" : "\n\nDetails\n\n\(Self.indented(details))"
+        return "Usage: \(command) \(arguments)\n\n\(text)\(options.joined())\(ending)"
     }
 }
 
@@ -197,18 +204,23 @@ extension CommandHelp {
         }
     }
 
+    /// Joins lines, without the empty lines at both ends.
+    private static func paragraphs(_ lines: ArraySlice<String>) -> String {
+        lines.drop(while: \.isEmpty).reversed().drop(while: \.isEmpty).reversed().joined(separator: "\n")
+    }
+
     /// Reads the section of a command.
     init(of name: String) {
         let lines = Self.section(name)
-        let end = lines.firstIndex { $0.hasPrefix("- ") } ?? lines.count
+        let optionsEnd = lines.firstIndex(of: "Details:") ?? lines.count
+        let optionsStart = lines[..<optionsEnd].firstIndex { $0.hasPrefix("- ") } ?? optionsEnd
         summary = lines[1]
         arguments = String((lines[0].cut(at: " |")?.1 ?? "").dropFirst())
-        details = lines[2..<end].drop(while: \.isEmpty).reversed().drop(while: \.isEmpty).reversed().joined(
-            separator: "\n"
-        )
+        introduction = Self.paragraphs(lines[2..<optionsStart])
+        details = Self.paragraphs(lines[optionsEnd...].dropFirst())
         var options: [String] = []
 
-        for line in lines[end...] where !line.isEmpty {
+        for line in lines[optionsStart..<optionsEnd] where !line.isEmpty {
             // An option's description continues on indented lines.
             if line == "- {cluster}" {
                 options += Self.section("cluster options").filter { $0.hasPrefix("- ") }.map { String($0.dropFirst(2)) }
@@ -269,10 +281,7 @@ extension CommandHelp {
             return FlagSet.Flag(name, "")
         }
 
-        if flag.name != name {
-            flag.name = name
-            flag.help = "fake-consul: \(flag.help.prefix(1).lowercased())\(flag.help.dropFirst())"
-        }
+        flag.name = name
         return flag
     }
 }

@@ -27,8 +27,33 @@ struct CommandTableTests {
 
     @Test func help_listsOurCommandsFirst() {
         let lists = sections(of: CommandLineTool.usage(of: Subcommand.all(for: []))).suffix(2)
-        expectEqual(lists.map { Array($0.prefix(2)) }, [["agent", "run"], ["acl", "catalog"]])
-        expectEqual(lists.first, Subcommand.own.map(\.name))
+        expectEqual(lists.map { Array($0.prefix(2)) }, [["run", "agent"], ["acl", "catalog"]])
+        expectEqual(lists.first, Subcommand.own.map(\.name).filter { $0 != "lockstep" })
+        expectEqual(lists.last?.contains("lockstep"), false)
+    }
+
+    @Test func helpOfOurCommands_hasAnExample_whoseFlagsExist() {
+        let groups: [[Subcommand]] = [
+            Subcommand.own, Subcommand.simulation, Subcommand.scenarios, Subcommand.alertCommands,
+        ]
+        let commands = Array(groups.joined())
+        let prompt = "      $ fake-consul "
+
+        for command in commands {
+            let lines: [String] = command.usage().split(separator: "\n").map { "\($0) " }
+            let examples: [Substring] = lines.filter { $0.hasPrefix(prompt) }.map { $0.dropFirst(prompt.count) }
+            expect(examples.contains { $0.hasPrefix("\(command.name) ") }, "\(command.name) has no example")
+
+            for example in examples {
+                let called = commands.last { example.hasPrefix("\($0.name) ") }
+                let flags: [String] = called?.flags().map { "-\($0.name)" } ?? []
+                let words = example.split(separator: " ").prefix { $0 != "--" }
+                for word in words where word.hasPrefix("-") {
+                    let name = String(word.prefix { $0 != "=" })
+                    expect(flags.contains(name), "\(name) in \(example)")
+                }
+            }
+        }
     }
 
     @Test func helpOfSim_listsEverySubcommandOnce_inShortGroups() {
@@ -54,7 +79,7 @@ struct CommandTableTests {
                     expectEqual(flag.name, name, command.name)
                     // The flags of `sim` are the fields of faults, such as the two sides of a partition.
                     if parent != "sim" {
-                        expect(flag.help, contains: String(common.help.dropFirst()), command.name)
+                        expect(flag.help, contains: common.help, command.name)
                     }
                 }
             }

@@ -294,14 +294,7 @@ extension Subcommand {
             )
         }
 
-        let (arguments, details) = usage(name, codecs[0].summary, argument)
-        let help = CommandHelp(
-            summary: codecs[0].summary,
-            arguments: arguments + " [options]",
-            details: details,
-            flags: flags
-        )
-
+        let help = faultHelp(of: name, summary: codecs[0].summary, flags: flags)
         return sim(name, help) { call in
             var call = call
             if kind == "scale", call.arguments.count == 2 {
@@ -467,42 +460,31 @@ extension Subcommand {
         return text.map { argument.schema.value(of: $0) }
     }
 
-    /// Returns the arguments for the usage line, and the text below it.
-    private static func usage(
-        _ name: String,
-        _ summary: String,
-        _ argument: Schema.Member
-    ) -> (String, String) {
-        let isGroup = if case .list = argument.schema { true } else { false }
-        guard argument.isRequired || isGroup else {
-            return ("[SELECTOR]", "\(summary). SELECTOR: \(argument.summary)")
-        }
+    /// Combines a fault's section in `commands.txt` with the summary and the flags from its codec.
+    private static func faultHelp(of name: String, summary: String, flags: [FlagSet.Flag]) -> CommandHelp {
+        let section = CommandHelp(of: "sim " + name)
+        let details = section.details.split(separator: "\n", omittingEmptySubsequences: false).map(expanded)
+        return CommandHelp(
+            summary: summary,
+            arguments: section.arguments,
+            introduction: section.introduction,
+            flags: flags,
+            details: details.joined(separator: "\n")
+        )
+    }
 
-        if argument.name == "service" {
-            return (
-                "SERVICE COUNT",
-                "\(summary) until COUNT are running.\n\n" + CommandHelp(of: "faults that scale").details
-            )
-        }
-        if name == "upgrade" {
-            return ("SELECTOR -to RELEASE", CommandHelp(of: "faults of releases").details)
-        }
-        if name == "trigger" {
-            return ("ACTION -on REQUEST", CommandHelp(of: "faults that wait").details)
-        }
-        if name == "untidy" {
-            let names = DataVariation.allCases.map { "  " + $0.rawValue }.joined(separator: "\n")
-            return ("VARIATION", "\(summary). The variations are:\n\n\(names)")
-        }
-        if name == "restart" {
-            return ("SELECTOR", CommandHelp(of: "faults that restart").details)
-        }
+    private static let selectorHelp = CommandHelp(of: "selectors").introduction
 
-        let singleTargets = name == "deploy" ? "of instances" : "of agents"
-        let targets = isGroup ? "between groups" : singleTargets
-        let help = CommandHelp(of: "faults " + targets)
-        let details = help.details.replacing("{summary}", with: summary).replacing("{name}", with: name)
-        return (help.arguments, details)
+    /// Returns the text for a line of help that is a placeholder, and any other line unchanged.
+    private static func expanded(_ line: Substring) -> String {
+        switch String(line) {
+        case "{selectors}":
+            return selectorHelp
+        case "{variations}":
+            return DataVariation.allCases.map { "    \($0.rawValue)" }.joined(separator: "\n")
+        default:
+            return String(line)
+        }
     }
 
     static func fault(_ value: JSONValue) -> String {

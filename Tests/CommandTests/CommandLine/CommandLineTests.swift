@@ -52,19 +52,21 @@ struct CommandLineTests {
         let old = try String(contentsOfFile: path, encoding: .utf8)
         let introduction = try require(old.range(of: "\n## ")).lowerBound
         var page = String(old[..<introduction])
-        var commands = try await completions(of: "fake-consul ")
 
-        for group in ["alerts", "scenario", "sim"] {
-            commands += try await completions(of: "fake-consul \(group) ").map { "\(group) \($0)" }
+        // The page has the order of the help, and each command is followed by its subcommands.
+        let sections = try await run(["-help"]).output.components(separatedBy: "\n\n")
+        let list = try require(sections.first { $0.hasPrefix("Simulation commands:") })
+        var commands: [String] = []
+        for line in list.split(separator: "\n").dropFirst() {
+            let name = String(line.split(separator: " ")[0])
+            commands.append(name)
+            commands += try await completions(of: "fake-consul \(name) ").map { "\(name) \($0)" }
         }
 
         for command in commands {
             let help = try await run(command.split(separator: " ").map(String.init) + ["-help"]).output
-            // Those have a page of their own.
-            if help.hasPrefix("Usage: consul ") {
-                continue
-            }
-            page += "\n## \(command)\n\n```\n\(help)```\n"
+            let heading = command.contains(" ") ? "###" : "##"
+            page += "\n\(heading) \(command)\n\n```\n\(help)```\n"
         }
 
         if ProcessInfo.processInfo.environment["UPDATE_DOCUMENTS"] == "1" {

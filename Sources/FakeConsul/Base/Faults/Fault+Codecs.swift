@@ -8,7 +8,7 @@ extension Fault: CodecRepresentable {
         ]
 
     private static let agents = Field.selector("selector", "")
-    private static let to = Field.optional(.selector("to", "Only the links to these agents."))
+    private static let to = Field.optional(.selector("to", "Affect only the links to these agents."))
     private static let only = Field<BlockedTraffic?>.optional(
         Field<BlockedTraffic>.choice(
             "only",
@@ -239,7 +239,7 @@ extension Fault: CodecRepresentable {
                 "offset",
                 in: Field<Duration>.offsets,
                 else: .zero,
-                "How far the clock is ahead; negative if behind."
+                "How far the clock is ahead. A negative offset sets it back."
             ),
             .number("rate", in: rates, else: 1, "The clock's speed; 1 is normal, 2 is twice as fast."),
             make: { agents, offset, rate in
@@ -296,7 +296,7 @@ extension Fault: CodecRepresentable {
             "gray",
             "Makes agents accept requests, but fail or stall them",
             agents,
-            .durationOrForever("stall", "The delay of every request, or forever."),
+            .durationOrForever("stall", "How long to stall each request: a duration, or forever."),
             make: { .gray($0, .stall($1)) }
         ) {
             if case .gray(let agents, .stall(let time)) = $0 {
@@ -309,7 +309,7 @@ extension Fault: CodecRepresentable {
             "dns",
             "Makes the DNS servers of agents fail",
             agents,
-            .choice("answers", "The response to every DNS query."),
+            .choice("answers", "The response to every DNS query: servfail, nxdomain, empty, truncated or silence."),
             make: { .dns($0, $1) }
         ) {
             if case .dns(let agents, let failureMode) = $0 {
@@ -364,7 +364,7 @@ extension Fault: CodecRepresentable {
             Field.optional(
                 .duration(
                     "startup",
-                    "How long a new instance takes to start serving. Default: as configured, 2s."
+                    "How long a new instance takes to start serving. Default: the service's starts_in, or 2s."
                 )
             ),
             .integer(
@@ -373,7 +373,7 @@ extension Fault: CodecRepresentable {
                 else: 1,
                 "The number of instances to replace at the same time. Default: 1."
             ),
-            .texts("tags", upTo: 64, "The tags of the new instances. Default: those of the old ones."),
+            .texts("tags", upTo: 64, "The tags of the new instances. Default: the old instances' tags."),
             make: { agents, deregisters, drain, startup, parallel, tags in
                 guard deregisters || drain == .zero || drain == Deployment().drain else {
                     throw FakeConsulError("cannot be used with instances that don't deregister", field: "drain")
@@ -402,7 +402,7 @@ extension Fault: CodecRepresentable {
             "fail",
             "Reproduces a known failure of Consul by name",
             .failure("name"),
-            Field.optional(.text("agent", "The only agent that agent-replaced or session-gone affects.")),
+            Field.optional(.text("agent", "Limit the failure agent-replaced or session-gone to this agent.")),
             make: { failure, agent in
                 guard agent == nil || failure == .agentReplaced || failure == .sessionGone else {
                     throw FakeConsulError("cannot be used with \(failure.name)", field: "agent")

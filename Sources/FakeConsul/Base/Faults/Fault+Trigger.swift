@@ -81,14 +81,16 @@ extension Fault {
         "Waits for a request, and breaks it or its client",
         Field<TriggerAction>.choice("action", "What happens to the request or to its client."),
         Field<Moment>.choice("on", "The kind of request to wait for."),
-        .integer("skip", in: 0...1_000_000_000, else: 0, "The number of such requests to let through first."),
+        .integer("skip", in: 0...1_000_000_000, else: 0, "The number of matching requests to let through first."),
         .duration(
             "lasting",
             in: Duration.nanoseconds(1)...WireDelay.maximum,
             else: .seconds(30),
             "The duration of an action that takes time. Default: 30s."
         ),
-        Field.optional(.text("matching", "The only requests to wait for, such as PUT /v1/kv/jobs/*?acquire.")),
+        Field.optional(
+            .text("matching", "Only wait for requests that match a pattern, such as PUT /v1/kv/jobs/*?acquire.")
+        ),
         Field.optional(.text("agent", "The agent that must receive the request. Default: any.")),
         make: { action, moment, skip, lasting, request, agent in
             guard action.takesTime || lasting == .seconds(30) else {
