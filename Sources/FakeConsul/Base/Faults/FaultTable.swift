@@ -11,6 +11,8 @@ final class FaultTable {
     var scheduledFaultCount = 0
     /// True in a simulation test, which judges the random faults of all its seeds together.
     var isPartOfRun = false
+    /// True if all clients are programs in virtual time, which can reach an instance at any address.
+    var hasOnlyVirtualClients = false
     var fixtures = Fixtures()
     /// The rules of the `wire` faults, with their counters.
     var rules = WireRuleTable()

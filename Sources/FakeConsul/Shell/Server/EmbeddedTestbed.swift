@@ -88,6 +88,7 @@ package final class EmbeddedTestbed: Testbed {
         testbed.journal.assumeNoSockets()
         testbed.socketNetwork.dateShift = startTime.map { $0 - .simulationStart } ?? .zero
         testbed.socketNetwork.startDNS()
+        testbed.cluster.faults.hasOnlyVirtualClients = true
         testbed.socketNetwork.defaultListener = { [weak testbed] port, agent in
             port == exporterPort ? testbed?.exporterListener(of: agent) : nil
         }

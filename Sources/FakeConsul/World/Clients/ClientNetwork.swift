@@ -242,6 +242,9 @@ package final class ClientNetwork {
             let location = cluster.instances.locationForAnyPort(of: address.host)
         {
             destination = resolve(VirtualAddress(location, defaultPort: 0), from: owner, isUDP: false)
+            if let instance = cluster.instances.instance(at: location) {
+                cluster.instances.substitutedPorts[instance.settings.service] = Int(address.port)
+            }
         }
         if let receiver = destination.receiver, receiver >= Instance.first || receiver != owner.agent ?? receiver {
             destination.link = LinkEnds(

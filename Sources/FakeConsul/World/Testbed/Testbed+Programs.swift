@@ -48,6 +48,11 @@ extension Testbed {
         cluster.instances.servicesAtAnyPort = services
     }
 
+    /// Returns the port at which a program has called such a service; nil if it has only used the registered one.
+    package func substitutedPort(of service: String) -> Int? {
+        cluster.instances.substitutedPorts[service]
+    }
+
     /// Moves the instances of these agents to the other client agents, or else to the leader. Copied instances stay,
     /// and so do those that have their node's address.
     package func moveInstances(awayFrom agents: [Int]) {

@@ -62,10 +62,10 @@ final class VariationReconciler {
         guard !cluster.isMultiProcess || cluster.agents.count == 1 else {
             throw FakeConsulError("not supported in a multi-process cluster", field: "untidy")
         }
-        guard !variation.changesLocation || cluster.faults.isPartOfRun else {
+        guard !variation.changesLocation || cluster.faults.isPartOfRun || cluster.faults.hasOnlyVirtualClients else {
             throw FakeConsulError(
-                "\(variation.rawValue) only works in a simulation test; with real sockets, use external_node, "
-                    + "or set the address or port of the instances"
+                "\(variation.rawValue) only works in a simulation test, or with programs in virtual time; "
+                    + "with real sockets, use external_node, or set the address or port of the instances"
             )
         }
 

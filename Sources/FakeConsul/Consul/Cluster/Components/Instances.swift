@@ -169,6 +169,8 @@ final class Instances {
     var reservedNames: Set<String> = []
     /// The services whose instances simulated clients reach at any port.
     var servicesAtAnyPort: [String] = []
+    /// For each of these services, the latest port that a client has used in place of the registered one.
+    var substitutedPorts: [String: Int] = [:]
     private(set) var addressRange = InstanceAddressRange()
     /// The agents that are about to sync, because instances have registered or deregistered.
     private var changedAgents: Set<Int> = []
