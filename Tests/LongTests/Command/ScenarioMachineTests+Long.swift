@@ -247,9 +247,10 @@ extension ScenarioProgramTests {
         ] as [(String, Int32, String)]
     )
     func crash_isOnlyBlamedOnASharedFolder_ifItsErrorSaysSo(code: String, status: Int32, message: String) async throws {
-        let script = "import os, time; existed = os.path.exists('d'); \(code); time.sleep(999)"
+        let script = "import os, time; time.sleep(25); existed = os.path.exists('d'); \(code); time.sleep(999)"
         let text = """
             program "app" { command = "/usr/bin/python3 -c \\"\(script)\\""  replicas = 2 }
+            duration = "1m"
             expect { that = "leader elected" }
             """
         try await file_getsItsVerdict(text: text, status: status, message: message)
