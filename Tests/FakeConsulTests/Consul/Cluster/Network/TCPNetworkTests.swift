@@ -58,6 +58,23 @@ struct TCPNetworkTests {
         expectEqual(events.received, Array(1...100))
     }
 
+    @Test func largeMessage_waitsForTheEndOfACut_thatInterruptsIt() {
+        let socket = connect()
+        cluster.links.defaultQuality = LinkQuality(latency: .milliseconds(200), jitter: .zero, loss: Ratio(0, in: 1))
+        send(1...1, from: socket)
+        cluster.tcp.send(from: socket, size: 400_000) { [events] _ in events.received.append(2) }
+        send(3...3, from: socket)
+        advance(milliseconds: 100)
+
+        change { $0.cut(bothWays) }
+        advance(milliseconds: 10_000)
+        expectEqual(events.received, [1])
+
+        change { $0.healAll() }
+        advance(milliseconds: 60_000)
+        expectEqual(events.received, [1, 2, 3])
+    }
+
     @Test(arguments: [TCPSocket.KeepAlive.yamux, .grpc])
     func idleConnection_schedulesNothing_whileItIsHealthy(_ keepAlive: TCPSocket.KeepAlive) {
         _ = connect(keepAlive: keepAlive)

@@ -164,7 +164,7 @@ final class TCPNetwork {
                 socket.awaitsAcknowledgement = true
                 for message in socket.sendQueue.takeAll() {
                     let wait = waitForWindow(of: socket, size: message.size)
-                    deliver(message, from: socket, to: peer, after: wait + delay)
+                    deliver(message, from: socket, to: peer, after: wait + delay, waiting: wait)
                 }
             }
 
@@ -194,18 +194,24 @@ final class TCPNetwork {
         links.outcome(of: .rpc, from: source, to: target, using: &machines.random)
     }
 
+    /// - Parameter wait: the part of the delay for which the message waits for the window.
     private func deliver(
         _ message: TCPSocket.Message,
         from socket: TCPSocket,
         to peer: TCPSocket,
-        after delay: Duration
+        after delay: Duration,
+        waiting wait: Duration = .zero
     ) {
         let now = now
         if socket.lastArrival < now + delay {
             socket.lastArrival = now + delay
         }
 
+        let transfer = wait == .zero && socket.transfers.isEmpty ? nil : addTransfer(message, to: socket, wait: wait)
         let arrived = { (cluster: Cluster) in
+            if let transfer, transfer.message.take() == nil {
+                return
+            }
             guard peer.state == .open || message.delivery == .buffered && peer.hasReceivedEnd else { return }
             if case .grpc? = peer.keepAlive {
                 cluster.tcp.restartKeepAlive(of: peer)
@@ -217,6 +223,28 @@ final class TCPNetwork {
         case .awaited, .buffered: machines.send(to: peer.machine, after: socket.lastArrival - now, arrived)
         case .background: machines.schedule(at: socket.lastArrival, on: peer.machine, arrived)
         case .kernel: machines.schedule(at: socket.lastArrival, arrived)
+        }
+    }
+
+    /// Returns nil if the message leaves at once.
+    private func addTransfer(_ message: TCPSocket.Message, to socket: TCPSocket, wait: Duration) -> TCPSocket.Transfer?
+    {
+        socket.transfers.removeFirst(socket.transfers.prefix { $0.departure <= now }.count)
+        let departure = max(now + wait, socket.transfers.last?.departure ?? now)
+        guard departure > now else { return nil }
+
+        socket.transfers.append(TCPSocket.Transfer(message, departure: departure))
+        return socket.transfers.last
+    }
+
+    /// Returns the messages that have not left before a cut to the queue, for a retransmission.
+    private func interruptTransfers(of socket: TCPSocket) {
+        guard !socket.transfers.isEmpty, isCut(socket) else { return }
+
+        let messages = socket.transfers.takeAll().filter { $0.departure > now }.compactMap { $0.message.take() }
+        socket.sendQueue.insert(contentsOf: messages, at: 0)
+        if !messages.isEmpty, socket.losses == 0 {
+            backOff(socket)
         }
     }
 
@@ -347,6 +375,7 @@ final class TCPNetwork {
     /// Checks every connection after a change of links, or those of a machine whose process has changed.
     func linksChanged(at machine: MachineID?) {
         for socket in sockets(of: machine) {
+            interruptTransfers(of: socket)
             watch(socket)
             guard socket.isStalled else { continue }
 

@@ -59,6 +59,18 @@ final class TCPSocket {
         let arrived: (Cluster) -> Void
     }
 
+    /// A message whose arrival is scheduled, although its last byte still waits for the congestion window.
+    final class Transfer {
+        let departure: Instant
+        /// Nil once the message has arrived, or a cut has returned it to the queue.
+        var message: Message?
+
+        init(_ message: Message, departure: Instant) {
+            self.message = message
+            self.departure = departure
+        }
+    }
+
     enum State {
         case dialing
         case open
@@ -89,6 +101,8 @@ final class TCPSocket {
     /// The arrival time of the latest message. Later messages don't overtake it.
     var lastArrival: Instant
     var window = CongestionWindow()
+    /// The latest messages that had to wait for the window, in order.
+    var transfers: [Transfer] = []
 
     /// True if the peer has closed the connection in order, after its last message.
     var hasReceivedEnd = false
@@ -127,5 +141,6 @@ final class TCPSocket {
         onOpen = nil
         onFailure = nil
         sendQueue = []
+        transfers = []
     }
 }
