@@ -49,6 +49,23 @@ struct SimulationReportTests {
         expect(report, contains: #""third" -> 200 false (CAS lost)"#)
     }
 
+    @Test func write_isNotShownAsAppliedAgain_whenWipedServersReuseItsIndex() async throws {
+        let report = try await report { sim in
+            for number in 1...5 {
+                _ = try await sim.send("PUT", "/v1/kv/a\(number)")
+            }
+            for number in 1...8 {
+                let body = Array(#"{"Name": "a\#(number)"}"#.utf8)
+                _ = try await sim.send("PUT", "/v1/agent/service/register", body: body)
+            }
+            try await sim.consul.inject(.restart(.servers, wipingData: true))
+            try await sim.clock.sleep(for: .seconds(300))
+        }
+
+        expect(report, contains: "has lost data")
+        expect(!report.contains("applied again"), report)
+    }
+
     @Test func write_isShownAsApplied_whenItsClientHasGivenUp() async throws {
         let report = try await report { sim in
             try await sim.consul.inject(.pause("c1"), for: .seconds(2))

@@ -23,8 +23,11 @@ struct RecentValues<Key: Hashable, Value> {
         recent[key] ?? older[key]
     }
 
-    mutating func set(_ value: Value, for key: Key) {
-        if recent.count == Journal.defaultCapacity {
+    /// Removes the entry if the value is nil.
+    mutating func set(_ value: Value?, for key: Key) {
+        if value == nil {
+            older[key] = nil
+        } else if recent.count == Journal.defaultCapacity {
             older = recent
             recent = [:]
         }

@@ -33,6 +33,7 @@ package struct RunTimeline: Sendable {
         var isRequest = false
         /// True for a line that a program has printed.
         var isOutput = false
+        var isEndOfFault = false
         /// The position among the rows of the same instant.
         var order = 0
         /// For a lost lock, the `order` of the faults that may have caused it; nil for other rows.
@@ -110,15 +111,14 @@ package struct RunTimeline: Sendable {
         omitsHealing: Bool
     ) -> [String] {
         var chain = self
-        let healing = rows.firstIndex {
-            $0.time == rows.last?.time && $0.source == "fault" && $0.text.hasPrefix("ends:")
-        }
-        chain.rows = rows[..<(omitsHealing ? healing ?? rows.count : rows.count)].filter { row in
+        let healing = omitsHealing ? rows.firstIndex { $0.isEndOfFault && $0.time == rows.last?.time } : nil
+        let candidates = rows.prefix(healing ?? rows.count)
+        chain.rows = candidates.filter { row in
             row.time > start ?? .zero - .nanoseconds(1) || row.source == "fault"
         }
         // The start of the programs only matters if little has happened since.
         if start == nil, chain.rows.count < Self.maxChainRows / 2 {
-            chain.rows = Array(rows[..<(omitsHealing ? healing ?? rows.count : rows.count)])
+            chain.rows = Array(candidates)
         }
 
         let printed = output.map { Row(time: $0, source: $1, text: "prints: " + $2, kind: "", relevance: .change) }

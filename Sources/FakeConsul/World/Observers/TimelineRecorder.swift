@@ -315,7 +315,8 @@ package final class TimelineRecorder {
         let isRandomRule = fault.id.hasOwner && fault.ruleSerial != nil
         let text = isRandomRule ? FaultDescription(state.fault, state, in: cluster, profile: nil).text : state.summary
         let summary = text.shortened(to: 400)
-        let row = makeRow(phase + summary, from: "fault", kind: nil, .fault)
+        var row = makeRow(phase + summary, from: "fault", kind: nil, .fault)
+        row.isEndOfFault = isOver
         events.append(row)
 
         if !isOver {
@@ -347,7 +348,7 @@ package final class TimelineRecorder {
         }
 
         let command: Command? = if case .command(let command) = server.raft.log[index]?.kind { command } else { nil }
-        let proposals = cluster.journal.proposals
+        let proposals = command == nil ? nil : cluster.journal.proposals
         let id = proposals?.proposers[.init(datacenter: datacenter, index: index, term: term)]
         let request = id.flatMap { proposals?.requests[$0]?.details }
         let proposer: DataChanges.Origin = request == nil ? .otherRequest : .client

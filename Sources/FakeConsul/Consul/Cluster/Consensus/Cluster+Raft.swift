@@ -48,12 +48,11 @@ extension Cluster {
         for request: RequestID?,
         then completion: @escaping ClusterCompletion<CommandResult>
     ) {
-        if let request {
-            journal.proposals?.proposers.set(
-                request,
-                for: .init(datacenter: leader.identity.datacenter, index: index, term: term)
-            )
-        }
+        // After a loss of data, the cluster's own entry can have the index and the term of an earlier request's entry.
+        journal.proposals?.proposers.set(
+            request,
+            for: .init(datacenter: leader.identity.datacenter, index: index, term: term)
+        )
 
         let startedAt = now
         leader.metrics.count(.raftApply, at: now)
