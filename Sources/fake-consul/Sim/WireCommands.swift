@@ -108,17 +108,17 @@ extension Subcommand {
         var since = "1970-01-01T00:00:00Z"
         var seen: Set<[String]> = []
         var worldStart: String?
-        for round in 0... {
-            // The history can be large.
-            let start = round % 8 == 0 ? try call.read("history").text("start") : worldStart
+        while true {
+            // The clock is read first, so that the rounds overlap and miss no request.
+            let now = try call.read("clock").text("now")
+            let query = "&limit=\(Int.max)&ended_since=\(PercentEncoding.encodeQueryPart(since))"
+            let response = try call.send("GET", "/sim/v1/" + unlimited + query)
+            let start = response.header("X-Sim-Start")
             if let previous = exchange(&worldStart, with: start), previous != start {
                 Terminal.printError("The simulation was reset. The requests just before that may be missing.")
             }
 
-            // The clock is read first, so that the rounds overlap and miss no request.
-            let now = try call.read("clock").text("now")
-            let query = "&limit=\(Int.max)&ended_since=\(PercentEncoding.encodeQueryPart(since))"
-            let requests = try call.read(unlimited + query).elements
+            let requests = JSONValue.reading(response.body)?.elements ?? []
             for request in requests.suffix(limit) where !seen.contains(identify(request)) {
                 Terminal.print(call.isJSON ? request.orderedJSON : entry(request))
             }

@@ -250,5 +250,6 @@ struct SimAccess: Sendable {
 
 extension HTTPHeader {
     static let origin = HTTPHeader("Origin")
+    static let simStart = HTTPHeader("X-Sim-Start")
     static let simToken = HTTPHeader("X-Sim-Token")
 }

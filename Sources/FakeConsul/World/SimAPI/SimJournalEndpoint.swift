@@ -29,7 +29,10 @@ enum SimJournalEndpoint {
                 entries[index].body = contents[entries[index].number].flatMap { mask.contents(of: $0).body }
             }
         }
-        return .json(entries)
+
+        var reply = Reply.json(entries)
+        reply.headers.add(.simStart, Timestamp.rfc3339(nanoseconds: call.world.readyAt.nanoseconds))
+        return .reply(reply)
     }
 
     private static func summarize(_ call: SimCall) throws -> SimResult {
