@@ -86,27 +86,31 @@ extension FakeConsul {
 
     func advance(_ goal: ClockController.Goal, _ heartbeats: Heartbeats, limit: Int?) async throws {
         defer { requestsBeforeLastWait = host.world.cluster.journal.total }
-        try await loop.suspend(for: "the clock to advance") { host, resume in
-            let id = host.clock.advance(goal, heartbeats, limit: limit) { resume($0.mapError { $0 }) }
-            return { host.clock.cancelAdvance(id) }
-        }
+        _ = try await advance(goal, heartbeats, limit: limit, givingUpAfter: nil)
     }
 
     /// Returns false if the advance was ended, because it needed more than some real time.
-    func advance(_ goal: ClockController.Goal, givingUpAfter timeout: Duration) async throws -> Bool {
+    func advance(
+        _ goal: ClockController.Goal,
+        _ heartbeats: Heartbeats = .lapse,
+        limit: Int? = World.maxEventsPerAdvance,
+        givingUpAfter timeout: Duration?
+    ) async throws -> Bool {
         try await loop.suspend(for: "the clock to advance") { host, resume in
             var id: Int?
-            let timer = host.loop.schedule(after: timeout) {
-                id.map(host.clock.cancelAdvance)
-                resume(.success(false))
+            let timer: EventID? = timeout.map { timeout in
+                host.loop.schedule(after: timeout) {
+                    id.map(host.clock.cancelAdvance)
+                    resume(.success(false))
+                }
             }
-            id = host.clock.advance(goal) { outcome in
-                host.loop.cancel(timer)
+            id = host.clock.advance(goal, heartbeats, limit: limit) { outcome in
+                timer.map(host.loop.cancel)
                 resume(outcome.map { true }.mapError { $0 })
             }
 
             return {
-                host.loop.cancel(timer)
+                timer.map(host.loop.cancel)
                 id.map(host.clock.cancelAdvance)
             }
         }

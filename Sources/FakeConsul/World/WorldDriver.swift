@@ -287,7 +287,7 @@ extension World {
     /// The number of events to run before their effects are performed.
     private static let batch = 1_024
     /// A report to statsd takes about as long as this many other events.
-    static let eventsPerMetricsReport = 100
+    private static let eventsPerMetricsReport = 100
 
     /// Runs everything that is due until a time, in order. Stops early if a watch's handler must be called.
     ///
@@ -300,22 +300,41 @@ extension World {
         atMost limit: Int = maxEventsPerAdvance,
         flush: () -> Void
     ) throws(FakeConsulError) -> Int {
-        var eventCount = 0
-        while let next = cluster.machines.nextDeadline, next <= target {
-            if eventCount >= limit {
-                throw .tooManyEvents(limit, stoppedAt: cluster.now)
-            }
+        let (eventCount, isAtLimit) = runEvents(upTo: target, atMost: limit) { count in
+            guard count > 0 else { return false }
+            guard !cluster.effects.hasHandlerCall else { return true }
 
-            cluster.advance(to: next)
-            eventCount += cluster.effects.hasMetrics ? Self.eventsPerMetricsReport : 1
-            guard !cluster.effects.hasHandlerCall else { return eventCount }
-
-            if eventCount % Self.batch == 0 || cluster.effects.hasMetrics || cluster.effects.hasPortCheck {
+            if count % Self.batch == 0 || cluster.effects.hasMetrics || cluster.effects.hasPortCheck {
                 flush()
             }
+            return false
         }
 
-        cluster.advance(to: target)
+        if isAtLimit {
+            throw .tooManyEvents(limit, stoppedAt: cluster.now)
+        }
         return eventCount
+    }
+
+    /// Moves the cluster from event to event, until it reaches the target or the limit.
+    ///
+    /// - Parameter shouldStop: called before each step, with the number of events so far.
+    func runEvents(
+        upTo target: Instant,
+        atMost limit: Int,
+        until shouldStop: (Int) -> Bool
+    ) -> (count: Int, isAtLimit: Bool) {
+        var count = 0
+        while !shouldStop(count) {
+            guard let next = cluster.machines.nextDeadline, next <= target else {
+                cluster.advance(to: target)
+                break
+            }
+            guard count < limit else { return (count, true) }
+
+            cluster.advance(to: next)
+            count += cluster.effects.hasMetrics ? Self.eventsPerMetricsReport : 1
+        }
+        return (count, false)
     }
 }

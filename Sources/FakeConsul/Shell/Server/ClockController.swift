@@ -392,28 +392,16 @@ package final class ClockController {
     private func move(_ simulation: any ClockControllerDelegate, to target: Instant, atMost limit: Int) -> Int {
         let cluster = simulation.world.cluster
         let start = now
-        var eventCount = 0
-        var isStop = true
 
         // An event's effects stay in the queue until the clock has reached its time.
-        while cluster.effects.isEmpty || !isAffectedByEffects(of: simulation, before: target) {
-            guard let next = cluster.machines.nextDeadline, next <= target else {
-                cluster.advance(to: max(target, cluster.now))
-                break
-            }
-            guard eventCount < limit else {
-                isStop = false
-                break
-            }
-
-            cluster.advance(to: next)
-            eventCount += cluster.effects.hasMetrics ? World.eventsPerMetricsReport : 1
+        let (eventCount, isAtLimit) = simulation.world.runEvents(upTo: max(target, cluster.now), atMost: limit) { _ in
+            !cluster.effects.isEmpty && isAffectedByEffects(of: simulation, before: target)
         }
 
         skip(by: cluster.now - now)
         clients.pauses.recordSkip(from: start, to: now)
         if !advances.isEmpty {
-            advances[0].eventsSinceStop = isStop ? 0 : advances[0].eventsSinceStop + eventCount
+            advances[0].eventsSinceStop = isAtLimit ? advances[0].eventsSinceStop + eventCount : 0
         }
         simulation.run()
         return eventCount

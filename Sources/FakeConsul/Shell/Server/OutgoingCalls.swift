@@ -53,6 +53,7 @@ final class OutgoingCalls {
         remove(id)
         var call = Call(kind: kind, start: clock.now, realStart: loop.clock.now, onSkip: onSkip)
         if case .handler = kind {
+            call.position = clock.position
             call.realTimer = loop.schedule(after: loop.timeouts.watchHandler, owner: clock) { clock in
                 if clock.isAdvancing {
                     onSkip()
@@ -61,7 +62,7 @@ final class OutgoingCalls {
             }
         }
         calls[id] = call
-        hasUnsent = true
+        hasUnsent = hasUnsent || call.position == nil
         sendProbesUnlessAwaited()
     }
 
