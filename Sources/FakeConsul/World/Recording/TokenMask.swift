@@ -204,16 +204,19 @@ struct TokenMask {
         return masked == document ? body : Array(masked.orderedJSON.utf8)
     }
 
-    private mutating func masked(_ value: JSONValue, isSecret: Bool = false) -> JSONValue {
+    /// - Parameter isHeader: true for the HTTP headers of a health check or of a watch's handler.
+    private mutating func masked(_ value: JSONValue, isSecret: Bool = false, isHeader: Bool = false) -> JSONValue {
         switch value {
         case .string(let text) where isSecret:
             .string(placeholder(for: text))
         case .array(let elements):
-            .array(elements.map { masked($0, isSecret: isSecret) })
+            .array(elements.map { masked($0, isSecret: isSecret, isHeader: isHeader) })
         case .object(let members):
             .object(
-                members.map {
-                    ($0.name, masked($0.value, isSecret: isSecret || namesSecret($0.name)))
+                members.map { member in
+                    let isSecret = isSecret || namesSecret(member.name, isHeader: isHeader)
+                    let holdsHeaders = member.name == "header" || member.name == "Header"
+                    return (member.name, masked(member.value, isSecret: isSecret, isHeader: holdsHeaders))
                 }
             )
         default:
@@ -223,11 +226,14 @@ struct TokenMask {
 
     /// Returns true if a field holds tokens: `Token`, `SecretID`, `X-Consul-Token`, `acl.tokens`, `acl_master_token`. A
     /// login's bearer token is signed, so a placeholder would be rejected.
-    private func namesSecret(_ name: String) -> Bool {
+    private func namesSecret(_ name: String, isHeader: Bool = false) -> Bool {
         let plain = String(
             decoding: name.utf8.filter { !"_-".utf8.contains($0) }.map(\.lowercasedASCII),
             as: UTF8.self
         )
+        if isHeader, Self.credentials.contains(plain) || plain.hasSuffix("key") || plain.hasSuffix("secret") {
+            return true
+        }
         return ["tokens", "secretid", "bootstrapsecret"].contains(plain) || otherSecrets.contains(plain)
             || plain.hasSuffix("token") && plain != "bearertoken"
     }
