@@ -178,12 +178,7 @@ extension FakeConsul.Options {
                 simulation: simulation,
                 readDatacenter: DatacenterSource.readPrintingNotes,
                 readSeedData: ConfigurationLoader.seedData,
-                onSite: { ConfigurationLoader.printOnce($0.summary) },
-                onNoEffect: { warning in
-                    if warning.hasPrefix(AgentConfiguration.seedWarning) {
-                        ConfigurationLoader.printOnce(warning)
-                    }
-                }
+                onSite: { ConfigurationLoader.printOnce($0.summary) }
             )
         } catch {
             throw FakeConsulError(error.message)

@@ -172,18 +172,15 @@ extension ResolvedScenario {
 }
 
 extension Scenario {
-    /// The warning about the settings in `config` that are not simulated; nil if there are none.
-    var settingsWithoutEffect: String? {
+    /// The settings in `config` that are not simulated; nil if there are none.
+    var settingsWithoutEffect: (names: [String], warning: String)? {
         guard !configuration.isEmpty, copyOf.isEmpty else { return nil }
-
-        var warning: String?
-        _ = try? EmbeddedTestbed.configuration(configuration, simulation: .null, onNoEffect: { warning = $0 })
-        return warning
+        return try? EmbeddedTestbed.configuration(configuration, simulation: .null).settingsWithoutEffect
     }
 
     /// Rejects the settings of a file that could make a real cluster fail, but not this one.
     func checkSecuritySettings() throws(FakeConsulError) {
-        let names = settingsWithoutEffect?.split { $0 == " " || $0 == "," } ?? []
+        let names = settingsWithoutEffect?.names ?? []
         let parts = ["verify_", "rpc_max_conns", "auto_config"]
         if let name = names.first(where: { name in parts.contains { name.contains($0) } }) {
             throw Limit.agentSecurity.error("\(name) has no effect on a simulated agent", field: "config")

@@ -31,7 +31,7 @@ package final class RunningScenario {
     private(set) lazy var actions = ActionRunner(self)
     private(set) lazy var sources = SourceSet(self)
     /// Finding these loads the whole configuration, so a run only does that once.
-    private(set) lazy var settingsWithoutEffect = scenario.settingsWithoutEffect
+    private(set) lazy var settingsWithoutEffect = scenario.settingsWithoutEffect?.warning
     private(set) var programs: ProgramSet?
     let receivers: [ReceiverLog]
     private(set) var alerts: AlertMonitor?

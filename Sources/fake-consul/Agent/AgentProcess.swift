@@ -88,11 +88,7 @@ final class AgentProcess {
         host.onStop = { [weak self] status in self?.loop.later { self?.stop(with: status) } }
 
         for warning in warnings {
-            if warning.hasPrefix(AgentConfiguration.seedWarning) {
-                ConfigurationLoader.printOnce(warning)
-            } else {
-                writeLog(.warn, warning)
-            }
+            writeLog(.warn, warning)
         }
 
         warnAboutRealConsulFiles()

@@ -15,6 +15,7 @@ struct SeedDataTests {
         write(#"service { name = "web"  port = 80 }"#, to: "web.hcl")
         write(#"{"datacenter": "lab", "services": [{"name": "db"}]}"#, to: "db.json")
         write(#"[{"key": "color", "flags": 7, "value": "Ymx1ZQ=="}]"#, to: "kv.json")
+        write("Our seed data", to: "README.md")
     }
 
     private func write(_ text: String, to name: String) {
@@ -62,6 +63,20 @@ struct SeedDataTests {
         let loaded = try ConfigurationRecord(configuration).load()
         expectEqual(loaded.simulation.seedKeys.map(\.flags), [7])
         expectEqual(loaded.services.count, 2)
+    }
+
+    @Test(arguments: ["Authorization", "Cookie", "X-Api-Key"])
+    func recording_hidesCredentialsInHeaders(name: String) throws {
+        let header = #"header { "\#(name)" = ["swordfish"]  Accept = ["text/csv"] }"#
+        let handler = #"http_handler_config { path = "http://localhost/"  \#(header) }"#
+        write(#"watches = [{ type = "nodes"  handler_type = "http"  \#(handler) }]"#, to: "watch.hcl")
+        write(#"check { name = "a"  http = "http://localhost/"  interval = "1s"  \#(header) }"#, to: "check.hcl")
+
+        var mask = TokenMask()
+        let record = ConfigurationRecord(try FakeConsul.configuration(for: .init(seedData: folder.path)))
+        let text = mask.masked(WorldOrigin(configuration: record)).configuration.settings.orderedJSON
+        expect(text, contains: "text/csv")
+        expect(!text.contains("swordfish"), text)
     }
 
     private static let secret = "22222222-2222-4222-8222-222222222222"
@@ -150,6 +165,7 @@ struct SeedDataTests {
         ("x.hcl", "services { name = \"a\"  port = 1 }\n\nservices { name = \"b\"  port = \"x\" }"),
         ("x.hcl", "service {\n name = \"a\"\n check { ttl = \"soon\" }\n}"),
         ("x.hcl", "\n\ncheck { name = \"a\"  ttl = \"1s\"  service_id = \"none\" }"),
+        ("x.hcl", "\n\ncheck { name = \"a\"  args = [\"true\"]  interval = \"1s\" }"),
         ("x.hcl", "\n\nservice { name = a }"),
         ("x.hcl", "\n\nservice { port = 1 }"),
         ("x.json", "{\n\"service\": {\n \"name\": a}}"),

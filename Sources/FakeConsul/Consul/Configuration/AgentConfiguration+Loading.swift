@@ -40,6 +40,7 @@ extension AgentConfiguration {
         do {
             var loaded = try load(seeded, configuredRelease, inputs, report)
             loaded.configuration.simulation.seedData = seedData
+            report.seedNotes.forEach(seedData.printNote)
             return loaded
         } catch {
             throw FormatError(seedData.locate(error.message))
@@ -79,11 +80,18 @@ extension AgentConfiguration {
             report.warn(DatacenterCopy.recordingWarning)
         }
 
-        if !report.withoutEffect.isEmpty {
-            report.warn(ConfigurationReport.noEffect + report.withoutEffect.unique.joined(separator: ", "))
+        configuration.simulation.settingsWithoutEffect = report.withoutEffect.unique
+        if let warning = configuration.settingsWithoutEffect?.warning {
+            report.warn(warning)
         }
 
         return (configuration, report.warnings)
+    }
+
+    /// The settings that are not simulated, and the warning about them; nil if there are none.
+    package var settingsWithoutEffect: (names: [String], warning: String)? {
+        let names = simulation.settingsWithoutEffect
+        return names.isEmpty ? nil : (names, ConfigurationReport.noEffect + names.joined(separator: ", "))
     }
 
     /// Returns these defaults with the settings of one agent, and validates them.

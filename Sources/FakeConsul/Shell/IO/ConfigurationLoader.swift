@@ -109,13 +109,14 @@ package enum ConfigurationLoader {
 
     /// Hidden files that belong to tools, and need no note.
     private static let toolFiles: Set = [".git", ".gitattributes", ".gitignore", ".gitkeep", ".DS_Store"]
+    private static let readmeNames: Set = ["readme", "readme.md", "readme.rst", "readme.txt"]
 
     static let seedData: SeedData.Reader = { (path) throws(FormatError) in
         let files = try seedFiles(at: path)
         let absolute = path.hasPrefix("/") ? path : (Files.realPath(of: ".") ?? ".") + "/" + path
         try reject(if: status(path) == .absent, "seed data: \(absolute) does not exist")
         try reject(if: files.isEmpty, "seed data: \(absolute) has no files")
-        return SeedData(path: path, files: files)
+        return SeedData(path: path, files: files, printNote: { printOnce("seed data: " + $0) })
     }
 
     /// Throws if an agent could not start from a folder after these files were written to it.
@@ -150,6 +151,8 @@ package enum ConfigurationLoader {
                 }
             } else if depth > 0, ["~", "#", ".bak", ".orig"].contains(where: path.hasSuffix) {
                 printOnce("seed data: skipping \(GoQuote.quote(path)), because it is a backup")
+            } else if depth > 0, parts.first != "kv", readmeNames.contains(parts.last?.lowercased() ?? "") {
+                printOnce("seed data: skipping \(GoQuote.quote(path)), because it is a README outside the subfolder kv")
             } else if stat(path, &found) != 0 {
                 throw FormatError("seed data: \(path): \(SystemError.last.message)")
             } else if found.st_mode & S_IFMT == S_IFDIR {

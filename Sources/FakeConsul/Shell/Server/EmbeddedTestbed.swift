@@ -40,8 +40,7 @@ package final class EmbeddedTestbed: Testbed {
     package static func configuration(
         _ configuration: String,
         simulation: JSONValue,
-        readDatacenter: DatacenterCopy.Reader? = nil,
-        onNoEffect: @escaping (_ warning: String) -> Void = { _ in }
+        readDatacenter: DatacenterCopy.Reader? = nil
     ) throws(FakeConsulError) -> AgentConfiguration {
         var settings: [String: ConfigurationTree.Value] = [:]
         if case .object(let members) = simulation {
@@ -55,15 +54,7 @@ package final class EmbeddedTestbed: Testbed {
         func load(_ text: String) throws(FormatError) -> AgentConfiguration {
             // A caller that may not read a copy's source may read no files at all.
             let reader = readDatacenter == nil ? nil : ConfigurationLoader.seedData
-            return try .development(
-                text,
-                simulation: settings,
-                readDatacenter: readDatacenter,
-                readSeedData: reader,
-                onNoEffect: {
-                    $0.hasPrefix(AgentConfiguration.seedWarning) ? ConfigurationLoader.printOnce($0) : onNoEffect($0)
-                }
-            )
+            return try .development(text, simulation: settings, readDatacenter: readDatacenter, readSeedData: reader)
         }
 
         do throws(FormatError) {

@@ -18,8 +18,7 @@ extension Host {
         do throws(FormatError) {
             guard try inputs.environment.readSeedData(old.path).files != old.files else { return nil }
 
-            let (configuration, warnings) = try AgentConfiguration.load(inputs)
-            let new = try makePlan(for: configuration)
+            let new = try makePlan(for: AgentConfiguration.load(inputs).configuration)
 
             // Only an agent finds some errors, such as a check for an unknown service.
             var trial = new
@@ -28,7 +27,6 @@ extension Host {
                 throw FormatError(error)
             }
 
-            warnings.filter { $0.hasPrefix(AgentConfiguration.seedWarning) }.forEach(ConfigurationLoader.printOnce)
             return new
         } catch {
             throw FakeConsulError("nothing was reset: " + error.message)

@@ -25,6 +25,8 @@ final class ConfigurationReport {
     private(set) var errors: [String] = []
     /// The paths of keys that have no effect on a simulated agent, but would have one on a real one.
     var withoutEffect: [String] = []
+    /// The notes about files of the seed data. They are not for the agent's log.
+    var seedNotes: [String] = []
     /// True to reject everything that a real Consul rejects, even if a simulated agent could start with it.
     let isStrict: Bool
 

@@ -26,6 +26,8 @@ struct SeedData: Sendable {
 
     let path: String
     let files: [File]
+    /// Tells the user about a file that may not have the intended effect.
+    var printNote: @Sendable (String) -> Void = { _ in }
     /// The other sources of the configuration, for loading it again.
     @Boxed var inputs: AgentConfiguration.Inputs? = nil
 
@@ -55,13 +57,12 @@ struct SeedData: Sendable {
                 // An application's own JSON can look like settings.
                 let names = settings.json.members.map(\.name)
                 let unexpected = names.filter { !["service", "services", "check", "checks"].contains($0) }
-                let subject = AgentConfiguration.seedWarning + file.path
                 if names.isEmpty {
-                    report.warn("\(subject) has no data")
+                    report.seedNotes.append("\(file.path) has no data")
                 } else if source.format == .json, file.name != "agent.json", !unexpected.isEmpty {
                     let list = abbreviated(unexpected) { $0 }
-                    report.warn(
-                        "\(subject) sets \(list) for the agents. To load it as a key, move it into the subfolder kv"
+                    report.seedNotes.append(
+                        "\(file.path) sets \(list) for the agents. To load it as a key, move it into the subfolder kv"
                     )
                 }
             }
@@ -101,7 +102,10 @@ struct SeedData: Sendable {
         guard !files.contains(where: { message.hasPrefix($0.path + ":") }) else { return message }
 
         let sources = files.compactMap(\.source)
-        for value in message.quotedParts.reversed() {
+        // Consul puts the name of a check in single quotes.
+        let check = message.cut(at: "register check '")?.1.cut(at: "': ")?.0
+        let values: [Substring] = (check.map { [Substring($0)] } ?? []) + message.quotedParts
+        for value in values.reversed() {
             for file in sources.filter({ !$0.isList }) + sources.filter(\.isList) {
                 if let line = file.line(ofValue: value) {
                     return file.error(message, inLine: line).message

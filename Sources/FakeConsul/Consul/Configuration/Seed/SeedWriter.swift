@@ -201,9 +201,6 @@ extension SeedRecord {
 }
 
 extension AgentConfiguration {
-    /// The beginning of each warning about seed data.
-    package static let seedWarning = "seed data: "
-
     /// The path of the seed data; nil without any, and in a replay.
     package var seedDataPath: String? { simulation.seedData?.path }
 
@@ -215,7 +212,7 @@ extension AgentConfiguration {
         let aclFiles = records.filter(\.kind.needsACLs).map(\.file).unique
         if !acl.isEnabled, !aclFiles.isEmpty {
             let names = abbreviated(aclFiles, to: 3) { $0 }
-            report.warn("\(Self.seedWarning)skipping \(names), because ACLs are disabled")
+            report.seedNotes.append("skipping \(names), because ACLs are disabled")
             records.removeAll(where: \.kind.needsACLs)
         }
 

@@ -27,6 +27,8 @@ extension AgentConfiguration {
         var allowsRemote = false
         /// The files of `seed_data`, for error messages and resets.
         var seedData: SeedData?
+        /// See `ConfigurationReport.withoutEffect`.
+        var settingsWithoutEffect: [String] = []
         /// The keys that the first leader writes.
         var seedKeys: [KVPair] = []
         /// The other data that the first leader writes.

@@ -135,16 +135,13 @@ extension AgentConfiguration {
     ///   - simulation: settings for the `simulation` stanza, which override those in `text`.
     ///   - readDatacenter: reads the source of a copy; nil if there can't be one.
     ///   - onSite: called if `text` is the file of a production agent. If nil, such a file is used as it is.
-    ///   - onNoEffect: called with a warning that lists the settings which are not simulated, and with each
-    ///     warning about the seed data.
     static func development(
         _ text: String,
         defaults: [String] = [],
         simulation: [String: ConfigurationTree.Value] = [:],
         readDatacenter: DatacenterCopy.Reader? = nil,
         readSeedData: SeedData.Reader? = nil,
-        onSite: ((Site) -> Void)? = nil,
-        onNoEffect: (_ warning: String) -> Void = { _ in }
+        onSite: ((Site) -> Void)? = nil
     ) throws(FormatError) -> AgentConfiguration {
         func source(_ name: String, _ text: String) -> ConfigurationSource {
             ConfigurationSource(name: name, format: ConfigurationFormat(guessing: text), text: Array(text.utf8))
@@ -160,8 +157,6 @@ extension AgentConfiguration {
             onSite(site)
         }
 
-        let (configuration, warnings) = try load(inputs)
-        warnings.filter { $0.hasPrefix(ConfigurationReport.noEffect) || $0.hasPrefix(seedWarning) }.forEach(onNoEffect)
-        return configuration
+        return try load(inputs).configuration
     }
 }
