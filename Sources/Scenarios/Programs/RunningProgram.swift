@@ -23,8 +23,8 @@ final class RunningProgram: ProgramHandle {
     private(set) var hasExited = false
     /// The environment variable that identifies the program's children, even those that have left its process group.
     private let variable = "FAKE_CONSUL_PROGRAM_\(UInt64.random(in: 0...UInt64.max))=1"
-    /// The same, if the program is in our process group; nil if it has its own.
-    private var marker: String?
+    private var isInOurGroup = false
+    /// Identifies the children that overwrite their environment. It needs an unlimited hard limit, so both are used.
     private let tag = ProcessTag()
 
     var hasProcesses: Bool { !hasExited || !members.isEmpty }
@@ -41,8 +41,8 @@ final class RunningProgram: ProgramHandle {
     func start(_ command: [String], _ environment: [String], inheritsStreams: Bool) {
         do throws(IOError) {
             if inheritsStreams {
-                marker = terminalForegroundGroup().map { _ in variable }
-                let variables = environment + [marker].compactMap { $0 }
+                isInOurGroup = terminalForegroundGroup() != nil
+                let variables = environment + (isInOurGroup ? [variable] : [])
                 var outputs: [Int32] = []
                 defer { outputs.forEach(closeDescriptor) }
                 for stream in onLine == nil ? [] : [STDOUT_FILENO, STDERR_FILENO] {
@@ -54,7 +54,7 @@ final class RunningProgram: ProgramHandle {
                     inForeground: command,
                     environment: variables,
                     outputs: outputs,
-                    hasOwnGroup: marker == nil
+                    hasOwnGroup: !isInOurGroup
                 )
             } else {
                 let child = try tag.marking { () throws(IOError) in
@@ -98,29 +98,30 @@ final class RunningProgram: ProgramHandle {
     private var members: [pid_t] {
         guard let child else { return [] }
 
-        let group = marker == nil ? child.id : getpgrp()
+        let group = isInOurGroup ? getpgrp() : child.id
         guard killpg(group, 0) == 0 else { return [] }
 
-        return Self.processes(in: group, with: marker)
+        // A zombie has no environment.
+        return Self.allIDs.filter { id in
+            getpgid(id) == group && (isInOurGroup ? hasVariable(id) : !Self.environment(of: id).isEmpty)
+        }
     }
 
     private static var allIDs: [pid_t] { ((try? Files.names(in: "/proc")) ?? []).compactMap { pid_t($0) } }
 
-    private static func processes(in group: pid_t?, with marker: String?) -> [pid_t] {
-        allIDs.filter { id in
-            // A zombie has no environment.
-            guard group == nil || getpgid(id) == group, let bytes = try? Files.read("/proc/\(id)/environ") else {
-                return false
-            }
-            return marker.map { bytes.split(separator: 0).contains(ArraySlice($0.utf8)) } ?? !bytes.isEmpty
-        }
+    private static func environment(of id: pid_t) -> [UInt8] {
+        (try? Files.read("/proc/\(id)/environ")) ?? []
+    }
+
+    private func hasVariable(_ id: pid_t) -> Bool {
+        Self.environment(of: id).split(separator: 0).contains(ArraySlice(variable.utf8))
     }
 
     func send(_ signal: Int32) {
         guard let child else { return }
 
         let running = hasExited ? [] : [child.id]
-        for id in marker == nil ? [-child.id] : Set(members + running).sorted() {
+        for id in isInOurGroup ? Set(members + running).sorted() : [-child.id] {
             ChildProcess.send(signal, to: id)
         }
     }
@@ -140,7 +141,7 @@ final class RunningProgram: ProgramHandle {
     func kill() {
         send(SIGKILL)
         // A command in our terminal may leave a daemon behind on purpose, as Gradle does.
-        for id in marker == nil ? Self.processes(in: nil, with: variable) + Self.allIDs.filter(tag.marks) : [] {
+        for id in isInOurGroup ? [] : Self.allIDs where hasVariable(id) || tag.marks(id) {
             ChildProcess.send(SIGKILL, to: id)
         }
         pipes.forEach { $0.close() }
