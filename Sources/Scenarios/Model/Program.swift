@@ -37,6 +37,23 @@ package struct Program: Sendable {
 
     var replicaNames: [String] { (1...replicas).map { "\(name)-\($0)" } }
 
+    /// The variables that Consul's clients and related tools read themselves, without `_ADDR`.
+    private static let reservedVariables = [
+        "CONSUL_HTTP", "CONSUL_GRPC", "CONSUL_DNS", "CONSUL_SIM", "CONSUL_EXPORTER", "NOMAD", "BOUNDARY", "BAO",
+        "VAULT", "VAULT_AGENT", "VAULT_API", "VAULT_CLUSTER", "VAULT_PROXY", "VAULT_REDIRECT",
+    ]
+
+    /// Returns the name of the variable with the address of a program, a replica or a receiver.
+    static func addressVariable(of name: String) -> String {
+        name.uppercased().replacing("-", with: "_") + "_ADDR"
+    }
+
+    /// Returns true if that variable already has another meaning, as `VAULT_ADDR` has.
+    static func hasReservedVariable(_ name: String) -> Bool {
+        let variable = addressVariable(of: name)
+        return reservedVariables.contains { $0 + "_ADDR" == variable }
+    }
+
     /// The longest interval of its services' checks. An agent runs a check for the first time within its interval.
     var checkInterval: Duration {
         let blocks = services.flatMap { [$0["check"], $0["checks"]] }.compactMap { $0 }

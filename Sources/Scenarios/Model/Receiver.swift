@@ -47,7 +47,7 @@ extension Receiver: CodecRepresentable {
             "receiver",
             "A webhook receiver",
             Field<String>.text("name", "Its name, which is also its host name.")
-                .converted(Program.validName, back: { $0 }),
+                .converted(validName, back: { $0 }),
             Field<String?>.optional(
                 Field<String>.text("host", "The outside host that it stands for, with HTTP and HTTPS.")
                     .converted(validHost, back: { $0 })
@@ -57,6 +57,14 @@ extension Receiver: CodecRepresentable {
             parts: { ($0.name, $0.host, $0.pages) }
         )
     ]
+
+    @Sendable private static func validName(_ name: String) throws -> String {
+        guard !Program.hasReservedVariable(name) else {
+            let reason = "other tools read \(Program.addressVariable(of: name)); use a name such as my-\(name)"
+            throw FakeConsulError(reason, field: "name")
+        }
+        return try Program.validName(name)
+    }
 
     @Sendable private static func validHost(_ host: String) throws -> String {
         let isName = host.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_.".contains($0)) }

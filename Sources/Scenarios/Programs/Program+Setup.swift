@@ -12,6 +12,7 @@ extension Program {
     /// Checks everything that doesn't depend on a replica's variables.
     func checkSetup(in scenario: Scenario) throws(FakeConsulError) {
         _ = try otherUser()
+        try checkAddressVariable(in: scenario)
         for template in templates {
             _ = try text(ofTemplate: template, in: scenario)
         }
@@ -26,6 +27,35 @@ extension Program {
             } catch {
                 throw FakeConsulError(error.reason, field: "service")
             }
+        }
+    }
+
+    // MARK: Variables
+
+    /// Throws if the file relies on a variable that the program doesn't get. Its inherited value could be a real server.
+    private func checkAddressVariable(in scenario: Scenario) throws(FakeConsulError) {
+        let variable = Self.addressVariable(of: name)
+        guard Self.hasReservedVariable(name), !variable.hasPrefix("CONSUL_") else { return }
+
+        let texts = [scenario.text] + scenario.programs.flatMap(\.variables)
+        let isUsed = texts.contains { $0.contains("$" + variable) || $0.contains("${\(variable)}") }
+        if isUsed, !texts.contains(where: { $0.contains(variable + "=") }) {
+            let own = Self.addressVariable(of: replicaNames[0])
+            let reason = "\(variable) is not set, because other tools expect a URL there: use $\(own), or set it in env"
+            throw FakeConsulError(reason, field: "name")
+        }
+    }
+
+    /// Throws if a probe's URL or header has a `${NAME}` that a replica lacks.
+    static func checkVariables(of probe: Probe, among variables: [String]) throws(FakeConsulError) {
+        guard case .url(let url) = probe.source else { return }
+
+        let names = ([url] + probe.header.map(\.value)).flatMap(references)
+        if let name = names.first(where: { name in !variables.contains { $0.hasPrefix(name + "=") } }) {
+            throw FakeConsulError(
+                "the probe \(probe.name) has the unknown variable \(name); add it to env",
+                field: "env"
+            )
         }
     }
 
@@ -166,6 +196,16 @@ struct SystemUser {
         id = entry.pw_uid
         group = entry.pw_gid
         variables = ["USER=" + name, "LOGNAME=" + name, "HOME=" + String(cString: entry.pw_dir)]
+    }
+
+    /// Returns a folder above an absolute path that neither this user nor their primary group may enter.
+    func closedFolder(above path: String) -> String? {
+        let parts = path.split(separator: "/")
+        return parts.indices.map { "/" + parts[..<$0].joined(separator: "/") }.first { folder in
+            var status = stat()
+            guard stat(folder, &status) == 0, status.st_uid != id else { return false }
+            return status.st_mode & (status.st_gid == group ? 0o010 : 0o001) == 0
+        }
     }
 
     /// Returns a shell command that runs another one as this user. Only root can do that.

@@ -92,16 +92,12 @@ final class ProgramSet {
 
     // MARK: Starting
 
-    static func addressVariable(of name: String) -> String {
-        name.uppercased().replacing("-", with: "_") + "_ADDR"
-    }
-
     private func startReceivers() {
         for log in run.receivers {
             let handler: RequestHandler = { [weak run] call, respond in
                 run?.programs?.synchronized { [weak run] in respond(run?.record($0, in: log)) }(call)
             }
-            addresses.append("\(Self.addressVariable(of: log.name))=" + serve(at: log.name, handler))
+            addresses.append("\(Program.addressVariable(of: log.name))=" + serve(at: log.name, handler))
             if let host = log.receiver.host {
                 _ = serve(at: host, handler)
             }
@@ -134,7 +130,10 @@ final class ProgramSet {
         for name in names + scenario.programs.map(\.name) {
             guard let index = scenario.replicas(named: name)?.first else { continue }
 
-            addresses.append("\(Self.addressVariable(of: name))=\(locations[index].host):\(locations[index].port)")
+            if !Program.hasReservedVariable(name) {
+                let (host, port) = locations[index]
+                addresses.append("\(Program.addressVariable(of: name))=\(host):\(port)")
+            }
             // `ResolvedScenario` has rejected the names of agents.
             try? network?.declareHost(name, as: testbed.agents[agents[index]].name)
         }
@@ -165,6 +164,10 @@ final class ProgramSet {
         services.append(ownServices)
         do {
             try program.checkServices(ownServices, besides: others)
+            for probe in scenario.probes where scenario.replicas(named: probe.target)?.contains(replicas.count) == true
+            {
+                try Program.checkVariables(of: probe, among: variables + inherited)
+            }
             try program.writeTemplates(to: folder, for: user, with: variables + inherited, in: scenario)
         } catch {
             setupError = scenario.location(of: program, field: error.field) + error.reason
@@ -191,6 +194,9 @@ final class ProgramSet {
         }
 
         _ = chown(folder, user.id, user.group)
+        if let parent = user.closedFolder(above: folder) {
+            run.warn("\(program.user) may be unable to use $TMPDIR, because \(parent) is private: run with TMPDIR=/tmp")
+        }
         return user
     }
 

@@ -38,7 +38,7 @@ final class ReceiverLog {
     }
 
     var lackOfCalls: String? {
-        let addresses = receiver.host ?? "http://\(name)/ or $\(ProgramSet.addressVariable(of: name))"
+        let addresses = receiver.host ?? "http://\(name)/ or $\(Program.addressVariable(of: name))"
         return wasReached ? nil : Self.noCalls + addresses
     }
 

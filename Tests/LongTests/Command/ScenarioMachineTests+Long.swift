@@ -125,6 +125,16 @@ extension ScenarioProgramTests {
             "have the ID app-1"
         ),
         (#"program "app" { command = "sleep 999"  service { tags = ["${PROT}"] } }"#, 1, "unknown variable PROT"),
+        (
+            #"program "app" { command = "sleep 999" } probe "p" { of = "app"  get = "/"  header = { A = "${NOPE}" } }"#,
+            1, "unknown variable NOPE"
+        ),
+        (
+            #"program "nomad" { command = "env | grep ^NOMAD_ADDR=$NOMAD_1_ADDR || echo unset; exit 2" }"#, 1,
+            "prints: unset"
+        ),
+        (#"program "vault" { command = "curl $VAULT_ADDR" }"#, 1, "use $VAULT_1_ADDR"),
+        (#"receiver "consul-http" {}"#, 1, "other tools read CONSUL_HTTP_ADDR"),
         (#"program "app" { command = "sleep 12; exit 1" }"#, 2, "A second run had the same failure."),
         (
             #"program "app" { command = "sleep 12; mkdir once && exit 1; exec sleep 999" }"#, 2,
