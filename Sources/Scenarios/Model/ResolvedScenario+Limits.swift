@@ -89,6 +89,12 @@ extension ResolvedScenario {
         for text in Self.texts(of: (scenario.command?.arguments ?? []).joined(separator: " "), in: ["."]) {
             try reject(Self.outsideReceiver(in: text), field: "")
         }
+
+        // No search finds the address in a compiled monitor, or in one that reads it from Consul.
+        if scenario.startsProcesses, let index = scenario.receivers.firstIndex(where: \.pages) {
+            let problem = "in real time, nothing keeps your monitor from paging a real person"
+            throw Limit.pagesInRealTime.error(problem, field: "receiver[\(index)]")
+        }
     }
 
     private static let pagingHosts =

@@ -41,7 +41,9 @@ struct ScenarioCommand: Sendable {
         let hasProcesses = call.command == nil && scenarios.contains(where: \.startsProcesses)
         var isVirtual = hasProcesses
         if hasProcesses, !call.isOn("real-time"), scenarios.contains(where: \.mayPage) {
-            try ProgramRuntime.requireVirtualTime(because: "If your monitor can't page a real person, pass -real-time.")
+            let cure =
+                "If your monitor can't page a real person, give each receiver pages = false, and pass -real-time."
+            try ProgramRuntime.requireVirtualTime(because: cure)
         } else if hasProcesses {
             isVirtual = try ProgramRuntime.prepareVirtualTime(for: call, otherwise: "Programs run in real time.")
         }

@@ -70,7 +70,7 @@ struct RandomFaultsCommandTests {
     @Test func command_reachesAReceiver_andIsProbed() async throws {
         let text = """
             servers = 1
-            receiver "pager" {}
+            receiver "pager" { pages = false }
             probe "done" { of = "command"  output = "done" }
             expect { that = "calls of pager containing /v1/kv/a = 1" }
             expect { that = "lines of done = 1" }

@@ -380,10 +380,21 @@ extension ScenarioProgramTests {
         expect(!FileManager.default.fileExists(atPath: folder.path + "/ran"))
     }
 
+    @Test(arguments: [
+        #"program "app" { command = "touch ran" }"#, #"step { run = "touch ran" }"#,
+        #"config { watches = [{ type = "nodes"  handler = "touch ran" }] }"#,
+    ])
+    func realTime_refusesAnyProcess_besideAReceiverThatPages(text: String) async throws {
+        let outcome = try await run(#"receiver "pager" {} "# + text, "-real-time")
+        expectEqual(outcome.status, 1, "\(outcome)")
+        expect(outcome.errors, contains: "paging a real person")
+        expect(!FileManager.default.fileExists(atPath: folder.path + "/ran"))
+    }
+
     @Test(arguments: [[], ["-real-time"]])
     func watchScript_reachesAReceiver(flags: [String]) async throws {
         let text = """
-            receiver "pager" {}
+            receiver "pager" { pages = \(flags.isEmpty) }
             config { watches = [{ type = "key"  key = "k"  handler = "curl -s --data-binary @- $PAGER_ADDR/$CONSUL_INDEX" }] }
             servers = 1
             duration = "3s"
@@ -535,7 +546,7 @@ extension ScenarioProgramTests {
     @Test(arguments: ["-real-time=false", "-real-time"])
     func program_reachesTheExporterAndAReceiver(_ mode: String) async throws {
         let text = """
-            receiver "pager" {}
+            receiver "pager" { pages = \(mode != "-real-time") }
             program "monitor" {
               command = "while sleep 1; do curl -s $CONSUL_EXPORTER_ADDR/metrics | curl -sT - $PAGER_ADDR; done"
               ready   = "calls of pager containing 'consul_up 1' > 0"

@@ -45,7 +45,7 @@ struct ScenarioCommandTests {
     }
 
     @Test func command_getsTheVariablesOfAProgram() throws {
-        let command = try start(#"receiver "pager" {}"#)
+        let command = try start(#"receiver "pager" { pages = false }"#)
         let names = command.launch?.variables.compactMap { $0.cut(at: "=")?.0 } ?? []
         expect(Set(names).isSuperset(of: ["REPLICA", "HOST", "PORT", "TMPDIR", "PAGER_ADDR"]), "\(names)")
         _ = try command.finish(with: 0)
