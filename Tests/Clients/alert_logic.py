@@ -136,7 +136,13 @@ def check_report_of_real_prometheus():
             [BINARY, "alerts", "test", folder / "pipeline/monitor.hcl", *flags], text=True
         )
         html = (folder / "a.html").read_text()
+        silence = run(
+            "alerts", "test", folder / "pipeline/monitor.hcl", "-only=election", "-seed=1"
+        )
 
+    (row,) = silence["outages"]
+    is_right = row["verdict"] == "inconclusive" and "NotSimulated" in row["reason"]
+    expect(is_right, "silence beside a metric that is not simulated", row)
     assert re.search(r"never fired:\n  Expiry\n  NotSimulated +Consul has", text), text
     chart, _ = json.JSONDecoder().raw_decode(html, html.index('{"alert":"ServerDown"'))
     assert 60 < chart["firing"][0][0] < chart["pages"][0], chart

@@ -22,10 +22,20 @@ struct Judgement: Sendable {
     var warnings: [String] = []
     /// The reason of the gap that has withdrawn the result, or that explains the failure.
     var remark: String?
+    /// The kinds of result that the verdict is. Only the gaps for one of them concern it.
+    var results: Gap.Results
+    /// True if a limit of the simulation has withdrawn the result.
+    var hasMetLimit = false
 
     init(_ verdict: Verdict, at time: Duration? = nil) {
         self.verdict = verdict
         failedAt = verdict.isFailure ? time : nil
+        results =
+            switch verdict {
+            case .passed: [.pass, .passOfUpperLimit]
+            case .failed: .failure
+            case .inconclusive: []
+            }
     }
 
     static let undecided = {
@@ -36,9 +46,12 @@ struct Judgement: Sendable {
 
     /// Takes the gaps into account that concern its result.
     mutating func apply(_ gaps: [Gap]) {
+        let gaps = gaps.filter { !$0.results.isDisjoint(with: results) }
         if let gap = gaps.first(where: { $0.effect == .inconclusive }) {
             verdict = .inconclusive((verdict.isFailure ? verdict.reason + ", but " : "") + gap.reason)
             withdrawnAt = failedAt.take()
+            results = []
+            hasMetLimit = gap.isOfLimit
             remark = gap.reason
             return
         }
@@ -47,7 +60,7 @@ struct Judgement: Sendable {
             verdict = .failed("\(verdict.reason); \(gap.reason)")
             remark = gap.reason
         }
-        warnings = gaps.filter { $0.effect == .warning }.map(\.reason)
+        warnings += gaps.filter { $0.effect == .warning }.map(\.reason)
     }
 }
 
@@ -336,7 +349,8 @@ struct Judge {
 
         judgement.longest = longest
         judgement.severity = measuredTime?.inSeconds ?? (judgement.number ?? 0) * (expectation.hasUpperLimit ? 1 : -1)
-        let gaps = series.gaps.filter { !$0.results.isDisjoint(with: results) && concerns($0, judgement) }
+        judgement.results = results
+        let gaps = series.gaps.filter { concerns($0, judgement) }
         judgement.apply(gaps)
         return judgement
     }

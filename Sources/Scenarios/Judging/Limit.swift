@@ -111,9 +111,13 @@ extension Limit {
     static let pagesInRealTime = Limit(
         "outside hosts in real time",
         "In real time, a receiver can't intercept the calls to an outside host, so a test could page a real person. "
-            + "The check finds a receiver's `host`, a watch's URL, and a well-known paging service or an outside webhook "
-            + "of Alertmanager in a command, its variables or its files.",
-        .rejected(cure: "Use virtual time, or let the monitor call the receiver's own address, such as `$PAGER_ADDR`")
+            + "A file with a receiver that pages therefore can't start any process. Every file is also checked for a "
+            + "receiver's `host`, a watch's outside URL, and a well-known paging service or an outside webhook of "
+            + "Alertmanager in a command, its variables or its files.",
+        .rejected(
+            cure: "Use virtual time. If your code calls only the receiver's own address, such as `$PAGER_ADDR`, "
+                + "give that receiver `pages = false` and no `host`"
+        )
     )
     static let clocksAndDisks = Limit(
         "clocks and disks of programs",
@@ -258,7 +262,8 @@ extension Limit {
         "metrics that are not simulated",
         "Some of Consul's metrics have no simulated events, and some scrape targets don't exist.",
         .noticed(
-            "A result that such an alert could have changed is inconclusive. With a real Prometheus, a warning names the alert"
+            "A result that such an alert could have changed is inconclusive. With a real Prometheus, that applies to "
+                + "each count of pages or calls, unless its condition names another alert"
         )
     )
     static let controlRuns = Limit(

@@ -136,11 +136,17 @@ struct Gap {
     var trial: Range<Duration>?
     /// If set, the gap only concerns a time limit that was met with less than this to spare.
     var margin: Duration?
+    private(set) var isOfLimit = false
 
     init(_ results: Results, _ reason: String, effect: Effect = .inconclusive) {
         self.results = results
         self.reason = reason
         self.effect = effect
+    }
+
+    init(_ results: Results, _ encounter: LimitEncounter, advice: String = "", effect: Effect = .inconclusive) {
+        self.init(results, encounter.text + advice, effect: effect)
+        isOfLimit = true
     }
 }
 

@@ -63,6 +63,8 @@ public struct Scenario: Sendable {
     package var alertRules: (any AlertRules)?
     /// The counterpart of `alertRules` for a Prometheus among the programs.
     package var prometheusInspector: (any PrometheusInspector)?
+    /// True if only its pages matter. See `ControlRuns`.
+    var isControlRun = false
     /// The user's programs. Only a file can have them, because only the command can run them.
     package var programs: [Program] = []
     var probes: [Probe] = []

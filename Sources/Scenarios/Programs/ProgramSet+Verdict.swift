@@ -33,7 +33,9 @@ extension ProgramSet {
             evidence: Verdict.Evidence(testbed.journal.exposure.requests, "request"),
             otherwise: Self.noRequest
         )
-        return Judgement(verdict, at: violations.first.map(time))
+        var judgement = Judgement(verdict, at: violations.first.map(time))
+        judgement.hasMetLimit = missesRetries && !verdict.isFailure
+        return judgement
     }
 
     var haveUsedConsul: Bool { !replicas.isEmpty && testbed.journal.exposure.requests + testbed.exporterScrapes > 0 }

@@ -168,6 +168,7 @@ final class ControlRuns: Sendable {
         result = Judgement(.failed(reason), at: result.failedAt ?? end)
         result.remark = reason
         // Another page may be missing only because of a limit.
+        result.results.insert(.failureOfLowerLimit)
         result.apply(check.gapsOfMissingPage)
         run.checks[check.index] = result
     }
@@ -291,6 +292,7 @@ extension ScenarioRun {
         // Equal scenarios share their run.
         let duration = Duration.seconds((length.components.seconds / 15 + 1) * 15)
         control.summary = ""
+        control.isControlRun = true
         control.duration = duration
         // The rules keep their healthy period, so that the two runs have the same times.
         let others = scenario.hasRuleFiles && !scenario.needsRules(for: condition) ? ["alerts > 0"] : []

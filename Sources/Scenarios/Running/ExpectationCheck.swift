@@ -181,6 +181,19 @@ final class ExpectationCheck {
         )
     }
 
+    /// The gaps that the rules of a real Prometheus cause. They are only known after `conclude`.
+    var gapsOfRealAlerts: [Gap] {
+        guard let alerts = run.realAlerts, let source = source as? any PagingSource, let expected,
+            expected.condition.measure != .alerts, let window = windows.main
+        else { return [] }
+
+        let pages = source.pages.filter { page in
+            let time = page.at - run.startedAt
+            return time >= (window.countsFrom ?? time) && time <= window.end
+        }
+        return alerts.gaps(of: expected.condition, expected.expectation, pages: pages)
+    }
+
     private func judge(in window: Window, _ limits: LimitLog) -> Judgement {
         guard let source, let expectation = expected?.expectation else {
             return limits.qualify(checkJournal(in: window), dependingOn: [.programs, .requests])
@@ -200,7 +213,7 @@ final class ExpectationCheck {
     ) -> [Gap] {
         let (own, ofLimits) = (source.gaps(for: expectation, in: window), limits.gaps(for: source.inputs, in: window))
         // The first gap is shown, and a source of pages knows the cure for a limit.
-        return source is any PagingSource ? own + ofLimits : ofLimits + own
+        return source is any PagingSource ? own + ofLimits + gapsOfRealAlerts : ofLimits + own
     }
 
     /// The journal has its own judge, which the Swift API and the control API share.

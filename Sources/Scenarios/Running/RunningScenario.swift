@@ -35,7 +35,7 @@ package final class RunningScenario {
     private(set) var programs: ProgramSet?
     let receivers: [ReceiverLog]
     private(set) var alerts: AlertMonitor?
-    private var realAlerts: AlertSummary?
+    private(set) var realAlerts: AlertSummary?
     /// These two observe the programs.
     private(set) var tracker: RequestTracker?
     private(set) var recorder: TimelineRecorder?
@@ -516,14 +516,17 @@ package final class RunningScenario {
     }
 
     private func inspectPrometheus() {
-        guard let inspector = scenario.prometheusInspector, let server = PrometheusServer(in: self) else {
-            return end(with: nil)
-        }
+        guard let inspector = scenario.prometheusInspector, !scenario.isControlRun,
+            let server = PrometheusServer(in: self)
+        else { return end(with: nil) }
 
         inspector.summarize(server) { [self] summary in
             realAlerts = summary
-            for (name, note) in (summary?.notes ?? [:]).sorted(by: <) {
-                warn(LimitEncounter(.metrics, "\(name): \(note)").text)
+            for (index, check) in checks.enumerated() {
+                judgements[index].apply(check.gapsOfRealAlerts)
+            }
+            for (_, encounter) in summary?.unsimulatedAlerts ?? [] {
+                warn(encounter.text)
             }
             end(with: nil)
         }

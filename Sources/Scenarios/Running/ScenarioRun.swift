@@ -125,7 +125,7 @@ public struct ScenarioRun: Sendable {
         let hasOverflowed = running.testbed.journal.newestRequest > UInt64(RunningScenario.journalCapacity)
         lacksData =
             running.invariantChecks.contains { !$0.verdict.isPass }
-            || checks.contains { !$0.verdict.isPass && (hasOverflowed || $0.verdict.reason.contains("(limit: ")) }
+            || checks.contains { !$0.verdict.isPass && (hasOverflowed || $0.hasMetLimit) }
         startedAt = running.startedAt
         timeline = running.timeline
         let countsPages = running.resolved.conditions.contains { $1.measure == .pages }

@@ -45,7 +45,7 @@ struct LimitLog {
         switch encounter.limit.answer {
         case .obstacle where inputs.contains(.programs):
             let start = period?.lowerBound ?? .zero
-            var gap = Gap(.failure, encounter.text)
+            var gap = Gap(.failure, encounter)
             gap.trial = start..<(causes.first { $0 > start } ?? Window.never)
             return gap
         case .noticed(_, let affected, var results) where !affected.isDisjoint(with: inputs):
@@ -59,7 +59,7 @@ struct LimitLog {
                 results = .all
             }
 
-            var gap = Gap(results, encounter.text)
+            var gap = Gap(results, encounter)
             gap.margin = encounter.lostTime
             return gap
         case .obstacle, .noticed, .rejected, .harmless:
@@ -69,13 +69,9 @@ struct LimitLog {
 
     /// Returns the result of a check without a series, unless a limit can have decided it.
     func qualify(_ judgement: Judgement, dependingOn inputs: Limit.Inputs) -> Judgement {
-        let results: Gap.Results = judgement.verdict.isFailure ? .failure : [.pass, .passOfUpperLimit]
-        guard judgement.verdict.isFailure || judgement.verdict.isPass else { return judgement }
-
         var judgement = judgement
         let gaps = gaps(for: inputs, in: Window(start: .zero)).filter { gap in
-            !gap.results.isDisjoint(with: results) && gap.margin == nil
-                && gap.trial.map { trial in judgement.failedAt.map(trial.contains) == true } ?? true
+            gap.margin == nil && gap.trial.map { trial in judgement.failedAt.map(trial.contains) == true } ?? true
         }
         judgement.apply(gaps)
         return judgement

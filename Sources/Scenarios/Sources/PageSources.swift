@@ -170,7 +170,7 @@ extension RunningScenario {
         // The call that has not got through may have been the page.
         var gaps = (programs?.encounters ?? []).filter { $0.limit == .outsideServer }.prefix(1).map {
             let advice = ". If that is your pager, give a receiver that host. Receivers take no e-mail"
-            return Gap(.tooLow, $0.text + advice, effect: isUnused || areAll ? .inconclusive : .warning)
+            return Gap(.tooLow, $0, advice: advice, effect: isUnused || areAll ? .inconclusive : .warning)
         }
 
         let period = startedAt + window.start...startedAt + max(window.start, min(window.end, now))

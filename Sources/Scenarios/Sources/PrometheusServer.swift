@@ -46,6 +46,31 @@ package struct PrometheusServer {
     }
 }
 
+extension AlertSummary {
+    /// The alerts of a real Prometheus that read a metric which is not simulated.
+    var unsimulatedAlerts: [(name: String, encounter: LimitEncounter)] {
+        notes.sorted(by: <).map { ($0.key, LimitEncounter(.metrics, "\($0.key): \($0.value)")) }
+    }
+
+    /// Returns the gaps that these alerts cause in a count of pages or calls.
+    ///
+    /// Alertmanager's routes are unknown, so a condition can count any alert, unless it asks for another one by name.
+    func gaps(of condition: Condition, _ expectation: Expectation, pages: [Page]) -> [Gap] {
+        let words = condition.text.split { !$0.isLetter && !$0.isNumber && $0 != "_" }
+        let isExact = !["!=", "!~", "=~"].contains { condition.text.contains($0) }
+        let named = names.filter { isExact && $0 != condition.subject && words.contains($0[...]) }
+
+        // A rule such as `absent(metric)` fires only because the metric is missing.
+        let simulated = names.filter { notes[$0] == nil }
+        let certainCount = pages.count { page in simulated.contains(where: page.mentions) }
+        let advice = ". Remove that rule for this test, or count the calls that contain another alert's name"
+        return unsimulatedAlerts.filter { named.isEmpty || named.contains($0.name) }.map { name, encounter in
+            let explainsExcess = fired.contains(name) && expectation.accepts(Double(certainCount))
+            return Gap(explainsExcess ? [.tooLow, .failure] : .tooLow, encounter, advice: advice)
+        }
+    }
+}
+
 extension Program {
     /// The address of its web server, if its command starts Prometheus.
     fileprivate var prometheusAddress: String? {

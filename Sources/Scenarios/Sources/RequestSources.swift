@@ -123,7 +123,7 @@ final class ProgramRequestSource: SeriesSource {
 
     func gaps(for expectation: Expectation, in window: Window) -> [Gap] {
         let start = window.countsFrom.map { run.startedAt + $0 }
-        return run.tracker?.gap(for: replicas, since: start).map { [Gap(.pass, $0)] } ?? []
+        return run.tracker?.gap(for: replicas, since: start).map { [$0] } ?? []
     }
 }
 

@@ -37,9 +37,9 @@ final class RequestTracker {
     }
 
     /// Returns the reason why `events` may lack requests of these replicas since a time; nil if it has all.
-    func gap(for replicas: Range<Int>, since start: Instant?) -> String? {
+    func gap(for replicas: Range<Int>, since start: Instant?) -> Gap? {
         guard recorded.count < Self.maxEvents else {
-            return LimitEncounter(.capacity, "the programs sent more than \(Self.maxEvents / 2) requests").text
+            return Gap(.pass, LimitEncounter(.capacity, "the programs sent more than \(Self.maxEvents / 2) requests"))
         }
 
         let own = run.programs?.replicas[replicas] ?? []
@@ -49,13 +49,13 @@ final class RequestTracker {
         {
             problem = "its agent has got DNS queries or requests whose sender is unknown: use virtual time"
         } else if own.allSatisfy({ $0.firstRequest == nil }) {
-            return "no request to Consul is known to come from it"
+            return Gap(.pass, "no request to Consul is known to come from it")
         } else if testbed.journal.mayLackRefusals(since: start, until: nil) {
             problem = "a real port can't count the connections that it refuses"
         } else {
             return nil
         }
-        return LimitEncounter(.uncountedRequests, problem).text
+        return Gap(.pass, LimitEncounter(.uncountedRequests, problem))
     }
 
     /// Returns the time of the first request of these replicas that has no response, and is no blocking query.
