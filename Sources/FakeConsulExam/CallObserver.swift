@@ -93,8 +93,8 @@ final class CallObserver {
         } else if case .deploy? = faults.first {
             checkDeployment(calls, to: service, during: window)
         } else if !replicas.log.rules.scheduleFaults.hitOthers {
-            checkWaits(calls)
-            checkRetries(calls, during: window, isHealthSteady: periods.isEmpty)
+            checkWaits(calls, to: service, during: window)
+            checkRetries(calls, to: service, during: window, isHealthSteady: periods.isEmpty)
             for period in periods {
                 checkCalls(calls, in: period)
                 checkReturn(of: period, among: connections, instanceCount: service.instances.count)
@@ -111,10 +111,27 @@ final class CallObserver {
         isNever ? run.report(rule, .violation, "the program " + behavior) : run.measure(rule, time, behavior)
     }
 
+    /// Returns the time that the program has to react before it violates a rule.
+    private func limit(of rule: ClientRule) -> Duration {
+        replicas.exam.limits[rule] ?? run.reactionTimeout
+    }
+
+    private func requireCalls(to service: ProgramUsage.Service, after start: Instant, for rule: ClientRule) {
+        if let pause = service.longestPause {
+            let end = start + pause.roundedDown(to: .seconds(1)) * 2 + .seconds(30)
+            run.require(.calls(service.source.name, atLeast: 1, from: start, to: end), for: rule)
+        }
+    }
+
     private func checkBalance(of connections: [JournalEntry], to service: ProgramUsage.Service) {
         if connections.count >= Self.minSampleSize, service.instances.count > 1,
             Set(connections.map(\.agent)).count == 1
         {
+            if let unused = service.instances.first(where: { $0 != connections[0].agent }) {
+                let start = connections[0].at
+                let end = start + (now - start) * service.instances.count
+                run.require(.calls(unused, atLeast: 1, from: start, to: end), for: .callsOneInstance)
+            }
             run.report(
                 .callsOneInstance,
                 .violation,
@@ -153,6 +170,9 @@ final class CallObserver {
         if isNever, run.model.listsUnhealthyInstances {
             run.report(.callsDeadInstances, .warning, "the program \(behavior), although its state shows that")
         } else {
+            let probes = Int(Double(late.count) * 60 / max(60, time.inSeconds) / 5)
+            let deadline = period.from + limit(of: .callsDeadInstances)
+            run.require(.avoids(period.instance, maxCallsPerMinute: probes, from: deadline), for: .callsDeadInstances)
             record(.callsDeadInstances, time, isNever: isNever, behavior)
         }
     }
@@ -168,10 +188,16 @@ final class CallObserver {
 
         let time = (first.map { later[$0].at } ?? now) - end
         let behavior = "doesn't call \(period.instance) for \(time.roughText) after it has recovered"
+        let deadline = end + limit(of: .forgetsReturnedInstances)
+        run.require(.calls(period.instance, atLeast: 1, from: end, to: deadline), for: .forgetsReturnedInstances)
         record(.forgetsReturnedInstances, time, isNever: first == nil && time >= run.reactionTimeout, behavior)
     }
 
-    private func checkWaits(_ calls: [JournalEntry]) {
+    private func checkWaits(
+        _ calls: [JournalEntry],
+        to service: ProgramUsage.Service,
+        during window: ClosedRange<Instant>
+    ) {
         let waits = calls.map { (time: ($0.endedAt ?? now) - $0.at, hasGivenUp: $0.wakeReason == .hangUp) }
         guard let (time, hasGivenUp) = waits.max(by: { $0.time < $1.time }), time > .seconds(1) else { return }
 
@@ -179,12 +205,22 @@ final class CallObserver {
             run.report(.waitsForSilentInstance, .notChecked, ExamRun.lackOfTime)
         }
         let behavior = "\(hasGivenUp ? "gives up" : "still waits") after \(time.roughText) on a call to an instance"
+        requireCalls(
+            to: service,
+            after: window.lowerBound + limit(of: .waitsForSilentInstance),
+            for: .waitsForSilentInstance
+        )
         record(.waitsForSilentInstance, time, isNever: !hasGivenUp && time > replicas.log.rules.retryTime, behavior)
     }
 
     /// A retry looks the same as the program's next regular call. It counts as a retry if the delay differs from that
     /// after successful calls, or if as many calls succeed as before the fault.
-    private func checkRetries(_ calls: [JournalEntry], during window: ClosedRange<Instant>, isHealthSteady: Bool) {
+    private func checkRetries(
+        _ calls: [JournalEntry],
+        to service: ProgramUsage.Service,
+        during window: ClosedRange<Instant>,
+        isHealthSteady: Bool
+    ) {
         func next(after index: Int) -> (instance: String, pause: Duration)? {
             guard let end = calls[index].endedAt else { return nil }
             return calls[(index + 1)...].first { $0.at >= end }.map { ($0.agent, $0.at - end) }
@@ -214,6 +250,11 @@ final class CallObserver {
             return next.pause > usual / 2 && next.pause < usual * 3 / 2
         }
         if refused.count >= 5, share <= 0.9, Double(unretried) > Double(refused.count) * 0.6 {
+            let count = Int(expected * (1 + share) / 2)
+            run.require(
+                .calls(service.source.name, atLeast: count, from: window.lowerBound, to: window.upperBound),
+                for: .triesNoOtherInstance
+            )
             let message = "the program does not retry \(unretried) of \(counted(refused.count, "failed call")), "
             run.report(.triesNoOtherInstance, .violation, message + "so \(Int(100 - share * 100))% fewer calls succeed")
         }
@@ -225,6 +266,7 @@ final class CallObserver {
         during window: ClosedRange<Instant>
     ) {
         if let (start, time) = longestGap(in: calls, to: service, since: window.lowerBound) {
+            requireCalls(to: service, after: start + limit(of: .failsInDeployments), for: .failsInDeployments)
             record(
                 .failsInDeployments,
                 time,
@@ -261,6 +303,9 @@ final class CallObserver {
         if isNever, lookups.contains(where: \.isEmpty) {
             run.report(.stopsCalling, .warning, "the program " + behavior)
         } else {
+            // The calls may stop a little later in another run.
+            let end = min(start + time, window.lowerBound + .seconds(240))
+            requireCalls(to: service, after: start + (end - start) / 2, for: .stopsCalling)
             record(.stopsCalling, time, isNever: isNever, behavior)
         }
     }

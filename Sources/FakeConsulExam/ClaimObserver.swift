@@ -230,6 +230,7 @@ final class ClaimObserver {
 
     private func report(_ rule: ClientRule, _ message: String) {
         hasReported = true
+        run.require(.claim(learned), for: rule)
         run.report(rule, .violation, message)
     }
 }

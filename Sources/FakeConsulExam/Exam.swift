@@ -8,7 +8,7 @@ package struct Exam: Sendable {
     package let command: [String]
     /// The names of the test cases to run.
     package var testCases = TestCase.all.map(\.name)
-    /// The user's own schedules.
+    /// The schedules to run besides the test cases, such as that of `FAKE_CONSUL_SCHEDULE`.
     package var schedules: [(name: String, schedule: RunSchedule)] = []
     /// The seeds of the search; nil to run only the named schedules.
     package var searchSeeds: ClosedRange<UInt64>?

@@ -86,6 +86,15 @@ extension ExamReport: CustomStringConvertible {
             add("Clusters ran with \(timing).")
         }
 
+        lines += scenarios.isEmpty ? [] : ["", "Scenarios that fail until their bug is fixed:"]
+        for bug in bugs {
+            switch scenarios[bug.rule] {
+            case .saved(_, let command)?: lines.append("  " + command)
+            case .notSaved(let reason)?: add("None for \"\(bug.rule.name)\", because \(reason).", after: "  ")
+            case nil: break
+            }
+        }
+
         lines.append("")
         add(verdict.description)
         lines += summaryOfBugs.map { ("  " + $0).replacing("\n", with: " ").shortened(to: 160) }
@@ -170,6 +179,7 @@ extension ExamReport: CustomStringConvertible {
                 "test_cases": .array(finding.testCases.map { .string($0) }),
                 "cause": .array(finding.cause?.lines.map(JSONValue.string) ?? []),
                 "command": finding.cause.map { JSONValue.string($0.command) } ?? .null,
+                "scenario": scenarios[finding.rule]?.json ?? .null,
             ]
         }
 

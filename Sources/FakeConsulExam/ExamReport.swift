@@ -57,7 +57,7 @@ package struct ExamReport: Sendable {
             }
             for rule in violatedRules where causes[rule] == nil {
                 let (lines, schedule) = outcome.cause(of: rule)
-                causes[rule] = Cause(lines: lines, command: schedule.assignment + " " + command)
+                causes[rule] = Cause(lines: lines, schedule: schedule, examCommand: command)
             }
             measurements = Measurement.worst(of: measurements + run.measurements)
             hasRun = true
@@ -78,7 +78,7 @@ package struct ExamReport: Sendable {
         /// Replaces the first example of a violation with the shrunk one, whose message can differ.
         mutating func adopt(_ shrunk: SeedSearch.Finding, repeatedBy command: String) {
             let new = shrunk.violation
-            causes[new.rule] = Cause(lines: shrunk.lines, command: shrunk.schedule.assignment + " " + command)
+            causes[new.rule] = Cause(lines: shrunk.lines, schedule: shrunk.schedule, examCommand: command)
             if let index = findings.firstIndex(where: { $0.rule == new.rule && $0.severity == .violation }),
                 !findings.contains(where: { $0.message == new.message && $0.severity == .violation })
             {
@@ -120,8 +120,11 @@ package struct ExamReport: Sendable {
     struct Cause: Equatable, Sendable {
         /// The faults and the timeline.
         var lines: [String]
+        let schedule: RunSchedule
+        let examCommand: String
+
         /// The shell command that reproduces the run.
-        let command: String
+        var command: String { schedule.assignment + " " + examCommand }
     }
 
     /// The time that the program has taken for something that a rule requires.
@@ -150,6 +153,8 @@ package struct ExamReport: Sendable {
     package var allowsInconclusive = false
     /// The test cases of an earlier report, whose findings are accepted.
     package var baseline: [JSONValue]?
+    /// The scenario of each bug, with `-save`.
+    var scenarios: [ClientRule: ScenarioSaver.Outcome] = [:]
     private(set) var isOfCopy = false
     private(set) var raftMultipliers: [Int] = []
 

@@ -25,6 +25,7 @@ final class ExamRun: ReplicaObserver {
         let states: [JSONValue]
         /// True if the recovery has ended before a rule could decide.
         let isUndecided: Bool
+        var record = RunRecord()
 
         var violatedRules: Set<ClientRule> { Set(outcome.violations.map(\.rule)) }
 
@@ -72,6 +73,7 @@ final class ExamRun: ReplicaObserver {
     private var featureCounts: [String: [Int]] = [:]
     private var rivalCount = 0
     private var isWarm = false
+    private var runRecord = RunRecord()
 
     static let lackOfTime = #"real time is too short to tell "never" from "late": use virtual time, or -limit"#
     /// The longest pause between calls that a warm-up waits for.
@@ -138,6 +140,13 @@ final class ExamRun: ReplicaObserver {
         measurements = ExamReport.Measurement.worst(
             of: measurements + [.init(rule: rule, time: time, message: behavior)]
         )
+    }
+
+    /// Records what a rule requires, for a saved scenario. Call it before each report or measurement.
+    func require(_ requirement: RunRecord.Requirement, for rule: ClientRule) {
+        if !rules.hasReported(rule) {
+            runRecord.requirements[rule] = requirement
+        }
     }
 
     func recordLackOfState(of replica: Replica) {
@@ -328,6 +337,7 @@ final class ExamRun: ReplicaObserver {
         }
 
         let period = usage.outage + usage.durations.faultPeriodMargin
+        recordStartOfFaults(period: period)
         func end(of fault: ScheduledFault, orElse time: Duration) -> Duration {
             (fault.injection.lifetime ?? fault.length).map { fault.at + $0 } ?? max(time, fault.at + .seconds(1))
         }
@@ -345,6 +355,16 @@ final class ExamRun: ReplicaObserver {
             replicas.wait(start + length - now, orUntil: areOver) { [self] in
                 check(after: start...min(now, start + length))
             }
+        }
+    }
+
+    private func recordStartOfFaults(period: Duration) {
+        runRecord.warmUpTime = (now - (replicas.all[0].firstRequest ?? now)).roundedDown(to: .seconds(5))
+        runRecord.start = now - runRecord.warmUpTime
+        runRecord.faultPeriod = period
+        runRecord.aliases = data.aliases
+        for replica in replicas.all {
+            runRecord.states[replica.name] = replica.state
         }
     }
 
@@ -378,6 +398,7 @@ final class ExamRun: ReplicaObserver {
     private func restoreLostData(then resume: @escaping () -> Void) {
         guard has(.startsEmpty) else { return resume() }
 
+        runRecord.restoredAt = now
         data.restoreLostData()
         replicas.wait(usage.round + .seconds(10), then: resume)
     }
@@ -412,6 +433,7 @@ final class ExamRun: ReplicaObserver {
         evidence.record(change, isMade: isMade)
         guard isMade else { return resume() }
 
+        runRecord.changes.append((now, change, true))
         replicas.log.faults.record(entry, summary: change.fact(isOn: true))
         if change.isUnusual {
             rules.recordUnusualData()
@@ -425,7 +447,10 @@ final class ExamRun: ReplicaObserver {
         }
         // A fault can make that impossible for a while.
         let undo: ReplicaSet.Step = { [self] next in
-            replicas.wait(rules.maxRecoveryTime, orUntil: { self.data.set(change, isOn: false) }, then: next)
+            replicas.wait(rules.maxRecoveryTime, orUntil: { self.data.set(change, isOn: false) }) { [self] in
+                runRecord.changes.append((now, change, false))
+                next()
+            }
         }
         replicas.perform([awaitRead, awaitState, undo, awaitRead, awaitState], then: resume)
     }
@@ -568,12 +593,18 @@ final class ExamRun: ReplicaObserver {
         outcome.faults.delay = delay
         outcome.add(gaps: [gap ?? (outcome.violations.isEmpty ? lackOfData : nil)].compactMap { $0 })
         let isUndecided = outcome.violations.isEmpty && !rules.unmet.isEmpty
+        runRecord.datacenter = replicas.datacenter
+        runRecord.inventedServices = replicas.services.blocksOfInventedServices
+        if !hasBegunFaults {
+            runRecord.start = replicas.all[0].firstRequest ?? now
+        }
         return Result(
             outcome: outcome,
             entries: evidence.entries,
             measurements: measurements,
             states: states,
-            isUndecided: isUndecided
+            isUndecided: isUndecided,
+            record: runRecord
         )
     }
 

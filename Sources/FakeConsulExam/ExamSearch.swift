@@ -13,6 +13,8 @@ package final class ExamSearch: Sendable {
         package var progress: @Sendable (Int, String) -> Void = { _, _ in }
         /// Gets a line for each finding, when it is confirmed.
         package var announce: @Sendable (String) -> Void = { _ in }
+        /// Nil to save no scenarios.
+        package var saver: ScenarioSaver?
 
         package init() {}
     }
@@ -83,6 +85,9 @@ package final class ExamSearch: Sendable {
             }
             conclude(runs)
             try work(jobs: 1) { [self] _ in try separateVariations(plan) }
+            if let saver = output.saver {
+                try work(jobs: 1) { [self] _ in try saveBugs(with: saver, plan) }
+            }
         }
 
         if !calibration.inventedServices.isEmpty {
@@ -373,6 +378,38 @@ package final class ExamSearch: Sendable {
             )
         }
         return notes
+    }
+
+    /// Repeats the shrunk schedule of each bug, to learn when its events happen, and saves those as a scenario.
+    private func saveBugs(with saver: ScenarioSaver, _ plan: TestCase.Planner) throws {
+        let report = state { $0.report }
+        let violatedRules = Set(report.testCases.flatMap(\.violatedRules))
+        for bug in report.bugs {
+            guard let schedule = bug.cause?.schedule else { continue }
+
+            var settings = RunSettings(supplied: schedule)
+            settings.diagnosedRule = bug.rule
+            settings.knownRules = violatedRules.subtracting([bug.rule])
+            let job = makeJob(0, plan)
+            let result = Result { try job.perform(request("saving " + bug.rule.name, settings, plan), fromStart: true) }
+            job.end()
+
+            let run = try result.get()
+            var outcome = ScenarioSaver.Outcome.notSaved(reason: "the violation did not repeat")
+            if let violation = run.outcome.violations.first(where: { $0.rule == bug.rule }) {
+                let writer = ScenarioWriter(
+                    exam: exam,
+                    destination: saver.destination,
+                    plan: plan,
+                    bug: bug,
+                    schedule: schedule,
+                    record: run.record
+                )
+                let others = settings.knownRules.subtracting(bug.symptoms).union(exam.disabledRules)
+                outcome = saver.save(DraftPlanner(writer: writer, violation: violation, excusedRules: others))
+            }
+            state { $0.report.scenarios[bug.rule] = outcome }
+        }
     }
 
     /// Shrinking leaves one variation, which can hide another bug. So this tries each one alone.

@@ -21,6 +21,7 @@ final class ServiceTracker {
     private var withKnownPorts: Set<String> = []
     /// The IDs of the program's registrations, unless they are also their names.
     private var ownIDs: Set<String> = []
+    private var inventedTags: [DataSource: [String]] = [:]
 
     private static let maxServices = 100
     private static let instancesPerService = 3
@@ -49,6 +50,25 @@ final class ServiceTracker {
     var portAdvice: String? {
         lookedUp.first(where: lacksPorts).map {
             "An A record has no port, so name the one that the program calls, as in -instances \($0.name)=3:8080"
+        }
+    }
+
+    /// The `instances` blocks with which a scenario gets the same instances.
+    var blocksOfInventedServices: [JSONValue] {
+        invented.map { service in
+            var members: [(name: String, value: JSONValue)] = [
+                ("name", .string(service.name)), ("count", .number(Self.instancesPerService)),
+            ]
+            if service.datacenter != testbed.agents[0].datacenter {
+                members.append(("datacenter", .string(service.datacenter)))
+            }
+            if let port = testbed.substitutedPort(of: service.name) {
+                members.append(("port", .number(port)))
+            }
+            if let tags = inventedTags[service], !tags.isEmpty {
+                members.append(("tags", .array(tags.map(JSONValue.string))))
+            }
+            return .object(members)
         }
     }
 
@@ -114,6 +134,7 @@ final class ServiceTracker {
 
     private func startInstances(of service: DataSource, tags: [String]) {
         invented.append(service)
+        inventedTags[service] = tags
         openPorts()
         deadlines[service] = testbed.now + Self.registrationTimeout
         // The cluster is in the middle of handling a request.

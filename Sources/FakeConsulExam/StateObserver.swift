@@ -302,6 +302,9 @@ final class StateObserver {
 
         let time = now - max(item.changedAt, item.hinderedAt ?? item.changedAt)
         if item.agrees, !agreed {
+            if let limit = run.replicas.exam.limits[.missesUpdates] {
+                require(item, isOn: isOn, by: now - time + limit, for: .missesUpdates)
+            }
             run.measure(.missesUpdates, time, "follows after \(time.roughText) when \(item.change.fact(isOn: isOn))")
         } else if agreed, !item.agrees, !isOn {
             // A program may set good data aside for a while, but must not return to outdated data.
@@ -368,6 +371,9 @@ final class StateObserver {
         let behavior =
             "drops \(item.change.subject) from \(item.signature.name), \((now - start).roughText) into an outage"
         if age(of: item, inOutageSince: start) < retentionTime {
+            // The scenario leaves a margin, because its program may have refreshed the data at another moment.
+            let end = now + retentionTime - age(of: item, inOutageSince: start) - .seconds(60)
+            run.require(.keeps(item.indicator, replica: replica.name, until: end), for: .forgetsState)
             run.report(.forgetsState, .violation, "the program " + behavior, about: item.change.source)
         } else {
             run.measure(.forgetsState, now - start, behavior)
@@ -399,11 +405,17 @@ final class StateObserver {
 
         item.isReported = true
         if isSpared(source) {
+            require(item, isOn: isOn, by: now, for: .stopsAtOneFailure)
             run.report(.stopsAtOneFailure, .violation, message, about: source)
         } else if !rules.hasStalledClient {
             // Otherwise, another rule reports that the program has stopped reading.
+            require(item, isOn: isOn, by: now, for: rule(forMissing: item.change, isOn: isOn))
             run.report(rule(forMissing: item.change, isOn: isOn), .violation, message, about: source)
         }
+    }
+
+    private func require(_ item: Item, isOn: Bool, by time: Instant, for rule: ClientRule) {
+        run.require(.follows(item.indicator, isOn: isOn, replica: replica.name, by: time), for: rule)
     }
 
     private func rule(forMissing change: DataChange, isOn: Bool) -> ClientRule {

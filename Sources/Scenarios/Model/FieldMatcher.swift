@@ -56,7 +56,7 @@ struct FieldMatcher: Sendable {
 extension JSONValue {
     /// Returns the values at a path such as `members.0.role`; nil if there is no such path. An array without an index
     /// stands for all its elements.
-    func texts(at path: String) -> [String]? {
+    package func texts(at path: String) -> [String]? {
         var found = [self]
         for name in path.trimmingPrefix("$").split(whereSeparator: ".[]".contains) {
             found = found.flatMap { value -> [JSONValue] in

@@ -182,7 +182,7 @@ extension Scenario {
                     if !wasBlock || name == "config" {
                         lines.append("")
                     }
-                    lines.append("\(name) \(block.hclBlock)")
+                    lines.append("\(name) \(block.hclBlock())")
                 }
 
                 wasBlock = !blocks.isEmpty
@@ -217,13 +217,15 @@ extension JSONValue {
     }
 
     /// The members as the body of a block, with the member `name` as its label.
-    fileprivate var hclBlock: String {
+    ///
+    /// - Parameter width: a longer block gets a line for each member.
+    package func hclBlock(width: Int = 100) -> String {
         guard case .object(let members) = self else { return hcl }
 
         let label = self["name"].map { $0.compact + " " } ?? ""
         let rest = members.filter { $0.name != "name" }.map { "\($0.hclName) = \($1.hcl)" }
         let line = label + "{ " + rest.joined(separator: "  ") + " }"
-        if line.count <= 100 {
+        if line.count <= width {
             return line
         }
 

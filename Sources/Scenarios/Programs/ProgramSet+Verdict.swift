@@ -21,7 +21,7 @@ extension ProgramSet {
         let time = { [run] (finding: RuleFinding) in finding.time.map { max(.zero, $0 - run.startedAt) } ?? run.now }
         let violations = findings.filter { $0.severity == .violation && !exceptions.contains($0.rule.name) }
         for violation in violations.dropFirst() {
-            let what = "the rule \(GoQuote.quote(violation.rule.name)) was violated"
+            let what = violation.rule.violationTitle
             run.recordViolation(what, violation.message, at: time(violation), dependingOn: .programs)
         }
 
@@ -131,4 +131,9 @@ extension ProgramSet {
             )
         }
     }
+}
+
+extension ClientRule {
+    /// The beginning of the text of each failure that is about this rule.
+    var violationTitle: String { "the rule \(GoQuote.quote(name)) was violated" }
 }

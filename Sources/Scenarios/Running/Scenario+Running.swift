@@ -85,7 +85,7 @@ extension Scenario {
             try resolve(on: testbed, isAlone: !hasOtherClients),
             on: testbed,
             timing: timing,
-            faultLog: FaultLog(testbed, settings ?? RunSettings(seed: testbed.seed)),
+            faultLog: try makeFaultLog(on: testbed, settings ?? RunSettings(seed: testbed.seed)),
             finish: finish
         )
     }
@@ -103,7 +103,7 @@ extension Scenario {
             on: testbed,
             programs: context,
             timing: timing,
-            faultLog: FaultLog(testbed, settings),
+            faultLog: try makeFaultLog(on: testbed, settings),
             finish: finish
         )
     }
@@ -133,6 +133,16 @@ extension Scenario {
             folders.forEach { $0.remove() }
             throw error
         }
+    }
+
+    private func makeFaultLog(on testbed: Testbed, _ settings: RunSettings) throws(FakeConsulError) -> FaultLog {
+        guard settings.schedule.changes?.isEmpty != false else {
+            throw FakeConsulError(
+                "only the exam can make a schedule's changes. To get a scenario with them, run the exam with -save",
+                field: "FAKE_CONSUL_SCHEDULE"
+            )
+        }
+        return FaultLog(testbed, settings)
     }
 
     /// Returns the folders for `ProgramSet.Context`.

@@ -39,6 +39,20 @@ extension ScenarioRun {
     }
 
     var allChecks: [Check] { expectationChecks + otherChecks }
+
+    /// The rules whose violations have failed `rules = true`.
+    package var violatedRules: [ClientRule] {
+        let texts = checks.filter(\.verdict.isFailure).map(\.verdict.reason) + findings.map(\.what)
+        return ClientRule.all.filter { rule in texts.contains { $0.hasPrefix(rule.violationTitle) } }
+    }
+
+    /// A reason why the run would not pass even if it met all its expectations.
+    package var problemBesidesExpectations: String? {
+        let ofRules = ClientRule.all.map(\.violationTitle)
+        let failures = findings.filter { !ofRules.contains($0.what) }.map(\.text)
+        let gaps = otherChecks.filter { !$0.verdict.isPass }.map { "\($0.name): \($0.verdict.reason)" }
+        return problem?.reason ?? (failures + gaps).first
+    }
 }
 
 /// Checks that the faults of a run have happened, and have reached the command under test.

@@ -168,7 +168,7 @@ extension JSONValue {
     }
 
     /// Returns the value with one field changed or added.
-    func changing(_ path: ArraySlice<String>, _ change: (JSONValue) -> JSONValue) -> JSONValue {
+    package func changing(_ path: ArraySlice<String>, _ change: (JSONValue) -> JSONValue) -> JSONValue {
         guard let name = path.first else { return change(self) }
 
         var parts = namedParts

@@ -19,7 +19,7 @@ private enum ExamRunner {
         }
 
         guard let program = call.command, !program.isEmpty else { throw call.usageError("No program to test") }
-        try call.rejectWithSchedule(["only", "also", "seeds", "baseline"])
+        try call.rejectWithSchedule(["only", "seeds", "baseline"])
 
         let cluster = try cluster(for: call)
         var exam = Exam(command: program)
@@ -48,6 +48,9 @@ private enum ExamRunner {
         let note = { (text: String) in call.isJSON ? Terminal.printError(text) : Terminal.print(text) }
         if exam.state == nil {
             note("To also check the program's own state, add: -state URL")
+        }
+        if report.verdict.isFailure, exam.isVirtual, call.values["save"] == nil {
+            note("To keep each bug as a scenario that fails until it is fixed, add: -save scenarios")
         }
         if reports.isEmpty {
             note("For an HTML report with a diagram of each test case, add: -report exam.html")
@@ -97,10 +100,7 @@ private enum ExamRunner {
             return
         }
 
-        let files = call.list("also").unique
-        exam.schedules = try files.map { ($0, try RunSchedule(parsing: read($0), at: $0)) }
-
-        let known = exam.testCases + [TestCase.searchName] + files
+        let known = exam.testCases + [TestCase.searchName]
         if call.values["only"] != nil {
             exam.testCases = call.list("only").flatMap { $0.split(separator: ",") }.map(String.init)
         } else if exam.isVirtual {
@@ -209,6 +209,29 @@ private enum ExamRunner {
         }
     }
 
+    /// Creates the folder for `-save`, so that a wrong path is rejected before the exam has run.
+    private static func destination(
+        _ folder: String,
+        for call: CommandCall,
+        on options: ClusterOptions
+    ) throws -> ScenarioSaver.Destination {
+        try? Files.makeDirectories(folder, mode: 0o755)
+        guard Files.isDirectory(folder), access(folder, W_OK) == 0 else {
+            throw CommandError("-save: cannot write to the folder \(GoQuote.quote(folder))")
+        }
+
+        // Production files and copies can hold secrets, so a scenario only refers to them.
+        let usesFiles = ["config-file", "config-dir", "from"].contains { call.values[$0] != nil }
+        return ScenarioSaver.Destination(
+            folder: folder,
+            cluster: try options.applied(to: Scenario("") {}),
+            flags: usesFiles ? options.arguments.filter { !$0.hasPrefix("-seed=") } : []
+        ) { scenario in
+            let applied = usesFiles ? try options.applied(to: scenario) : scenario
+            return try ProgramRuntime.settingStartTime(of: applied, for: call, isVirtual: true)
+        }
+    }
+
     /// - Returns: also the signal that has interrupted the exam.
     private static func run(
         _ exam: Exam,
@@ -235,11 +258,22 @@ private enum ExamRunner {
             )
             : runtime.realTimeDriver(for: cluster, jobs: exam.jobs, certificates: certificates)
 
+        let saver = try call.values["save"].map { folder in
+            guard exam.isVirtual else { throw CommandError("-save: requires virtual time") }
+
+            let engine = runtime.scenarioEngine(inVirtualTimeWith: certificates)
+            return ScenarioSaver(
+                to: try destination(folder, for: call, on: options),
+                runner: ScenarioRunner(engine, isCancelled: runtime.isCancelled)
+            )
+        }
+
         let named = TestCase.all.count { exam.testCases.contains($0.name) } + exam.schedules.count
         let total = Environment["FAKE_CONSUL_TIME"] == nil ? named + (exam.searchSeeds?.count ?? 0) : nil
         return try ProgressReporter.show(Progress(total: total, unit: "run", concurrency: exam.jobs)) { reporter in
             var output = ExamSearch.Output()
             output.command = commandLine(of: exam, call, on: options)
+            output.saver = saver
             output.announce = reporter.print
             output.progress = { completed, detail in
                 reporter.record(completed: completed)

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+import Scenarios
+
+/// Finds one feature of a program's state with the means of a scenario's probe: a JSON path and a text.
+struct WordProbe {
+    private var jsonPath: String?
+    /// The text between the word's label and the word, with that label.
+    private var label = ""
+    /// True if the word is the whole value at the JSON path.
+    private var isWholeValue = false
+    private var lines: [String]
+
+    /// - Parameters:
+    ///   - example: a state with the original data.
+    ///   - words: the words that the example may have at the feature's place.
+    init(at place: String, in example: String, near words: [String]) {
+        lines = example.split(whereSeparator: \.isNewline).map(String.init)
+        guard let json = JSONValue.reading(Array(example.utf8)) else {
+            label = Self.label(place, before: words, in: lines)
+            return
+        }
+
+        // A probe's path has no wildcards, and its names have no dots.
+        var names = Array(place.split(separator: ".").prefix { $0 != "*" })
+        while !names.isEmpty, json.texts(at: names.joined(separator: ".")) == nil {
+            names.removeLast()
+        }
+        guard !names.isEmpty else { return }
+
+        let path = names.joined(separator: ".")
+        jsonPath = path
+        lines = json.texts(at: path) ?? []
+        isWholeValue = lines.count == 1 && words.contains(lines[0])
+    }
+
+    private static func label(_ place: String, before words: [String], in lines: [String]) -> String {
+        let names = place.split(separator: " ").map(String.init)
+        for line in lines {
+            let tokens = Token.all(in: line.utf8)
+            guard let first = tokens.firstIndex(where: { $0.word == names.first }),
+                names.allSatisfy(tokens.map(\.word).contains),
+                let last = tokens[first...].firstIndex(where: { words.contains($0.word) })
+            else { continue }
+
+            // Numbers and addresses before the word can change.
+            if tokens[first..<last].allSatisfy(\.isName) {
+                return tokens[first..<last].map { $0.word + $0.separator }.joined()
+            }
+        }
+        return ""
+    }
+
+    /// Returns the fields of a probe that passes if the state has the word.
+    func fields(containing word: String) -> [(name: String, value: JSONValue)] {
+        pathField + [("contains", .string(label + word))]
+    }
+
+    private var pathField: [(name: String, value: JSONValue)] { jsonPath.map { [("json", .string($0))] } ?? [] }
+
+    /// Returns the fields of the probe `state`, and a condition on it.
+    ///
+    /// - Parameters:
+    ///   - counts: how often the calibration has seen the word without and with a change.
+    ///   - isOn: true if the state must show that change.
+    ///   - original: the word as the example has it.
+    func test(
+        for word: String,
+        original: String,
+        counts: (off: Int, on: Int),
+        isOn: Bool
+    ) -> (fields: [(name: String, value: JSONValue)], condition: String) {
+        let isPresent = isOn == (counts.on > counts.off)
+        guard !isWholeValue else { return (pathField, "value of state \(isPresent ? "=" : "!=") \(word)") }
+        guard min(counts.off, counts.on) > 0 else {
+            return (fields(containing: word), "passing of state = \(isPresent ? 1 : 0)")
+        }
+
+        let count = lines.count { $0.contains(label + original) }
+        let comparison = (isPresent ? ">" : "<") + (isOn ? "" : "=")
+        return (fields(containing: word), "lines of state \(comparison) \(count)")
+    }
+}
