@@ -816,10 +816,15 @@ def needs_listed_service():
         show(backends=addresses(instances))
 
 
-if len(sys.argv) != 2 or sys.argv[1] not in programs:
-    sys.exit(f"{__doc__}\nNames: {', '.join(programs)}")
+def main():
+    if len(sys.argv) != 2 or sys.argv[1] not in programs:
+        sys.exit(f"{__doc__}\nNames: {', '.join(programs)}")
 
-show()
-programs[sys.argv[1]]()
-# A service keeps running after its watch has ended.
-threading.Event().wait()
+    show()
+    programs[sys.argv[1]]()
+    # A service keeps running after its watch has ended.
+    threading.Event().wait()
+
+
+if __name__ == "__main__":
+    main()

@@ -4,11 +4,11 @@
 It watches a service and calls its instances. `good` and `bad` also run a job while they hold a
 lock, and write their role and their instances to $TMPDIR/state.
 
-usage: exam_program.py good|bad|keep-alive|BUG
+usage: exam_program.py good|bad|caller|keep-alive|BUG
 
 `bad` has three bugs in its use of Consul: it doesn't back off after errors, has no timeout, and
-keeps working while it can't renew its session. `keep-alive` has no bug: it makes all its calls over
-one connection. The others each have one bug in their calls:
+keeps working while it can't renew its session. `caller` has no bug. Neither has `keep-alive`, which
+makes all its calls over one connection. The others each have one bug in their calls:
   keeps-dead      never removes an instance from its list
   one-only        takes the first instance of its list
   never-returns   never again calls an instance that has failed

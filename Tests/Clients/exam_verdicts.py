@@ -52,6 +52,8 @@ class Case:
     state: str = "$TMPDIR/state"
     keys: dict = dataclasses.field(default_factory=dict)
     flags: str = ""
+    # The faults of a schedule that runs in place of test cases.
+    faults: Collection[dict] = ()
 
     # A text for each of some fields of the JSON report, texts that the whole report must not
     # contain, and texts in the exam's output.
@@ -86,12 +88,6 @@ FILES = {
     "default.cfg": HAPROXY_CONFIGURATION,
     "long-holds.cfg": HAPROXY_CONFIGURATION + LONG_HOLDS,
     "main.tf": TERRAFORM_CONFIGURATION,
-    "names.json": '{"seed":1,"faults":[{"kind":"untidy","variation":"host_name","of":"web-1"}]}',
-    "node.json": '{"seed":9,"faults":[{"kind":"untidy","variation":"no_address","of":"web-1"}]}',
-    # The leader is the agent of all instances.
-    "leader.json": '{"seed":1,"faults":[{"kind":"crash","selector":"leader","for":"75s"}]}',
-    # The exam reads the state right after this restart.
-    "power.json": '{"seed":1,"faults":[{"kind":"crash","selector":"machine:c1","for":"9.4s"}]}',
 }
 
 TRAEFIK_KEY = "traefik/http/services/s/loadbalancer/servers/0/url"
@@ -133,12 +129,11 @@ CASES = [
     ),
     Case(
         "traefik-catalog",
-        "no-faults,one-service,starts-empty,node.json",
+        "no-faults,one-service,starts-empty,no-address",
         FAIL,
         {"stops at one failure"},
         tool="traefik",
         command=f"{TRAEFIK} --providers.consulcatalog",
-        flags="-also node.json",
         state=TRAEFIK_STATE,
         reported=FOLLOWS_WEB,
     ),
@@ -325,7 +320,12 @@ CASES = [
     Case("stays-with-one-instance", "no-faults", PASS, reported={"learned": ".upstream"}),
     Case("ignores-node-address", "no-address", FAIL, {"misses updates"}),
     Case("fails-over", "gone", PASS),
-    Case("resolves-host-names", "names.json", PASS, flags="-also names.json"),
+    Case(
+        "resolves-host-names",
+        "",
+        PASS,
+        faults=[{"kind": "untidy", "variation": "host_name", "of": "web-1"}],
+    ),
     Case("names-last-removal", "gone", PASS),
     Case("keeps-first-address", "no-address", FAIL, {"misses updates"}),
     Case("keeps-first-port", "no-faults", FAIL, {"misses updates"}),
@@ -336,9 +336,17 @@ CASES = [
     Case("picks-among-all", "dead-node", FAIL, {"ignores health checks"}),
     Case(
         "calls-healthy-instances",
-        "leader.json,power.json",
+        "",
         PASS,
-        flags="-also leader.json -also power.json",
+        faults=[{"kind": "crash", "selector": "leader", "for": "75s"}],
+    ),
+    Case(
+        "loses-power",
+        "",
+        PASS,
+        command=f"{IMITATE} calls-healthy-instances",
+        # The exam reads the state right after this restart.
+        faults=[{"kind": "crash", "selector": "machine:c1", "for": "9.4s"}],
     ),
     Case("reads-listed-services", "starts-empty,gone,no-port,shared-id", PASS),
     Case("requires-port", "no-port", FAIL, {"exits"}),
@@ -382,7 +390,9 @@ CASES = [
 
 def run_exam(case, folder, *flags):
     """Returns the exam's exit status and output."""
-    arguments = [BINARY, "exam", "-jobs", "1", "-only", case.test_cases, *flags]
+    arguments = [BINARY, "exam", "-jobs", "1", *flags]
+    if case.test_cases:
+        arguments += ["-only", case.test_cases]
     if case.state:
         arguments += ["-state", case.state]
     if case.keys:
@@ -392,6 +402,8 @@ def run_exam(case, folder, *flags):
     arguments += shlex.split(f"{case.flags} -- {command}")
 
     environment = dict(os.environ, CHECKPOINT_DISABLE="1", FAKE_CONSUL_CACHE="off", SHELL="/bin/sh")
+    if case.faults:
+        environment["FAKE_CONSUL_SCHEDULE"] = json.dumps({"seed": 1, "faults": case.faults})
     output = ""
     with subprocess.Popen(
         arguments,

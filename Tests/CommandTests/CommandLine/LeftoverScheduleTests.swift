@@ -18,7 +18,6 @@ struct LeftoverScheduleTests {
     @Test(arguments: [
         ("-only", "exam -only no-leader -- true"),
         ("-only", "exam -real-time -only no-leader -- true"),
-        ("-also", "exam -also no-leader -- true"),
         ("-seeds", "exam -seeds 20 -- true"),
         ("-baseline", "exam -baseline exam.json -- true"),
         ("-seeds", "scenario run leader-loss -seeds 20"),
@@ -28,6 +27,16 @@ struct LeftoverScheduleTests {
         let outcome = try await run(command)
         expectEqual(outcome.status, 1)
         expect(outcome.errors, contains: "\(flag): cannot be combined with FAKE_CONSUL_SCHEDULE")
+    }
+
+    @Test func scenario_rejectsTheChangesOfAnExam() async throws {
+        let schedule = #"{"seed":1,"faults":[],"changes":[{"kind":"new_value","of":"a","dc":"dc1"}]}"#
+        let outcome = try await BuiltCommand.run(
+            ["scenario", "run", "leader-loss"],
+            environment: ["FAKE_CONSUL_SCHEDULE": schedule]
+        )
+        expectEqual(outcome.status, 1)
+        expect(outcome.errors, contains: "run the exam with -save")
     }
 
     @Test func scenario_saysThatOnlyTheScheduleRan() async throws {

@@ -38,12 +38,23 @@ struct VirtualExamTests {
         report.list("test_cases").map { $0.text("reason") }.joined(separator: "\n")
     }
 
-    @Test func also_addsASchedule() async throws {
-        let schedule = #"{"seed":1,"faults":[{"at":"5s","kind":"crash","selector":"c1","for":"45s"}]}"#
-        folder.write(Array(schedule.utf8), to: "own.json")
-        let (status, report) = try await exam("-only no-faults -also own.json", Self.poller)
-        expectEqual(status, 0, reasons(in: report))
-        expectEqual(report.list("test_cases").map { $0.text("name") }, ["no-faults", "own.json"])
+    @Test func savedScenario_failsUntilTheFix_andReplacesNoFile() async throws {
+        try Files.makeDirectories(folder.path + "/saved", mode: 0o755)
+        folder.write(Array("mine".utf8), to: "saved/recovers-slowly.hcl")
+        // The quotes and the relative path must survive.
+        let script =
+            #"while :; do curl -sm5 "${NONE:-"localhost"}"':8500/v1/kv/a' || test -e fixed || sleep 9999; sleep 60; done"#
+        let (_, report) = try await exam("-only connection-refused -save saved", script)
+        let file = "saved/recovers-slowly-2.hcl"
+        expectEqual(report.list("findings").map { $0["scenario"]?.text("file") }, [file])
+        expectEqual(try Files.read(folder.path + "/saved/recovers-slowly.hcl"), Array("mine".utf8))
+
+        let command = ["scenario", "run", folder.path + "/" + file]
+        let before = try await BuiltCommand.run(command, environment: ["no_proxy": "*"])
+        expectEqual(before.status, 2, before.output)
+        folder.write([], to: "fixed")
+        let after = try await BuiltCommand.run(command, environment: ["no_proxy": "*"])
+        expectEqual(after.status, 0, after.output)
     }
 
     @Test func noProcessSurvives_whenTheExamIsKilled() async throws {
@@ -65,7 +76,8 @@ struct VirtualExamTests {
         ("-limit exits", "must be RULE=DURATION"), ("-claim leader", "that -state shows"),
         ("-only froze", "did you mean frozen"), ("-real-time -only search", "requires virtual time"),
         ("-state /no/state.json", "each copy's own"), ("-traffic localhost", "must begin with http://"),
-        ("-replicas 0", "must be from 1 to 10"),
+        ("-replicas 0", "must be from 1 to 10"), ("-real-time -save saved", "-save: requires virtual time"),
+        ("-save /dev/null", "cannot write to the folder"),
     ])
     func invalidFlags_areRejected(flags: String, message: String) async throws {
         let outcome = try await BuiltCommand.run("exam \(flags) -- true".split(separator: " ").map(String.init))
