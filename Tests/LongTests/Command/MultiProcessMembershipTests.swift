@@ -181,7 +181,7 @@ struct MultiProcessMembershipTests {
         expectEqual(host.world.cluster.agents.map(\.name), ["s1", "c1", "s1.dc2", "c1.dc2"])
     }
 
-    @Test(arguments: UInt64(1)...5)
+    @Test(arguments: Effort.seeds(1))
     func datacenter_continues_whenTheOtherHalfEnds(seed: UInt64) throws {
         let network = try cluster(servers: 3, seed: seed)
         for number in 1...3 {
@@ -220,7 +220,7 @@ struct MultiProcessMembershipTests {
         expectEqual(network.processes[last].core.localPeer.worldStartedAt, world)
     }
 
-    @Test(arguments: UInt64(1)...5)
+    @Test(arguments: Effort.seeds(1))
     func survivor_isRecovered_andTheClientAgentKeepsItsMemory(seed: UInt64) throws {
         let network = try cluster(servers: 3, seed: seed)
         expectWritesEverywhere(in: network)
@@ -245,7 +245,7 @@ struct MultiProcessMembershipTests {
         )
     }
 
-    @Test(arguments: UInt64(1)...5)
+    @Test(arguments: Effort.seeds(1))
     func twoSurvivorsOfFive_areRecovered_withTheSameFile(seed: UInt64) throws {
         let network = try cluster(servers: 5, seed: seed)
         let file = PeersFile.listing(network.processes[0...1].compactMap { $0.host?.agent.identity })

@@ -28,7 +28,7 @@ extension ReplicationNetworkTests {
         return network
     }
 
-    @Test(arguments: UInt64(1)...20)
+    @Test(arguments: Effort.seeds(4))
     func processes_agree_andLoseNoAcknowledgedWrite(seed: UInt64) {
         let network = start(seed % 2 == 0 ? "abc" : "abcde", seed: seed)
         network.schedule(.fault, after: .zero)
@@ -48,7 +48,7 @@ extension ReplicationNetworkTests {
         )
     }
 
-    @Test(arguments: UInt64(1)...20)
+    @Test(arguments: Effort.seeds(4))
     func processes_rejoin_afterTheLossOfMost(seed: UInt64) {
         let network = start("abcD", seed: seed)
         network.keepsMajority = false
@@ -58,7 +58,7 @@ extension ReplicationNetworkTests {
         expectEqual(network.violation, nil)
     }
 
-    @Test(arguments: UInt64(1)...20)
+    @Test(arguments: Effort.seeds(4))
     func clientAgents_continueTogether_whenTheOnlyServerEnds(seed: UInt64) {
         let network = start("aBC", seed: seed)
         network.kill(0)
@@ -72,7 +72,7 @@ extension ReplicationNetworkTests {
         expectEqual(network.violation, nil)
     }
 
-    @Test(arguments: UInt64(1)...20)
+    @Test(arguments: Effort.seeds(4))
     func twoWorlds_becomeOne(seed: UInt64) {
         let network = start("ab", seed: seed)
         network.start("c")
@@ -87,7 +87,7 @@ extension ReplicationNetworkTests {
         )
     }
 
-    @Test(arguments: UInt64(1)...20)
+    @Test(arguments: Effort.seeds(4))
     func newLeader_isElectedImmediately(seed: UInt64) throws {
         let network = start("abc", seed: seed)
         network.kill(try require(network.processes.firstIndex { $0.core.isLeader }))
@@ -99,7 +99,7 @@ extension ReplicationNetworkTests {
     }
 
     /// A hung process keeps its connections open, so its peers can only detect it by a timeout.
-    @Test(arguments: UInt64(1)...20)
+    @Test(arguments: Effort.seeds(4))
     func others_continue_whenAProcessHangs(seed: UInt64) {
         let network = start("abcDE", seed: seed)
         network.isolated = [Int(seed % 5)]
@@ -120,7 +120,7 @@ extension ReplicationNetworkTests {
     }
 
     /// The next leader may be a process that the previous leader marked as hung.
-    @Test(arguments: UInt64(1)...10)
+    @Test(arguments: Effort.seeds(2))
     func agent_continues_whenItsProcessLeadsAfterAHang(seed: UInt64) throws {
         let network = try startAgents(seed: seed)
         let leader = try require(network.processes.firstIndex { $0.core.isLeader })
@@ -135,7 +135,7 @@ extension ReplicationNetworkTests {
     }
 
     /// When the hung process resumes, it has not heard from its peers either.
-    @Test(arguments: UInt64(1)...30)
+    @Test(arguments: Effort.seeds(6))
     func othersAgents_continue_whenTheLeaderHangs(seed: UInt64) throws {
         let network = start("abc", seed: seed)
         network.run(for: .milliseconds(Int64(seed * 10)))
@@ -161,7 +161,7 @@ extension ReplicationNetworkTests {
         expect(!network.isHung(hung, seenBy: hung))
     }
 
-    @Test(arguments: UInt64(1)...5)
+    @Test(arguments: Effort.seeds(1))
     func agents_respond_afterAllFaults(seed: UInt64) throws {
         let network = try startAgents(seed: seed)
         network.hasFaults = true
@@ -173,7 +173,7 @@ extension ReplicationNetworkTests {
     }
 
     /// An HTTP check is critical until its first run. Others learn that from real agents 0.1 to 3 s after their start.
-    @Test(arguments: UInt64(1)...5)
+    @Test(arguments: Effort.seeds(1))
     func checks_areCriticalSoon_afterARestart(seed: UInt64) throws {
         let network = try startAgents(seed: seed)
         let check = #"{"HTTP":"http://127.0.0.9/","Interval":"1h","Status":"passing"}"#
@@ -200,7 +200,7 @@ extension ReplicationNetworkTests {
         expect(network.wait(.milliseconds(3_500)) { has(.critical) }, "seed \(seed)")
     }
 
-    @Test(arguments: UInt64(1)...5)
+    @Test(arguments: Effort.seeds(1))
     func restartedProcess_beginsFromASnapshot_withTheSameWorld(seed: UInt64) throws {
         let network = try startAgents(seed: seed)
         let clients = ReplicationClients(network)
@@ -223,7 +223,7 @@ extension ReplicationNetworkTests {
     }
 
     /// Kills the leader's process at any point of a write.
-    @Test(arguments: UInt64(1)...10)
+    @Test(arguments: Effort.seeds(2))
     func write_isNotAcknowledged_withoutALeader(seed: UInt64) throws {
         let network = try startAgents(seed: seed)
         let clients = ReplicationClients(network)

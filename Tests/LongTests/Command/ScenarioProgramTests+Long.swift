@@ -312,13 +312,14 @@ extension ScenarioProgramTests {
         expect(outcome.output, contains: "(limit: requests in real time)")
     }
 
-    /// It pages 50 seconds after it has missed the leader, and retries while the pager is down.
+    /// It pages 50 seconds after it has missed the leader, and retries while the pager is down. After a minute, it
+    /// polls less often, which keeps the control runs cheap.
     private static let slowMonitor = #"""
         seed = 1
         receiver "pager" { host = "events.pagerduty.com" }
         program "app" {
           command = <<END
-        while curl -sm1 localhost:8500/v1/kv/?keys\&consistent -o /dev/null; do sleep 1; done
+        while curl -sm1 localhost:8500/v1/kv/?keys\&consistent -o /dev/null; do sleep $(((n+=1) < 60 ? 1 : 30)); done
         sleep 50
         until curl -sf -d '{"payload":{"severity":"critical"}}' https://events.pagerduty.com/v2/enqueue; do sleep 5; done
         sleep 9999
