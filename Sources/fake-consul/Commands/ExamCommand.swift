@@ -101,8 +101,8 @@ private enum ExamRunner {
         }
 
         let known = exam.testCases + [TestCase.searchName]
-        if call.values["only"] != nil {
-            exam.testCases = call.list("only").flatMap { $0.split(separator: ",") }.map(String.init)
+        if let names = call.names("only") {
+            exam.testCases = names
         } else if exam.isVirtual {
             exam.testCases = known
         }
@@ -166,7 +166,7 @@ private enum ExamRunner {
         exam.jobs = min(exam.jobs, exam.isVirtual ? TracedRun.processors : TestCase.all.count)
 
         if let text = call.values["warm-up"] {
-            guard let warmUpTime = try? GoDuration.parse(text),
+            guard let warmUpTime = Duration(goText: text),
                 (.seconds(1)...Duration.seconds(3_600)).contains(warmUpTime)
             else {
                 throw CommandError("-warm-up: must be a duration from 1s to 1h, not \(text)")
@@ -193,7 +193,7 @@ private enum ExamRunner {
         try exam.tokenRules.map { try ControlOperation.validate(tokenRules: $0, field: "-token-rules") }
         exam.disabledRules = try ClientRule.named(call.list("disable-rule"), field: "-disable-rule")
         for pair in call.list("limit") {
-            guard let (name, text) = pair.cut(at: "="), let limit = try? GoDuration.parse(text), limit >= .zero,
+            guard let (name, text) = pair.cut(at: "="), let limit = Duration(goText: text), limit >= .zero,
                 let rule = Exam.measuredRules.first(where: { $0.name == name })
             else {
                 let names = Exam.measuredRules.map(\.name).joined(separator: ", ")
