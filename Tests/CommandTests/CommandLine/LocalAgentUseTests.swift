@@ -41,6 +41,13 @@ struct LocalAgentUseTests {
         expect(output, contains: "pass -http-port 0")
     }
 
+    @Test func usedPortOfAnInstance_getsNoHintAboutTheHTTPPort() async throws {
+        let block = #"instances web { count = 1, address = \"127.0.0.1\", port = ${CONSUL_HTTP_ADDR#*:} }"#
+        let output = try await agent("-dev", #""$0" agent -dev -http-port 0 -hcl "simulation { \#(block) }""#)
+        expect(output, contains: "instance web-1 failed to listen")
+        expect(!output.contains("pass -http-port 0"), output)
+    }
+
     @Test(arguments: ["-dev", ""])
     func dataDirectory_getsAHint_whenItKeepsNoClusterData(flag: String) async throws {
         try await expect(agent(flag + " -data-dir d"), contains: "run: fake-consul agent -data-dir d -sim-servers 1")
