@@ -6,7 +6,7 @@ import FakeConsulLibC
 extension Subcommand {
     /// fake-consul's own commands, in the order of the help. To add one, create a file and list the command here.
     static var own: [Subcommand] {
-        [run, agent, sim, scenario, exam, alerts, topology, replay, lockstep]
+        [run, agent, sim, scenario, alerts, exam, topology, replay, lockstep]
     }
 
     /// Returns the available commands.
