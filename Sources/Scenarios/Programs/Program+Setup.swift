@@ -32,7 +32,7 @@ extension Program {
 
     // MARK: Variables
 
-    /// Throws if the file relies on a variable that the program doesn't get. Its inherited value could be a real server.
+    /// Throws if the file uses a variable that the program doesn't get. Its inherited value could be a real server.
     private func checkAddressVariable(in scenario: Scenario) throws(FakeConsulError) {
         let variable = Self.addressVariable(of: name)
         guard Self.hasReservedVariable(name), !variable.hasPrefix("CONSUL_") else { return }
