@@ -50,16 +50,18 @@ struct SimulationReportTests {
     }
 
     @Test func write_isNotShownAsAppliedAgain_whenWipedServersReuseItsIndex() async throws {
-        let report = try await report { sim in
-            for number in 1...5 {
+        let report = try await report(options: FakeConsul.Options(servers: 1, clients: 2)) { sim in
+            for number in 1...10 {
                 _ = try await sim.send("PUT", "/v1/kv/a\(number)")
             }
-            for number in 1...8 {
-                let body = Array(#"{"Name": "a\#(number)"}"#.utf8)
-                _ = try await sim.send("PUT", "/v1/agent/service/register", body: body)
-            }
             try await sim.consul.inject(.restart(.servers, wipingData: true))
-            try await sim.clock.sleep(for: .seconds(300))
+
+            // The leader writes each change of the node's health itself.
+            for _ in 0..<2 {
+                try await sim.clock.sleep(for: .seconds(40))
+                try await sim.consul.inject(.crash("c2"), for: .seconds(60))
+                try await sim.clock.sleep(for: .seconds(70))
+            }
         }
 
         expect(report, contains: "has lost data")
