@@ -170,9 +170,9 @@ final class CallObserver {
         if isNever, run.model.listsUnhealthyInstances {
             run.report(.callsDeadInstances, .warning, "the program \(behavior), although its state shows that")
         } else {
-            let probes = Int(Double(late.count) * 60 / max(60, time.inSeconds) / 5)
+            let path = !latest.isEmpty && paths.count == 1 ? paths[0] : nil
             let deadline = period.from + limit(of: .callsDeadInstances)
-            run.require(.avoids(period.instance, maxCallsPerMinute: probes, from: deadline), for: .callsDeadInstances)
+            run.require(.avoids(period.instance, path: path, from: deadline), for: .callsDeadInstances)
             record(.callsDeadInstances, time, isNever: isNever, behavior)
         }
     }

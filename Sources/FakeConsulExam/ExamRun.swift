@@ -596,7 +596,7 @@ final class ExamRun: ReplicaObserver {
         runRecord.datacenter = replicas.datacenter
         runRecord.inventedServices = replicas.services.blocksOfInventedServices
         if !hasBegunFaults {
-            runRecord.start = replicas.all[0].firstRequest ?? now
+            recordStartOfFaults(period: .zero)
         }
         return Result(
             outcome: outcome,

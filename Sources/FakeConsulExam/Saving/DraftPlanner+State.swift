@@ -35,8 +35,9 @@ extension DraftPlanner {
     func drafts(following indicator: Indicator, isOn: Bool, on replica: String, by time: Duration) -> [ScenarioDraft] {
         let signature = indicator.signature
         let (old, new) = (features(of: signature.vanishing), features(of: signature.appearing))
+        let all = isOn ? new + old : old + new
         // A fault can change a computed word, such as a count, in another way than the experiment did.
-        let candidates = signature.hasMarkers || old.isEmpty ? (isOn ? new + old : old + new) : old
+        let candidates = signature.hasMarkers || old.isEmpty ? all : old
 
         var actions = [action(for: indicator.change, isOn: true)]
         if case .failure(let name) = indicator.change.kind {

@@ -47,8 +47,8 @@ struct DraftPlanner {
         case .calls(let target, let count, let start, let end)?:
             let match: JSONValue = ["agent": .string(target), "status": "2xx"]
             return draftsOfTraffic + [draft(count, of: match, from: record.time(of: start), to: record.time(of: end))]
-        case .avoids(let instance, let count, let start)?:
-            return [draft(avoiding: instance, maxCalls: count, from: record.time(of: start))]
+        case .avoids(let instance, let path, let start)?:
+            return [draft(avoiding: instance, path: path, from: record.time(of: start))]
         case nil:
             break
         }
@@ -213,9 +213,11 @@ struct DraftPlanner {
         return draft.controlledWithoutSteps
     }
 
-    private func draft(avoiding instance: String, maxCalls: Int, from start: Duration) -> ScenarioDraft {
+    private func draft(avoiding instance: String, path: String?, from start: Duration) -> ScenarioDraft {
+        let match: JSONValue =
+            path.map { ["agent": .string(instance), "path": .string($0)] } ?? ["agent": .string(instance)]
         func make(_ steps: [Step], from start: Duration) -> ScenarioDraft {
-            let journal: JSONValue = ["match": ["agent": .string(instance)], "at_most": .number(maxCalls)]
+            let journal: JSONValue = ["match": match, "exactly": .number(0)]
             return ScenarioDraft(
                 steps: steps,
                 expectation: ["at": .string(GoDuration.format(start)), "journal": journal],

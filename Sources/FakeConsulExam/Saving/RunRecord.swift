@@ -14,8 +14,8 @@ struct RunRecord: Sendable {
         case claim(Claim?)
         /// An instance or a service gets this many successful calls.
         case calls(String, atLeast: Int, from: Instant, to: Instant)
-        /// From this time on, an instance gets no more calls than a probe would send.
-        case avoids(String, maxCallsPerMinute: Int, from: Instant)
+        /// From this time on, an instance gets no calls. With a path, the program may still probe other paths.
+        case avoids(String, path: String?, from: Instant)
     }
 
     /// The datacenter of the replicas.
