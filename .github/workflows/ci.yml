@@ -47,7 +47,7 @@ jobs:
     if: github.event_name == 'schedule'
     runs-on: ubuntu-24.04
     container: swift:6.3-bookworm
-    timeout-minutes: 90
+    timeout-minutes: 180
     steps:
       - uses: actions/checkout@v6
         with:
