@@ -198,7 +198,12 @@ final class CallObserver {
         to service: ProgramUsage.Service,
         during window: ClosedRange<Instant>
     ) {
-        let waits = calls.map { (time: ($0.endedAt ?? now) - $0.at, hasGivenUp: $0.wakeReason == .hangUp) }
+        let waits = calls.map { call -> (time: Duration, hasGivenUp: Bool) in
+            // A machine without power never learns that the program has closed the connection.
+            let end = call.endedAt ?? now
+            let hasTimedOut = call.hasFailed && call.status == nil && end < window.upperBound - .seconds(1)
+            return (end - call.at, call.wakeReason == .hangUp || hasTimedOut)
+        }
         guard let (time, hasGivenUp) = waits.max(by: { $0.time < $1.time }), time > .seconds(1) else { return }
 
         if !hasGivenUp, !run.usage.isVirtual, time > .seconds(30) {

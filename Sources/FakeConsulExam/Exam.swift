@@ -44,6 +44,8 @@ package struct Exam: Sendable {
     package static let replicaRange = 1...10
     package static let defaultRuns: UInt64 = 100
     package static let defaultTimeBudget = Duration.seconds(300)
+    /// Further instances share machines, because each agent makes every run slower.
+    private static let maxConfiguredMachines = 12
     /// The rules that can have a limit.
     package static let measuredRules: [ClientRule] = [
         .exits, .noTimeout, .doesNotReacquireItsLock, .forgetsState, .missesUpdates, .callsDeadInstances,
@@ -61,4 +63,12 @@ package struct Exam: Sendable {
 
     /// The default cluster, which has a client agent for each replica.
     package var cluster: Scenario { Scenario("", servers: 3, clients: replicas) {} }
+
+    /// Returns a cluster with client agents for the user's instances, and for those that the exam starts.
+    package func addingMachines(to cluster: Scenario) -> Scenario {
+        let count = min(cluster.configuredInstanceCount, Self.maxConfiguredMachines)
+        var cluster = cluster
+        cluster.reserveMachines(count + ServiceTracker.instancesPerService, besideReplicas: replicas)
+        return cluster
+    }
 }

@@ -91,6 +91,10 @@ struct ExpectedState {
         if data.instances.count > 1, data.lacksInstances(change.source) {
             return "the program may count another service instead: print the instances' IDs"
         }
+        // A machine can have instances of several services, and its failure lowers the count of each.
+        if isOn, signature.instanceCount != nil, let name = change.instance, impaired.contains(name) {
+            return nil
+        }
         let isOnlyChange = isOnlySource && (isOn || changed.isEmpty && variations.isEmpty)
         return isOnlyChange ? nil : "other data has changed too"
     }

@@ -31,6 +31,8 @@ struct ProgramUsage: Sendable {
 
     /// The agent of each replica.
     let agents: [String]
+    /// The agent of each simulated instance, unless a replica or a server runs on that machine.
+    private(set) var machines: [String: String] = [:]
     let serverCount: Int
     let isVirtual: Bool
     let durations: ExamDurations
@@ -85,6 +87,11 @@ struct ProgramUsage: Sendable {
 
         let own = replicas.services.registered
         looksUpItself = replicas.services.lookedUp.contains { own.contains($0.name) }
+        let hosts = Set(replicas.instanceHosts.map { testbed.agents[$0].name })
+        for instance in testbed.state.instances(since: testbed.now) where hosts.contains(instance.agent) {
+            machines[instance.name] = instance.agent
+        }
+
         for source in replicas.services.lookedUp {
             let health = testbed.state.health(of: source.name, in: source.datacenter)
             let names = health.filter { $0.isSimulated && $0.isPassing }.map(\.name).sorted()

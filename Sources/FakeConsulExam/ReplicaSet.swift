@@ -18,7 +18,7 @@ final class ReplicaSet {
     let datacenter: String
     // These are created after the setup, whose services and requests are not the program's.
     private(set) lazy var log = RunLog(testbed, settings, options: ruleOptions)
-    private(set) lazy var services = ServiceTracker(on: testbed, agent: all[0].agent)
+    private(set) lazy var services = ServiceTracker(on: testbed, agent: all[0].agent, hosts: instanceHosts)
     var rivals: [Rival] = []
     /// The start of the latest state commands.
     private(set) var sampledAt: Instant
@@ -43,6 +43,8 @@ final class ReplicaSet {
 
     var now: Instant { testbed.now }
     var settings: RunSettings { request.settings }
+    /// The client agents that no replica uses.
+    var instanceHosts: [Int] { testbed.agents(for: nil).dropFirst(exam.replicas).filter { !testbed.agents[$0].isServer } }
     var requests: [JournalEntry] { testbed.journal.requests(after: lastEarlierRequest) }
     var exposure: Exposure { testbed.journal.exposure.since(earlierExposure) }
     /// A blocking query can outlast a schedule, so any success since the setup counts.

@@ -11,6 +11,8 @@ final class ServiceTracker {
 
     private let testbed: Testbed
     private let agent: Int
+    /// The agents for new instances, beginning with those that have the fewest of the user's instances.
+    private let hosts: [Int]
     /// The services that had simulated instances before the program started.
     private let existing: [DataSource]
     /// The IDs of the services that the agent had then.
@@ -24,18 +26,19 @@ final class ServiceTracker {
     private var inventedTags: [DataSource: [String]] = [:]
 
     private static let maxServices = 100
-    private static let instancesPerService = 3
+    static let instancesPerService = 3
     private static let registrationTimeout = Duration.seconds(10)
 
     /// - Parameter agent: the agent that the program uses.
-    init(on testbed: Testbed, agent: Int) {
+    init(on testbed: Testbed, agent: Int, hosts: [Int]) {
+        let instances = testbed.state.instances(since: testbed.now)
+        let byAgent = Dictionary(grouping: instances, by: \.agent)
+        let counts = testbed.agents.map { byAgent[$0.name]?.count ?? 0 }
         self.testbed = testbed
         self.agent = agent
+        self.hosts = hosts.sorted { counts[$0] < counts[$1] }
         foreignIDs = Set(testbed.state.localServices(of: agent).map(\.id))
-        existing =
-            testbed.state.instances(since: testbed.now).map {
-                DataSource(name: $0.service, datacenter: $0.datacenter, isService: true)
-            }.unique
+        existing = instances.map { DataSource(name: $0.service, datacenter: $0.datacenter, isService: true) }.unique
     }
 
     /// The names of the services that the program has registered with its agent.
@@ -137,13 +140,16 @@ final class ServiceTracker {
         inventedTags[service] = tags
         openPorts()
         deadlines[service] = testbed.now + Self.registrationTimeout
+        // The machines don't depend on the order of the lookups, so a state shows the same nodes in every run.
+        let local = hosts.filter { testbed.agents[$0].datacenter == service.datacenter }
         // The cluster is in the middle of handling a request.
         testbed.after(.zero) { [testbed] in
             // Few of an exam's faults affect the leader. At the limit of instances, the service stays empty.
-            if let host = testbed.state.leader(of: service.datacenter) {
-                _ = try? testbed.perform(
-                    .addInstances(Self.instancesPerService, service: service.name, tags: tags, agent: host)
-                )
+            let leader = testbed.state.leader(of: service.datacenter)
+            for position in 0..<Self.instancesPerService {
+                if let host = local.isEmpty ? leader : local[position % local.count] {
+                    _ = try? testbed.perform(.addInstances(1, service: service.name, tags: tags, agent: host))
+                }
             }
         }
     }

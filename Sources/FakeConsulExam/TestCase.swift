@@ -29,7 +29,7 @@ package struct TestCase: Sendable {
 
     static let noFaultsName = "no-faults"
     package static let searchName = "search"
-    package static let searchSummary = "Faults that are aimed at the program's requests, and random ones."
+    package static let searchSummary = "The exam aims faults at the program's requests, and then tries random faults."
 
     private init(
         _ name: String,
@@ -90,7 +90,7 @@ package struct TestCase: Sendable {
             try plan.require(!unusual.isEmpty && plan.usage.lifetime == nil, "watches and polls no keys")
             return (unusual + plan.followedChanges.filter { !$0.source.isService }).map { $0.scheduled() }
         },
-        Self("no-leader", "Consul has no leader, and requests fail immediately.") {
+        Self("no-leader", "Each request that needs a server fails at once with 500 No cluster leader.") {
             [ScheduledFault(try $0.noLeader(), for: $0.outage(atLeast: 330))]
         },
         Self("rpc-limit", "Consul rate-limits the program with 429.", needs: .standby) {
@@ -111,7 +111,7 @@ package struct TestCase: Sendable {
         Self("reset-in-body", "The connection is reset in the middle of each response.") {
             try $0.outage($0.wire(.reset(afterBytes: 2)))
         },
-        Self("one-service", "The lookups of one service fail, while another one's instances change.") {
+        Self("one-service", "The lookups of one service fail, while the instances of another service change.") {
             try $0.require(
                 $0.usage.services.count > 1 && $0.looksUpOverHTTP,
                 "does not look up several services over HTTP"
@@ -194,7 +194,7 @@ package struct TestCase: Sendable {
             let starts = $0.usage.isVirtual ? [.zero, $0.usage.outage + .seconds(30)] : [Duration.zero]
             return starts.map { ScheduledFault(fault, at: $0, for: .seconds(30)) }
         },
-        Self("handover", "A standby, and then the holder of a lock, gets SIGTERM and starts again.") {
+        Self("handover", "A standby is restarted with SIGTERM, and then the holder of the lock is.") {
             try $0.require($0.usage.lockCount > 0 && $0.usage.lifetime == nil, "holds no lock all the time")
             let replicas = ($0.usage.agents.count > 1 ? [.named("replica-2")] : []) + [$0.replica]
             return replicas.enumerated().map { turn, replica in
@@ -223,7 +223,10 @@ package struct TestCase: Sendable {
 
     private static let ofInstances: [Self] = [
         Self("dead-instance", "An instance of a service crashes.") { try $0.onInstance(Fault.crash) },
-        Self("dead-node", "The node of an instance fails, while the instance's own check keeps passing.") {
+        Self("dead-node", "An instance's machine loses power. Only the node's serfHealth check becomes critical.") {
+            [ScheduledFault(.crash(try $0.machine()), for: $0.reactionTime)]
+        },
+        Self("dead-esm-node", "An instance is on an external node, which consul-esm reports as failed.") {
             try $0.onInstance { .untidy(.failedNode, of: $0) }
         },
         Self("drained-instance", "An instance is in maintenance mode, but still responds.") {
@@ -235,7 +238,7 @@ package struct TestCase: Sendable {
             let time = $0.reactionTime + $0.usage.longestWait
             return [error, .leave(.named(try $0.service().instances[0]))].map { ScheduledFault($0, for: time) }
         },
-        Self("no-address", "An instance has no address of its own, and is reached at its node's.") {
+        Self("no-address", "An instance has no address of its own, so clients must use its node's address.") {
             try $0.require($0.usage.isVirtual, "runs in real time")
             // A caller's retries would hide a single instance that it can't reach.
             let service = try $0.service()
@@ -247,8 +250,13 @@ package struct TestCase: Sendable {
         },
         Self("shared-id", "Two instances on different nodes have the same service ID.") {
             try $0.require($0.looksUpOverHTTP && !$0.pathsOfLists.isEmpty, "looks up no other services over HTTP")
-            // The instances may all have the same agent, so one first moves to a node of its own.
-            let instance = AgentSelector.named(try $0.service().instances[1])
+            let names = try $0.service().instances
+            let instance = AgentSelector.named(names[1])
+            guard $0.usage.machines[names[0]] == $0.usage.machines[names[1]] else {
+                return [ScheduledFault(.untidy(.sharedID, of: instance), for: $0.reactionTime)]
+            }
+
+            // An agent can't have an ID twice, so the instance first moves to a node of its own.
             return [
                 ScheduledFault(.untidy(.sharedID, of: instance), at: .seconds(2), for: $0.reactionTime),
                 ScheduledFault(.untidy(.externalNode, of: instance), for: $0.reactionTime + .seconds(2)),
@@ -410,6 +418,15 @@ extension TestCase {
 
         func onInstance(_ fault: (AgentSelector) -> Fault) throws -> [ScheduledFault] {
             [ScheduledFault(fault(.named(try service().instances[0])), for: reactionTime)]
+        }
+
+        /// Returns the machine of an instance. The selector names the instance, so it also fits a scenario's cluster.
+        func machine() throws -> AgentSelector {
+            let candidates = try service().instances
+            guard let name = candidates.first(where: { usage.machines[$0] != nil }) else {
+                throw Skip(reason: "each instance shares its machine with a replica or a server: add client agents")
+            }
+            return .machine(name)
         }
 
         func refusal() throws -> Fault {

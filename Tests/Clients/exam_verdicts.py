@@ -300,6 +300,15 @@ CASES = [
     Case("rare-probe", "dead-instance", PASS),
     Case("uses-drained-instances", "drained-instance", FAIL, {"ignores health checks"}),
     Case("ignores-node-checks", "dead-node", FAIL, {"ignores health checks"}),
+    Case(
+        "node-checks-with-acls",
+        "dead-node",
+        FAIL,
+        {"ignores health checks"},
+        command=f"{IMITATE} ignores-node-checks",
+        flags="-acl allow",
+        printed=["serfHealth on c2 is critical"],
+    ),
     Case("monitor", "dead-instance,dead-node", PASS, reported=FOLLOWS_WEB),
     Case(
         "resolver-keeps-addresses",

@@ -58,18 +58,21 @@ struct ScriptedExam: @unchecked Sendable {
 
     /// Runs a scenario whose programs are this script.
     func run(_ scenario: Scenario) throws -> ScenarioRun {
-        let driver = try makeDriver(for: scenario.settings)
+        let driver = try makeDriver(for: scenario.settings, in: shape)
         let engine = ScenarioRunner.Engine(isVirtual: true, jobs: 1, variables: []) { _ in driver }
         return try ScenarioRunner(engine).run(scenario, RunSettings(seed: 1))
     }
 
     private func makeSearch() throws -> ExamSearch {
-        let driver = try makeDriver(for: configuration)
+        var cluster = exam.cluster
+        cluster.datacenters = shape
+        let driver = try makeDriver(for: configuration, in: exam.addingMachines(to: cluster).datacenters)
         return ExamSearch(exam, output: output, isInterrupted: { isInterrupted { $0 } }, driver: driver)
     }
 
-    private func makeDriver(for configuration: String) throws -> ProgramDriver {
-        let shape = datacenters ?? "dc1=1+\(exam.replicas)"
+    private var shape: String { datacenters ?? "dc1=1+\(exam.replicas)" }
+
+    private func makeDriver(for configuration: String, in shape: String) throws -> ProgramDriver {
         var settings = try EmbeddedTestbed.configuration(configuration, simulation: ["datacenters": .string(shape)])
         settings.vacateLocalhost()
 

@@ -21,6 +21,34 @@ extension Scenario {
         return "\(first.name)=\(first.servers)+\(clients)" + datacenters.drop { $0 != "," }
     }
 
+    /// The number of instances in `configuration`. Unlike those of `instances` blocks, they bring no machines.
+    package var configuredInstanceCount: Int {
+        guard !configuration.isEmpty, let simulation = parsedConfiguration["simulation"] else { return 0 }
+
+        let ofBlocks = (simulation["instances"]?.members ?? []).map { $0.value.text("count") }
+        let ofList = simulation.text("instance_counts").split(separator: ",").map { entry in
+            String(entry.split { "=:".contains($0) }.dropFirst().first ?? "")
+        }
+        return (ofBlocks + ofList).reduce(0) { $0 + Int(UInt16($1) ?? 1) }
+    }
+
+    /// Makes sure that each datacenter has this many client agents besides those of the replicas.
+    ///
+    /// It doesn't change a copy, or a cluster whose replicas use servers, because those would move to the new agents.
+    package mutating func reserveMachines(_ count: Int, besideReplicas replicas: Int) {
+        guard copyOf.isEmpty, declaredClients >= replicas else { return }
+        guard !datacenters.isEmpty else {
+            clients = max(clients, replicas + count)
+            return
+        }
+
+        let sizes = Self.sizes(in: datacenters).enumerated().map { index, size -> String in
+            let needed = index == 0 ? replicas + count : count
+            return "\(size.name)=\(size.servers)+\(max(size.clients, needed))"
+        }
+        datacenters = sizes.joined(separator: ",")
+    }
+
     /// Returns true if the instances of a block run in the first datacenter.
     func isInFirstDatacenter(_ block: JSONValue, named name: String) -> Bool {
         guard let first = Self.sizes(in: datacenters).first else { return true }

@@ -238,7 +238,7 @@ private enum ExamRunner {
         for call: CommandCall,
         on options: ClusterOptions
     ) throws -> (ExamReport, Int32?) {
-        let cluster = try options.applied(to: exam.cluster)
+        let cluster = exam.addingMachines(to: try options.applied(to: exam.cluster))
         let hasUsualPorts = exam.isVirtual || exam.jobs == 1
         let certificates =
             hasUsualPorts ? try ProgramCertificates(for: options) : nil

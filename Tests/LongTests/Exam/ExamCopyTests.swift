@@ -13,11 +13,11 @@ struct ExamCopyTests {
     private static let targetsWithHealth = [
         "/v1/health/service/web?stale", "/v1/health/service/web?passing", "/v1/health/checks/web?stale",
         "/v1/health/state/any?stale", "/v1/health/state/passing?stale", "/v1/health/state/critical?stale",
-        "/v1/health/node/s1?stale", "/v1/query/backends/execute?stale",
+        "/v1/health/node/c2?stale", "/v1/query/backends/execute?stale",
     ]
     private static let otherTargets = [
         "/v1/catalog/service/web?stale", "/v1/catalog/services?stale", "/v1/catalog/nodes?stale",
-        "/v1/catalog/node/s1?stale", "/v1/catalog/node-services/s1?stale", "/v1/catalog/datacenters?stale",
+        "/v1/catalog/node/c2?stale", "/v1/catalog/node-services/c2?stale", "/v1/catalog/datacenters?stale",
         "/v1/kv/color?stale", "/v1/kv/color?raw", "/v1/kv/?recurse", "/v1/kv/?keys", "/v1/session/list?stale",
         "/v1/agent/services?stale", "/v1/agent/checks?stale", "/v1/status/leader?stale",
     ]

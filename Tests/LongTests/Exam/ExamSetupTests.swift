@@ -28,7 +28,7 @@ struct ExamSetupTests {
         expectEqual(statuses, [asksForPorts ? 0 : 200])
     }
 
-    @Test(arguments: [("dc1=1+1", ["s1"]), ("dc1=1+3", ["c2", "c3"])])
+    @Test(arguments: [("dc1=1+1", ["c2", "c3", "c4"]), ("dc1=1+6", ["c2", "c3", "c4"])])
     func configuredInstances_areNotOnTheProgramsAgent(datacenters: String, expected: [String]) throws {
         var nodes: Set<String> = []
         var script = ScriptedExam(["no-faults"]) { program in

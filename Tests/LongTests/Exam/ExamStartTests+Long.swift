@@ -29,7 +29,7 @@ extension ExamStartTests {
         let report = try script.run()
         expectOutcome(report, "recovers slowly")
         let command = try require(report.findings.first?.cause?.command)
-        expectEqual(["rate_limit", "reset", "failed_node"].map(command.contains), [true, true, false], command)
+        expectEqual(["rate_limit", "reset", "machine:"].map(command.contains), [true, true, false], command)
     }
 
     @Test func violationThatNeedsEarlierChanges_isReproducedByItsCommand() throws {

@@ -41,6 +41,15 @@ extension ExamStateTests {
         try expectOutcome(script.run(), isIgnored ? "ignores health checks" : "passed")
     }
 
+    @Test(arguments: [("dead-node", "passed"), ("dead-esm-node", "ignores health checks")])
+    func serfHealth_isEnough_exceptOnAnExternalNode(testCase: String, outcome: String) throws {
+        let script = balancer(in: testCase) { entry in
+            let known = entry.list("Checks").filter { $0.text("CheckID") == "serfHealth" || $0.text("ServiceID") != "" }
+            return known.allSatisfy { $0.text("Status") == "passing" }
+        }
+        try expectOutcome(script.run(), outcome)
+    }
+
     @Test func untidyData_namesEachVariationThatMatters() throws {
         var script = balancer(in: "untidy-data") { entry in
             let service = entry["Service"] ?? .null

@@ -57,13 +57,18 @@ extension Testbed {
     /// and so do those that have their node's address.
     package func moveInstances(awayFrom agents: [Int]) {
         let movable = cluster.instances.all.filter { $0.source == nil && !$0.settings.usesNodeAddress }
-        for (turn, instance) in movable.filter({ agents.contains($0.agent) }).enumerated() {
+        var counts = [Int](repeating: 0, count: cluster.agents.count)
+        for instance in cluster.instances.all {
+            counts[instance.agent] += 1
+        }
+
+        for instance in movable where agents.contains(instance.agent) {
             let datacenter = cluster.group(of: instance).datacenter
             let others = cluster.instanceHosts(in: datacenter).filter { !agents.contains($0) }
-            guard let host = others.isEmpty ? state.leader(of: datacenter) : others[turn % others.count],
-                !agents.contains(host)
-            else { continue }
+            let emptiest = others.min { counts[$0] < counts[$1] }
+            guard let host = emptiest ?? state.leader(of: datacenter), !agents.contains(host) else { continue }
 
+            counts[host] += 1
             cluster.withLocal(of: cluster.agents[instance.agent]) { local in
                 local.remove(service: instance.serviceID)
                 local.drainSignals(at: now)
