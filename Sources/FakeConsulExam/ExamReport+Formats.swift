@@ -64,15 +64,15 @@ extension ExamReport: CustomStringConvertible {
             add(entry.message, after: "\(pad(entry.name, to: width))  \(entry.verdict?.label ?? "")  ")
         }
 
-        let skipped = testCases.filter { $0.verdict == nil }
+        let skipped = testCases.filter { $0.verdict == nil && !$0.hasMissed }
         let explainsSkips = Set(skipped.map(\.message)).count <= Self.maxSkipReasons
-        let others = testCases.filter { !isDecided($0) && ($0.verdict != nil || explainsSkips) }
+        let others = testCases.filter { !isDecided($0) && ($0.verdict != nil || $0.hasMissed || explainsSkips) }
         for (reason, group) in Dictionary(grouping: others, by: \.message).sorted(by: { $0.key < $1.key }) {
             add("\(group[0].verdict?.label ?? "Skipped") \(group.map(\.name).joined(separator: ", ")): \(reason)")
             lines += group.compactMap(\.inconclusiveRun).prefix(1).map { "  Repeat it with: " + $0 }
         }
         if !explainsSkips {
-            add("Skipped \(skipped.count) test cases. To see why, add -report exam.html.")
+            add("Skipped \(skipped.count) test cases that don't apply. To see why, add -report exam.html.")
         }
         for entry in testCases where baseline != nil {
             if case .failed(let reason)? = verdict(of: entry) {

@@ -39,6 +39,15 @@ package struct ExamReport: Sendable {
             return skipReason == nil ? evidence : nil
         }
 
+        /// True if it is skipped although it applies, because its fault or its changes have not reached the program.
+        var hasMissed: Bool {
+            verdict == nil && hasRun && !evidence.isPass && !isImpossible
+        }
+
+        private var isImpossible: Bool {
+            steps.contains { $0.delivery == .impossible } && !steps.contains { $0.delivery == .notReceived }
+        }
+
         var message: String { verdict?.reason ?? skipReason ?? "" }
 
         mutating func add(_ run: ExamRun.Result, of schedule: RunSchedule, repeatedBy command: String) {
@@ -234,6 +243,7 @@ package struct ExamReport: Sendable {
             (passed, baseline == nil ? "passed" : "without regressions"),
             (warned, "of them with warnings"),
             (testCases.count - verdicts.count, "skipped"),
+            (testCases.count(where: \.hasMissed), "of them missed the program"),
         ]
 
         let detail = counts.filter { $0.count > 0 }.map { "\($0.count) \($0.name)" }.joined(separator: ", ")

@@ -33,8 +33,14 @@ final class ExamRun: ReplicaObserver {
         func lackOfEvidence(for testCase: RunSchedule) -> String? {
             guard outcome.evidence.isPass else { return outcome.evidence.reason }
 
+            // The run may have aimed that fault at another instance.
+            let main = testCase.faults?.first
+            func isMain(_ fault: ScheduledFault) -> Bool {
+                fault.at == main?.at && fault.injection.fault.kind == main?.injection.fault.kind
+            }
+
             let missed = entries.first { entry in
-                let isEssential = entry.fault.map { $0 == testCase.faults?.first } ?? (testCase.changes != nil)
+                let isEssential = entry.fault.map(isMain) ?? (testCase.changes != nil)
                 return isEssential && entry.delivery != .received
             }
             return missed.map { "a step was \($0.delivery.rawValue): \($0.summary)" }
@@ -73,6 +79,7 @@ final class ExamRun: ReplicaObserver {
     private var featureCounts: [String: [Int]] = [:]
     private var rivalCount = 0
     private var isWarm = false
+    private var hasAimed = false
     private var runRecord = RunRecord()
 
     static let lackOfTime = #"real time is too short to tell "never" from "late": use virtual time, or -limit"#
@@ -287,7 +294,7 @@ final class ExamRun: ReplicaObserver {
                 usage.lifetime == nil
                     ? usage.round + model.settlingTime + max(.seconds(30), usage.durations.takeover) : .zero,
                 orUntil: isReady,
-                then: playFaults
+                then: aimFaults
             )
         }
     }
@@ -307,6 +314,25 @@ final class ExamRun: ReplicaObserver {
                     $0.isExercised && $0.signature.isLost(in: state, knownPlaces: model.places)
                 }
             }
+    }
+
+    /// Begins the schedule again with another target if it would hit an instance that the program doesn't use.
+    private func aimFaults() {
+        guard !hasAimed, let testCase = TestCase.named(replicas.request.name) else { return playFaults() }
+
+        data.update()
+        let replica = replicas.all[0]
+        let used = plan.instancesInUse(
+            calls: replicas.calls.filter { $0.process == nil || $0.process == replica.name },
+            state: data.state(of: replica)
+        )
+        guard let aimed = plan.aim(schedule.faults ?? [], of: testCase, at: used) else { return playFaults() }
+
+        var request = replicas.request
+        request.settings.schedule.faults = aimed
+        hasAimed = true
+        replicas.resume(with: request, for: self)
+        warmUp()
     }
 
     private func playFaults() {

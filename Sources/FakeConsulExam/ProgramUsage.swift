@@ -12,6 +12,8 @@ struct ProgramUsage: Sendable {
         /// The patterns of the paths at which the program asks for it by name.
         let lookupPaths: [String]
         let isCalled: Bool
+        /// True if each instance gets a similar share of the calls.
+        let isCalledEvenly: Bool
         /// The longest time between two calls; nil unless the program keeps calling.
         let longestPause: Duration?
 
@@ -95,7 +97,9 @@ struct ProgramUsage: Sendable {
         for source in replicas.services.lookedUp {
             let health = testbed.state.health(of: source.name, in: source.datacenter)
             let names = health.filter { $0.isSimulated && $0.isPassing }.map(\.name).sorted()
-            let times = calls.filter { names.contains($0.agent) }.map(\.at)
+            let received = calls.filter { names.contains($0.agent) }
+            let isEven = !received.isEmpty && received.busiest(among: names).count == names.count
+            let times = received.map(\.at)
             let pause = times.longestGap.flatMap {
                 times.count > 2 && testbed.now - times[times.count - 1] <= $0.time * 2 + .seconds(5) ? $0.time : nil
             }
@@ -107,6 +111,7 @@ struct ProgramUsage: Sendable {
                 instances: names,
                 lookupPaths: paths.unique,
                 isCalled: !times.isEmpty,
+                isCalledEvenly: isEven,
                 longestPause: pause
             )
             if service.isCalled || !own.contains(source.name) && source.name != "consul" {

@@ -236,7 +236,7 @@ package struct TestCase: Sendable {
             try $0.requireInstances()
             let error = try $0.lookupFailure(of: $0.service(), count: 1)
             let time = $0.reactionTime + $0.usage.longestWait
-            return [error, .leave(.named(try $0.service().instances[0]))].map { ScheduledFault($0, for: time) }
+            return [error, .leave(.named(try $0.instance(of: $0.service())))].map { ScheduledFault($0, for: time) }
         },
         Self("no-address", "An instance has no address of its own, so clients must use its node's address.") {
             try $0.require($0.usage.isVirtual, "runs in real time")
@@ -246,7 +246,7 @@ package struct TestCase: Sendable {
         },
         Self("no-port", "An instance is registered without a port.") {
             // Without an end, it lasts through the recovery, so a restart doesn't save a program that crashes at it.
-            [ScheduledFault(.untidy(.noPort, of: .named(try $0.service().instances[1])))]
+            [ScheduledFault(.untidy(.noPort, of: .named(try $0.targetInstance ?? $0.service().instances[1])))]
         },
         Self("shared-id", "Two instances on different nodes have the same service ID.") {
             try $0.require($0.looksUpOverHTTP && !$0.pathsOfLists.isEmpty, "looks up no other services over HTTP")
@@ -272,14 +272,14 @@ package struct TestCase: Sendable {
         },
         Self("returned-instance", "An instance crashes, and recovers after 15 seconds.") {
             // Consul may detect the crash immediately, so make sure that some calls fail first.
-            let crash = Fault.crash(.named(try $0.calledService().instances[0]))
+            let crash = Fault.crash(.named(try $0.instance(of: $0.calledService())))
             return [
                 ScheduledFault(crash, at: .seconds(5), for: .seconds(15)),
                 ScheduledFault(try $0.refusal(), for: .seconds(5)),
             ]
         },
         Self("silent-instance", "An instance accepts connections, but does not respond.") {
-            [ScheduledFault(.pause(.named(try $0.calledService().instances[0])), for: $0.outage(atLeast: 360))]
+            [ScheduledFault(.pause(.named(try $0.instance(of: $0.calledService()))), for: $0.outage(atLeast: 360))]
         },
         Self("refusing-instance", "An instance refuses connections, and Consul does not notice.") {
             [ScheduledFault(try $0.refusal(), for: .seconds(40))]
@@ -303,6 +303,8 @@ extension TestCase {
         let model: StateModel
         /// The index of the replica at whose agent the faults aim.
         var target = 0
+        /// The instance that the program is known to use.
+        var targetInstance: String?
 
         var agentName: String { usage.agents[target] }
         var agent: AgentSelector { .named(agentName) }
@@ -416,13 +418,17 @@ extension TestCase {
             return try service()
         }
 
+        func instance(of service: ProgramUsage.Service) -> String {
+            targetInstance ?? service.instances[0]
+        }
+
         func onInstance(_ fault: (AgentSelector) -> Fault) throws -> [ScheduledFault] {
-            [ScheduledFault(fault(.named(try service().instances[0])), for: reactionTime)]
+            [ScheduledFault(fault(.named(try instance(of: service()))), for: reactionTime)]
         }
 
         /// Returns the machine of an instance. The selector names the instance, so it also fits a scenario's cluster.
         func machine() throws -> AgentSelector {
-            let candidates = try service().instances
+            let candidates = try [instance(of: service())] + service().instances
             guard let name = candidates.first(where: { usage.machines[$0] != nil }) else {
                 throw Skip(reason: "each instance shares its machine with a replica or a server: add client agents")
             }
@@ -430,7 +436,7 @@ extension TestCase {
         }
 
         func refusal() throws -> Fault {
-            .wire(WireRule(RequestMatch(agent: try calledService().instances[0]), .refuse))
+            .wire(WireRule(RequestMatch(agent: try instance(of: calledService())), .refuse))
         }
     }
 }

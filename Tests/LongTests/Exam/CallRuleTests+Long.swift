@@ -87,6 +87,23 @@ extension CallRuleTests {
         expectEqual(report.measurements.map(\.message), [])
     }
 
+    /// Apache stays with the first address that it gets, which differs between starts.
+    @Test(arguments: ["dead-node", "drained-instance"])
+    func fault_hitsTheInstanceInUse(testCase: String) throws {
+        var starts = 0
+        var script = ScriptedExam([testCase]) { program in
+            let position = starts % 3
+            starts += 1
+            program.lookUp("web.service.consul") { addresses in
+                for address in (addresses ?? []).sorted().dropFirst(position).prefix(1) {
+                    program.every(10) { program.send("GET /", to: address + ":8080") }
+                }
+            }
+        }
+        script.exam.shrinkBudget = 1
+        try expectOutcome(script.run(), "calls dead instances", saying: "keeps calling web-3")
+    }
+
     @Test func write_isNoProbe() throws {
         try expectOutcome(exam(["drained-instance"], .writesToDead).run(), "calls dead instances")
     }
