@@ -32,6 +32,7 @@ final class Calibration: ReplicaObserver {
     private var samples: [String?] = []
     /// Several states with the user's data.
     private var original: [ProgramState] = []
+    private var backup = DataBackup()
     private var unread: DataSource?
     /// The keys that it has held whenever it gave up another lock; nil until it does.
     private var keptKeys: Set<String>?
@@ -59,6 +60,10 @@ final class Calibration: ReplicaObserver {
     }
 
     var needsStates: Bool { exam.state != nil }
+
+    func setupEnded() {
+        DataBackup.take(of: testbed) { [weak self] in self?.backup = $0 }
+    }
 
     func tick() {}
 
@@ -141,6 +146,7 @@ final class Calibration: ReplicaObserver {
 
     private func learn() {
         let kept = replica.locks.filter { keptKeys?.contains($0.key) ?? true }
+        usage.backup = backup
         usage.lockCount = kept.count
         usage.lockPatterns = keptKeys == nil ? nil : Set(kept.map(\.pattern))
         if hasFinished, let exit = replica.lastExit {

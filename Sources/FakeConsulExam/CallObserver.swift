@@ -96,7 +96,7 @@ final class CallObserver {
             checkWaits(calls, to: service, during: window)
             checkRetries(calls, to: service, during: window, isHealthSteady: periods.isEmpty)
             for period in periods {
-                checkCalls(calls, in: period)
+                checkCalls(calls, to: service, in: period)
                 checkReturn(of: period, among: connections, instanceCount: service.instances.count)
             }
         } else if !replicas.log.rules.scheduleFaults.hitInstances, !run.hasImpairedInstances,
@@ -141,7 +141,7 @@ final class CallObserver {
     }
 
     /// Calls probe whether it is back if they are rare, or only read a few paths while healthy instances get others.
-    private func checkCalls(_ calls: [JournalEntry], in period: Period) {
+    private func checkCalls(_ calls: [JournalEntry], to service: ProgramUsage.Service, in period: Period) {
         let end = (period.to ?? now) - .seconds(1)
         let before = calls.filter { $0.agent == period.instance && $0.at < period.from - .seconds(1) }
         let all = calls.filter { $0.at > period.from && $0.at < end }
@@ -169,6 +169,8 @@ final class CallObserver {
         // Prometheus scrapes unhealthy instances on purpose.
         if isNever, run.model.listsUnhealthyInstances {
             run.report(.callsDeadInstances, .warning, "the program \(behavior), although its state shows that")
+        } else if isNever, service.isOnlyProbed {
+            run.report(.callsDeadInstances, .warning, "the program \(behavior), but only to probe it")
         } else {
             let path = !latest.isEmpty && paths.count == 1 ? paths[0] : nil
             let deadline = period.from + limit(of: .callsDeadInstances)
@@ -234,7 +236,7 @@ final class CallObserver {
         let refused = calls.indices.filter {
             calls[$0].hasFailed && calls[$0].status == nil && calls[$0].wakeReason != .hangUp
         }
-        guard isHealthSteady, !refused.isEmpty else { return }
+        guard isHealthSteady, !refused.isEmpty, !service.isOnlyProbed else { return }
 
         let before = calls.indices.filter { !calls[$0].hasFailed && calls[$0].at < window.lowerBound }
         let pauses = before.compactMap { next(after: $0)?.pause }.sorted()

@@ -179,9 +179,11 @@ final class DataSwitch {
         }
     }
 
-    /// Restores the keys, and the instances that were registered with the servers' own agents.
+    /// Restores the data of the setup, and the instances that were registered with the servers' own agents.
     func restoreLostData() {
         let lost = changedSources
+        usage.backup.restore(on: testbed)
+        // The backup has a limit, and only one datacenter.
         for key in usage.keys where lost.contains(key.source) {
             set(DataChange(source: key.source, kind: .value(from: key.value, to: nil)), isOn: false)
         }

@@ -167,6 +167,8 @@ final class ExamRun: ReplicaObserver {
 
     var needsStates: Bool { isWarm && replicas.exam.state != nil && usage.lifetime == nil }
 
+    func setupEnded() {}
+
     func tick() {
         guard replicas.log.flood == nil, replicas.settings.diagnosedRule.map(rules.hasReported) != true else {
             return replicas.stop()

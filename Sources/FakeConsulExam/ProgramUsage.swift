@@ -14,6 +14,8 @@ struct ProgramUsage: Sendable {
         let isCalled: Bool
         /// True if each instance gets a similar share of the calls.
         let isCalledEvenly: Bool
+        /// True if the program only reads the health or the metrics of all instances, as a monitor does.
+        let isOnlyProbed: Bool
         /// The longest time between two calls; nil unless the program keeps calling.
         let longestPause: Duration?
 
@@ -65,6 +67,8 @@ struct ProgramUsage: Sendable {
     var lockCount = 0
     /// The patterns of their keys, if it also takes other locks for a while.
     var lockPatterns: Set<String>?
+    /// The data that it has started with. After a change, it may read parts that it has not read so far.
+    var backup = DataBackup()
 
     private static let maxKeys = 100
     private static let maxValueSize = 16_384
@@ -112,6 +116,7 @@ struct ProgramUsage: Sendable {
                 lookupPaths: paths.unique,
                 isCalled: !times.isEmpty,
                 isCalledEvenly: isEven,
+                isOnlyProbed: isEven && replicas.exam.trafficURL == nil && received.allSatisfy(\.isProbe),
                 longestPause: pause
             )
             if service.isCalled || !own.contains(source.name) && source.name != "consul" {
@@ -231,6 +236,17 @@ extension [Instant] {
 }
 
 extension JournalEntry {
+    private static let probeWords: Set<Substring> = [
+        "metrics", "prometheus", "federate", "stats", "vars", "status", "ping", "health", "healthz", "healthy",
+        "healthcheck", "live", "livez", "liveness", "ready", "readyz", "readiness",
+    ]
+
+    /// True for a call such as `GET /actuator/health`. Its rhythm can't tell, because round-robin calls have the same.
+    fileprivate var isProbe: Bool {
+        let words = path.lowercased().split { !$0.isLetter }
+        return ["GET", "HEAD"].contains(method) && words.contains(where: Self.probeWords.contains)
+    }
+
     /// The time at which the request completed or was abandoned; nil if it is still pending.
     var endedAt: Instant? { duration.map { at + $0 } }
     /// The service that it looks up.

@@ -84,6 +84,7 @@ final class ReplicaSet {
         testbed.after(.seconds(1), tick)
         wait(.seconds(1)) { [self] in
             setUp { [self] in
+                observer.setupEnded()
                 observeCluster()
                 start(all[...], restart: restart.after(.seconds(5)), then: resume)
             }
@@ -296,6 +297,8 @@ extension RunSchedule {
 
 protocol ReplicaObserver: AnyObject {
     var needsStates: Bool { get }
+    /// Called before the first replica starts.
+    func setupEnded()
     /// Called every second.
     func tick()
     /// Called when the state commands of all running replicas have ended.

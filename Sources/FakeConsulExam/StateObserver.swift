@@ -403,6 +403,14 @@ final class StateObserver {
             return run.report(.missesUpdates, .warning, "on the standby \(replica.name), " + message)
         }
 
+        // A monitor must keep its dead targets. The exam's own changes are those that the state has followed before.
+        let isMonitored = run.usage.services.contains { $0.source == source && $0.isOnlyProbed }
+        if case .failure = item.change.kind, isOn, isMonitored, run.data.current != item.change {
+            items.removeAll { $0 === item }
+            let reason = ", but the program only probes its instances. For a proxy, pass -traffic URL"
+            return run.report(.ignoresHealthChecks, .warning, message + reason, about: source)
+        }
+
         item.isReported = true
         if isSpared(source) {
             require(item, isOn: isOn, by: now, for: .stopsAtOneFailure)

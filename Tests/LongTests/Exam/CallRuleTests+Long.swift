@@ -108,6 +108,22 @@ extension CallRuleTests {
         try expectOutcome(exam(["drained-instance"], .writesToDead).run(), "calls dead instances")
     }
 
+    @Test(arguments: [
+        ("/metrics", "passed, warning: ignores health checks, warning: calls dead instances"),
+        ("/orders", "ignores health checks"),
+    ])
+    func deadTarget_mayBeKept_onlyForProbes(path: String, outcome: String) throws {
+        let report = try examine("dead-node", showsState: true) { program in
+            program.poll("GET /v1/health/service/web", every: 30) { response in
+                program.showInstances(in: response)
+                for service in response.json.elements.compactMap({ $0["Service"] }) {
+                    program.send("GET " + path, to: service.text("Address") + ":" + service.text("Port"))
+                }
+            }
+        }
+        expectOutcome(report, outcome)
+    }
+
     /// Prometheus scrapes each instance at its own time within a minute.
     @Test(arguments: [5.0, 25, 55])
     func scraperThatShowsTheHealth_getsAWarning_whateverItsPhase(phase: Double) throws {

@@ -43,6 +43,29 @@ struct ExamSetupTests {
         expectEqual(nodes.sorted(), expected)
     }
 
+    @Test func lostData_isRestored_evenIfTheProgramHasNotReadIt() throws {
+        var hasDatabase = false
+        var script = ScriptedExam(["starts-empty"], showsState: true) { program in
+            program.poll("GET /v1/kv/current?raw") { pointer in
+                hasDatabase = program.testbed.state.isInCatalog("db", in: "dc1")
+                guard pointer.status == 200 else { return }
+
+                program.send("GET /v1/kv/releases/\(pointer.text)?raw") { release in
+                    if release.status == 200 {
+                        program.show("current=\(pointer.text) release=\(release.text)")
+                    }
+                }
+            }
+        }
+        script.keys = ["current": "v1", "releases/v1": "alpha", "releases/v2": "beta"]
+        script.prepare = { testbed in
+            let node = #"{"Node": "rds", "Address": "10.0.0.9", "Service": {"Service": "db"}}"#
+            testbed.write("PUT", "/v1/catalog/register", node, at: 0)
+        }
+        try expectOutcome(script.run(), "passed", saying: "follows the value of current")
+        expect(hasDatabase)
+    }
+
     @Test func lookupOfItsOwnID_findsNothing_andGetsAWarning() throws {
         let report = try examine("no-faults") { program in
             program.send("PUT /v1/agent/service/register", #"{"ID": "own-1", "Name": "own"}"#) { _ in
