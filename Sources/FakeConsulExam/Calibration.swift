@@ -262,24 +262,42 @@ final class Calibration: ReplicaObserver {
         }
 
         var steps = usage.services.prefix(maxServices).flatMap(steps(for:))
+        var adviceOnKeys: [(key: String, line: String)] = []
         for (key, experiments) in keys.prefix(maxKeys) {
             let name = key.source.name
             let advice =
                 key.value == nil ? "create it with -setup" : "print it, or name a valid one with -value \(name)=VALUE"
-            steps.append(
-                step(Array(experiments.prefix(exam.isVirtual ? .max : 3)), orList: "the value of \(name): \(advice)")
-            )
+            let line = "the value of \(name): \(advice)"
+            adviceOnKeys.append((name, line))
+            steps.append(step(Array(experiments.prefix(exam.isVirtual ? .max : 3)), orList: line))
         }
         for folder in usage.folders.unique.prefix(maxKeys) {
             let experiments = [Experiment.newKey(in: folder, among: usage.keys)].compactMap { $0 }
-            steps.append(step(experiments, orList: "new keys below \(folder.name): name a valid one with -value"))
+            let line = "new keys below \(folder.name): name a valid one with -value"
+            adviceOnKeys.append((folder.name, line))
+            steps.append(step(experiments, orList: line))
         }
         // a3consul lists its own key among those of the other members.
         for case .readKeys(let prefix, _) in usage.accesses.flatMap(\.operations).unique.prefix(maxKeys)
         where !(usage.folders + usage.keys.map(\.source)).contains(where: { $0.name.hasPrefix(prefix.text) }) {
-            model.notShown.append("new keys below \(prefix.text): name a valid one with -value KEY=VALUE")
+            let line = "new keys below \(prefix.text): name a valid one with -value KEY=VALUE"
+            adviceOnKeys.append((prefix.text, line))
+            model.notShown.append(line)
         }
-        return steps + [learnClaims]
+        return steps + [step(merging: adviceOnKeys), learnClaims]
+    }
+
+    /// Returns a step that replaces a long list of advice with one line. Vault reads a dozen keys that are no settings.
+    private func step(merging advice: [(key: String, line: String)]) -> Step {
+        { [self] next in
+            let given = advice.filter { model.notShown.contains($0.line) }
+            if given.count > 3 {
+                let names = abbreviated(given, to: 3) { $0.key }
+                model.notShown.removeAll { line in given.contains { $0.line == line } }
+                model.notShown.append(names + ": if a key is a setting, print it, or pass -value KEY=VALUE")
+            }
+            next()
+        }
     }
 
     private func steps(for service: ProgramUsage.Service) -> [Step] {

@@ -35,10 +35,26 @@ extension ExamReport {
         var rank: Int {
             switch rule {
             case .twoLeaders, .keepsLostLock, .breaksALock, .losesUpdates: 0
+            // A program that repeats the query at once loses nothing.
+            case .timesOutTooEarly: 4
             case _ where needsNoFault: 1
             case .noTimeout, .noBackOff: 3
             default: 2
             }
+        }
+
+        /// The message as a sentence. A name such as `replica-1` or `.backends` keeps its spelling.
+        var sentence: String {
+            let startsWithWord = message.prefix { $0 != " " && $0 != "," }.allSatisfy(\.isLetter)
+            return (startsWithWord ? message.prefix(1).uppercased() + message.dropFirst() : message) + "."
+        }
+
+        /// Names the variations in the cause, because the message only describes their effect. Empty if there are none.
+        var variationNote: String {
+            let names: [String] = (cause?.schedule.faults ?? []).compactMap {
+                if case .untidy(let variation, _) = $0.injection.fault { variation.rawValue } else { nil }
+            }
+            return names.isEmpty ? "" : " (data variation: \(abbreviated(names.unique, to: 3, name: \.self)))"
         }
 
         private var needsNoFault: Bool { testCases == [TestCase.noFaultsName] }

@@ -5,6 +5,7 @@ import Scenarios
 
 extension ExamReport: CustomStringConvertible {
     private static let lineWidth = 80
+    private static let maxSummaryLength = 158
     private static let maxSkipReasons = 3
 
     private var timing: String? { raftMultipliers.isEmpty ? nil : ScenarioRun.timing(raftMultipliers) }
@@ -28,7 +29,7 @@ extension ExamReport: CustomStringConvertible {
                 case .notChecked: "Not checked"
                 }
             add("\(label): \(finding.rule.name) (\(finding.testCases.joined(separator: ", ")))")
-            add(finding.message.prefix(1).uppercased() + finding.message.dropFirst() + ".", after: "  ")
+            add(finding.sentence, after: "  ")
             if finding.severity != .notChecked {
                 add(finding.rule.reason, after: "  ")
                 add(finding.rule.advice, after: "  ")
@@ -97,15 +98,15 @@ extension ExamReport: CustomStringConvertible {
 
         lines.append("")
         add(verdict.description)
-        lines += summaryOfBugs.map { ("  " + $0).replacing("\n", with: " ").shortened(to: 160) }
+        lines += summaryOfBugs.map { ("  " + $0).replacing("\n", with: " ") }
         return lines.joined(separator: "\n")
     }
 
     private var summaryOfBugs: [String] {
         var listed = Set(testCases.flatMap(\.violatedRules))
-        let unconfirmed = testCases.flatMap(\.unconfirmed).filter { listed.insert($0.rule).inserted }
-        return bugs.map { "\($0.rule.name): \($0.message)" }
-            + unconfirmed.map { "\($0.rule.name) (not confirmed): \($0.message)" }
+        let unconfirmed = (testCases.flatMap(\.unconfirmed) + suspected).filter { listed.insert($0.rule).inserted }
+        return bugs.map { "\($0.rule.name): \($0.message)".shortened(to: Self.maxSummaryLength) + $0.variationNote }
+            + unconfirmed.map { "\($0.rule.name) (not confirmed): \($0.message)".shortened(to: Self.maxSummaryLength) }
     }
 
     /// The report as JSON. A later exam can use it as its baseline.

@@ -162,6 +162,8 @@ package struct ExamReport: Sendable {
     package var allowsInconclusive = false
     /// The test cases of an earlier report, whose findings are accepted.
     package var baseline: [JSONValue]?
+    /// The violations that an interrupted exam has seen, including those of unfinished runs.
+    var suspected: [RuleFinding] = []
     /// The scenario of each bug, with `-save`.
     var scenarios: [ClientRule: ScenarioSaver.Outcome] = [:]
     private(set) var isOfCopy = false

@@ -80,6 +80,8 @@ final class ExamRun: ReplicaObserver {
     private var rivalCount = 0
     private var isWarm = false
     private var hasAimed = false
+    /// False if the replicas already disagree without a fault, because ending every run would hide all other bugs.
+    private var endsAtTwoLeaders = false
     private var runRecord = RunRecord()
 
     static let lackOfTime = #"real time is too short to tell "never" from "late": use virtual time, or -limit"#
@@ -181,6 +183,7 @@ final class ExamRun: ReplicaObserver {
             }
         }
         guard hasBegunFaults else { return }
+        guard !(endsAtTwoLeaders && rules.hasReported(.twoLeaders)) else { return replicas.stop() }
 
         updateConditions()
         for replica in replicas.all {
@@ -348,6 +351,9 @@ final class ExamRun: ReplicaObserver {
             )
         }
 
+        let hasOneLeader = claims.allSatisfy { replicas.all.count(where: $0.isClaimed) == 1 }
+        let isWanted = replicas.settings.diagnosedRule == nil && !rules.options.disabledRules.contains(.twoLeaders)
+        endsAtTwoLeaders = hasOneLeader && isWanted
         hasBegunFaults = true
         firstFaults = firstFaults ?? now
         delay = now - (firstFaults ?? now)

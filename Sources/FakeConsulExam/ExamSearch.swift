@@ -13,6 +13,8 @@ package final class ExamSearch: Sendable {
         package var progress: @Sendable (Int, String) -> Void = { _, _ in }
         /// Gets a line for each finding, when it is confirmed.
         package var announce: @Sendable (String) -> Void = { _ in }
+        /// Gets a line for each violation before it is confirmed, and for each gap that prevents a pass.
+        package var notify: @Sendable (String) -> Void = { _ in }
         /// Nil to save no scenarios.
         package var saver: ScenarioSaver?
 
@@ -24,6 +26,9 @@ package final class ExamSearch: Sendable {
         /// The positions of the named schedules in the report, by the ID of their run.
         var positions: [Int] = []
         var findings: [SeedSearch.Finding] = []
+        /// The first violation of each rule, even in a run that has not ended.
+        var suspected: [RuleFinding] = []
+        var notifiedGaps: Set<String> = []
         var completedRuns = 0
         /// True once a thread has kept the clock from moving in two attempts at a run.
         var hasBusyLoop = false
@@ -70,6 +75,12 @@ package final class ExamSearch: Sendable {
         let calibration = state { $0.report.calibration }
         // A bug in the use of a lock can be the reason why the state follows nothing, and the runs would show that.
         if let usage = calibration.usage, calibration.model.gap == nil || usage.usesLocks {
+            if let gap = calibration.model.gap {
+                let advice = calibration.model.notShown.map { "Not shown in the state: " + $0 }
+                let result = "The exam can't pass, and only goes on to look for bugs, because " + gap
+                output.notify((advice + [result]).joined(separator: "\n"))
+            }
+
             let plan = TestCase.Planner(usage: usage, model: calibration.model)
             let runs = try makeSearch(plan)
             try work(jobs: exam.jobs) { [self] number in
@@ -239,6 +250,9 @@ package final class ExamSearch: Sendable {
         let name = (replicas.settings.isRerun ? "repeating " : "") + replicas.request.name
         let interval = exam.durations.progressInterval
         output.progress(state { $0.completedRuns }, "\(name) at \(time.roughText)")
+        if !replicas.settings.isRerun {
+            notify(of: replicas.violations, in: name)
+        }
         replicas.testbed.after(interval) { [self, weak replicas] in
             replicas.map { showProgress(of: $0, after: time + interval) }
         }
@@ -305,6 +319,12 @@ package final class ExamSearch: Sendable {
             result = try job.perform(request, fromStart: true)
         }
 
+        notify(of: result.outcome.violations, in: request.name)
+        if let gap = result.outcome.gaps.first,
+            state({ $0.notifiedGaps.count < Self.maxNotes && $0.notifiedGaps.insert(gap).inserted })
+        {
+            output.notify("The exam can't pass, because a run of \(request.name) is inconclusive: \(gap)")
+        }
         state { state in
             state.report.testCases[position].add(result, of: settings.schedule, repeatedBy: output.command)
             state.report.testCases[position].duration += .now - start
@@ -314,6 +334,21 @@ package final class ExamSearch: Sendable {
     }
 
     // MARK: Findings
+
+    /// A run and its repetition can take minutes, so the user learns of a violation before they have ended.
+    private func notify(of violations: [RuleFinding], in name: String) {
+        for violation in violations {
+            let isNew: Bool = state { state in
+                guard !state.suspected.contains(where: { $0.rule == violation.rule }) else { return false }
+
+                state.suspected.append(violation)
+                return true
+            }
+            if isNew {
+                output.notify("Not confirmed yet: \(violation.rule.name) (\(name)): \(violation.message)")
+            }
+        }
+    }
 
     /// Real time can't afford to repeat a violation.
     private func isConfirmed(_ finding: SeedSearch.Finding) -> Bool {
@@ -358,6 +393,9 @@ package final class ExamSearch: Sendable {
             report.testCases[index].discardViolations(exceptOf: rules, because: doubt)
         }
         report.discardViolationsThatNeedNoFault()
+        if isInterrupted() {
+            report.suspected = state { $0.suspected }
+        }
         state { $0.report = report }
     }
 

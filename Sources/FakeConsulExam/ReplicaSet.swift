@@ -44,12 +44,19 @@ final class ReplicaSet {
     var now: Instant { testbed.now }
     var settings: RunSettings { request.settings }
     /// The client agents that no replica uses.
-    var instanceHosts: [Int] { testbed.agents(for: nil).dropFirst(exam.replicas).filter { !testbed.agents[$0].isServer } }
+    var instanceHosts: [Int] {
+        testbed.agents(for: nil).dropFirst(exam.replicas).filter { !testbed.agents[$0].isServer }
+    }
     var requests: [JournalEntry] { testbed.journal.requests(after: lastEarlierRequest) }
     var exposure: Exposure { testbed.journal.exposure.since(earlierExposure) }
     /// A blocking query can outlast a schedule, so any success since the setup counts.
     var lackOfSuccess: String? { testbed.journal.exposure.since(exposureOfSetup).lackOfSuccess }
     var calls: [JournalEntry] { testbed.journal.calls(after: lastEarlierRequest) }
+
+    /// The violations of the current schedule so far.
+    var violations: [RuleFinding] {
+        observer is ExamRun && all[0].process != nil ? log.rules.findings().filter { $0.severity == .violation } : []
+    }
 
     /// - Parameter variables: those of each replica. The cluster must have an agent for each.
     init(of exam: Exam, _ request: ExamRun.Request, on host: any ProgramHost, variables: [[String]]) {

@@ -327,7 +327,13 @@ CASES = [
         reported={"not_shown": "app/greeting"},
     ),
     Case("stays-with-one-instance", "no-faults", PASS, reported={"learned": ".upstream"}),
-    Case("ignores-node-address", "no-address", FAIL, {"misses updates"}),
+    Case(
+        "ignores-node-address",
+        "no-address",
+        FAIL,
+        {"misses updates"},
+        printed=["Not confirmed yet: misses updates", "(data variation: no_address)"],
+    ),
     Case("fails-over", "gone", PASS),
     Case(
         "resolves-host-names",
@@ -371,7 +377,7 @@ CASES = [
         {"forgets its state"},
         command=f"{IMITATE} count-forgets",
         flags="-seeds 10000",
-        interrupt_at="forgets its state",
+        interrupt_at="FAIL: forgets its state",
     ),
     Case(
         "daemon",

@@ -134,6 +134,17 @@ struct ExamReportTests {
         try expect(compare(report, with: old).description, contains: "Regression in no-faults")
     }
 
+    @Test func finding_keepsTheSpellingOfNames_andRanksAnEarlyTimeoutLast() {
+        func finding(_ rule: ClientRule, _ message: String, in testCase: String) -> ExamReport.Finding {
+            ExamReport.Finding(rule: rule, severity: .violation, message: message, testCases: [testCase], cause: nil)
+        }
+
+        let early = finding(.timesOutTooEarly, "the program gives up", in: "no-faults")
+        let stuck = finding(.noTimeout, "replica-1 waits", in: "frozen")
+        expectEqual([early.sentence, stuck.sentence], ["The program gives up.", "replica-1 waits."])
+        expectLessThan(stuck.rank, early.rank)
+    }
+
     @Test func report_endsWithItsBugs_theWorstFirst() throws {
         let report = try examine("no-faults", "frozen") { program in
             program.timeout = nil

@@ -275,6 +275,7 @@ private enum ExamRunner {
             output.command = commandLine(of: exam, call, on: options)
             output.saver = saver
             output.announce = reporter.print
+            output.notify = reporter.print
             output.progress = { completed, detail in
                 reporter.record(completed: completed)
                 reporter.describe(detail)

@@ -136,6 +136,36 @@ struct ExamScheduleTests {
         expect(text, contains: "Repeat it with: FAKE_CONSUL_SCHEDULE")
     }
 
+    @Test func run_endsAtTwoLeaders_andSaysSoAtOnce() throws {
+        var longestRun = Duration.zero
+        var script = ScriptedExam(["frozen"], showsState: true) { program in
+            program.work(bug: .neverStepsDown)
+            if program.launch["EXAM_CASE"] == "frozen" {
+                program.every(10) { [start = program.now] in longestRun = max(longestRun, program.now - start) }
+            }
+        }
+        let lines = Locked<[String]>([])
+        script.output.notify = { line in lines { $0.append(line) } }
+        script.exam.replicas = 2
+        script.exam.claim = "leader=true"
+        try expectOutcome(script.run(), "two leaders")
+        expectLessThan(longestRun, .seconds(200))
+        expect(lines { $0.joined() }, contains: "Not confirmed yet: two leaders (frozen)")
+    }
+
+    @Test func stateThatFollowsNothing_isAnnouncedBeforeTheTestCases() throws {
+        var script = ScriptedExam(["no-faults"], showsState: true) { program in
+            program.lockBriefly(every: 60)
+            for folder in ["a", "b", "c", "d"] {
+                program.send("GET /v1/kv/\(folder)/?keys")
+            }
+        }
+        script.output.notify = { [isInterrupted = script.isInterrupted] _ in isInterrupted { $0 = true } }
+        let report = try script.run()
+        expect(!report.testCases[0].hasRun)
+        expect(report.description, contains: "a/, b/, c/ and 1 more: ")
+    }
+
     @Test func instancesThatNeverChange_areOneBug() throws {
         var report = try examine("no-faults", "dead-node", "gone", "deployment", showsState: true) { program in
             program.send("GET /v1/health/service/web?passing", then: program.showInstances)

@@ -337,7 +337,7 @@ final class LockObserver {
             activity: lock.activity,
             problem: holders.isEmpty
                 ? "no contender acquires \(lock.name) again"
-                : "\(lock.name) stays locked by a session that is no longer used",
+                : "the key \(lock.name) stays locked by a session that is no longer used",
             proof: isBlocked && isOfProcess ? .notGivenUp : .silence,
             since: isOfProcess || isBlocked ? lock.acquisition?.at ?? lock.rhythm.first : lock.lastUse,
             ownTime: lock.handoverTime + lock.rhythm.interval,
