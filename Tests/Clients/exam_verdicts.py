@@ -353,7 +353,8 @@ CASES = [
         "calls-healthy-instances",
         "",
         PASS,
-        faults=[{"kind": "crash", "selector": "leader", "for": "75s"}],
+        # These include the agents of all instances.
+        faults=[{"kind": "crash", "selector": "leader,c2,c3,c4", "for": "75s"}],
     ),
     Case(
         "loses-power",
