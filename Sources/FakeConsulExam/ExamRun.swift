@@ -395,6 +395,7 @@ final class ExamRun: ReplicaObserver {
     private func recordStartOfFaults(period: Duration) {
         runRecord.warmUpTime = (now - (replicas.all[0].firstRequest ?? now)).roundedDown(to: .seconds(5))
         runRecord.start = now - runRecord.warmUpTime
+        runRecord.faults = hasBegunFaults ? schedule.faults ?? [] : []
         runRecord.faultPeriod = period
         runRecord.aliases = data.aliases
         for replica in replicas.all {

@@ -426,10 +426,11 @@ package final class ExamSearch: Sendable {
             guard let schedule = bug.cause?.schedule else { continue }
 
             var settings = RunSettings(supplied: schedule)
+            settings.isRerun = true
             settings.diagnosedRule = bug.rule
             settings.knownRules = violatedRules.subtracting([bug.rule])
             let job = makeJob(0, plan)
-            let result = Result { try job.perform(request("saving " + bug.rule.name, settings, plan), fromStart: true) }
+            let result = Result { try job.perform(request(bug.testCases[0], settings, plan), fromStart: true) }
             job.end()
 
             let run = try result.get()

@@ -22,12 +22,17 @@ extension DraftPlanner {
         return .object(members + fields)
     }
 
-    /// Returns the features to try: addresses before IDs, and short paths before long ones.
+    /// Returns the features to try: addresses, other words, and last numbers, which a probe also finds in a counter.
     private func features(of signature: Signature?) -> [Feature] {
+        func rank(_ feature: Feature) -> (Int, Int, String, String, Int) {
+            (feature.place.count, feature.word.count, feature.place, feature.word, feature.column)
+        }
+
         let all = signature.map { Array($0.counts.keys) } ?? []
-        let sorted = all.sorted { ($0.place.count, $0.place, $0.word) < ($1.place.count, $1.place, $1.word) }
+        let sorted = all.sorted { rank($0) < rank($1) }
         let addresses = sorted.filter { $0.word.hasPrefix(DataSwitch.addressMarker(of: "")) }
-        return Array((addresses + sorted).unique.prefix(Self.maxFeatures))
+        let names = sorted.filter { Double($0.word) == nil }
+        return Array((addresses + names + sorted).unique.prefix(Self.maxFeatures))
     }
 
     // MARK: Data
@@ -194,7 +199,7 @@ extension DraftPlanner {
         // This is what Consul responds while a rival has the lock.
         let rival = Action.fault(.wire(WireRule(.put("/v1/kv/*?acquire"), .respond(status: 200, body: "false"))))
         if case .fail(.sessionGone, _) = fault {
-            steps.append(Step(at: last.start, rival, isOptional: true))
+            steps.append(Step(named: "rival", at: last.start, rival, isOptional: true))
         } else if last.duration != nil || ![.crash(writer.plan.agent), .pause(writer.plan.agent)].contains(fault) {
             return []
         }

@@ -25,8 +25,9 @@ struct DraftPlanner {
         if steps(until: violationTime).contains(where: { $0.fault == .fail(.startsEmpty) }) {
             all += all.map { changing($0) { $0.hasLargeIndexes = true } }
         }
-        // The seed decides which server leads, and the search names servers.
-        return all + all.prefix(1).map { changing($0) { $0.seed = writer.schedule.seed } }
+        // The seed decides which server leads, and which instance a program picks.
+        let seeds: [UInt64] = [writer.schedule.seed] + (usage.services.isEmpty ? [] : Array(2...8))
+        return all + seeds.compactMap { seed in all.first.map { draft in changing(draft) { $0.seed = seed } } }
     }
 
     func changing(_ draft: ScenarioDraft, _ change: (inout ScenarioDraft) -> Void) -> ScenarioDraft {
@@ -65,7 +66,7 @@ struct DraftPlanner {
 
     /// Returns the faults and changes that begin up to a time.
     func steps(until end: Duration) -> [Step] {
-        var steps = (writer.schedule.faults ?? []).map { entry -> Step in
+        var steps = record.faults.map { entry -> Step in
             let (fault, start) = (entry.injection.fault, record.warmUpTime + entry.at)
             let hasEnd = fault.takesLifetime && !fault.isVariation
             let rest = hasEnd ? max(.seconds(1), record.faultPeriod - entry.at) : nil

@@ -2,7 +2,7 @@
 
 import FakeConsul
 
-/// The events of a run that a scenario needs in order to repeat it, and that its schedule doesn't have.
+/// The events of a run that a scenario needs in order to repeat it.
 struct RunRecord: Sendable {
     /// The behaviour that a rule has missed in the program.
     enum Requirement: Sendable {
@@ -32,6 +32,8 @@ struct RunRecord: Sendable {
     /// The `instances` blocks for the services that the exam has started.
     var inventedServices: [JSONValue] = []
 
+    /// The run may have aimed these at another instance than its schedule did.
+    var faults: [ScheduledFault] = []
     var changes: [(at: Instant, change: DataChange, isOn: Bool)] = []
     /// The time at which the exam has restored lost data.
     var restoredAt: Instant?

@@ -37,7 +37,7 @@ struct ScenarioWriter {
         if let directory = destination.relativePath(to: ".") {
             fields.append(("directory", .string(directory)))
         }
-        fields += clusterFields
+        fields += clusterFields(for: draft)
         if let seed = draft.seed {
             fields.append(("seed", .number("\(seed)")))
         }
@@ -87,7 +87,10 @@ struct ScenarioWriter {
 
     /// The duration follows the action, as in a sentence.
     private func block(for step: Step) -> JSONValue {
-        let members = step.json.members
+        var members = step.json.members
+        if case .put(_, "") = step.action {
+            members.append(("value", ""))
+        }
         let last = ["for", "optional"]
         return .object(members.filter { !last.contains($0.name) } + members.filter { last.contains($0.name) })
     }
@@ -96,10 +99,16 @@ struct ScenarioWriter {
 
     private var settings: JSONValue { destination.cluster.json["config"] ?? .null }
 
-    private var clusterFields: Members {
+    private func clusterFields(for draft: ScenarioDraft) -> Members {
         guard destination.flags.isEmpty else { return [] }
 
         var cluster = destination.cluster
+        // The exam has spare client agents, which a fault of the search can name.
+        let words = draft.steps.filter { $0.fault != nil }.flatMap { Token.all(in: $0.json.compact.utf8) }.map(\.word)
+        let highest = words.filter { $0.first == "c" }.compactMap { UInt8($0.dropFirst()) }.max() ?? 0
+        if highest > exam.replicas, cluster.datacenters.isEmpty {
+            cluster.clients = max(cluster.clients, Int(highest))
+        }
         cluster.configuration = ""
         cluster.token = settings["acl"]?["tokens"]?["initial_management"]?.text ?? ""
         if !cluster.seedData.isEmpty {
