@@ -54,8 +54,10 @@ extension ExamEvidenceTests {
     }
 
     @Test func changeOfTheData_isNoFault() throws {
-        var script = ScriptedExam(["key-lifecycle", "quorum-loss"]) { $0.poll("GET /v1/kv/color?stale") }
-        script.datacenters = "dc1=5+1"
+        let script = ScriptedExam(["key-lifecycle", "dns-fails"]) { program in
+            program.lookUp("web.service.consul")
+            program.poll("GET /v1/kv/color")
+        }
         try expectOutcome(script.run(), "inconclusive", saying: "no fault has reached the program")
     }
 

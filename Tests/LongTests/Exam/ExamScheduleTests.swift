@@ -163,7 +163,7 @@ struct ExamScheduleTests {
         script.output.notify = { [isInterrupted = script.isInterrupted] _ in isInterrupted { $0 = true } }
         let report = try script.run()
         expect(!report.testCases[0].hasRun)
-        expect(report.description, contains: "a/, b/, c/ and 1 more: ")
+        expect(report.description, contains: "/ and 1 more: if a key is a setting")
     }
 
     @Test func instancesThatNeverChange_areOneBug() throws {
