@@ -172,7 +172,7 @@ final class CallObserver {
         } else if isNever, service.isOnlyProbed {
             run.report(.callsDeadInstances, .warning, "the program \(behavior), but only to probe it")
         } else {
-            let path = !latest.isEmpty && paths.count == 1 ? paths[0] : nil
+            let path = late.allSatisfy(hasPath) && paths.count == 1 ? paths[0] : nil
             let deadline = period.from + limit(of: .callsDeadInstances)
             run.require(.avoids(period.instance, path: path, from: deadline), for: .callsDeadInstances)
             record(.callsDeadInstances, time, isNever: isNever, behavior)

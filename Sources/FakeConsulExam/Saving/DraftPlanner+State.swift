@@ -101,7 +101,9 @@ extension DraftPlanner {
             }
         }
 
-        let neighbours = signature.counts.keys.filter { $0.place == feature.place }.map(\.word)
+        let neighbours = signature.counts.keys.filter { $0.place == feature.place && $0.column == feature.column }.map(
+            \.word
+        )
         let finder = WordProbe(at: feature.place, in: example, near: isOfInstance ? [] : neighbours)
         let test = finder.test(for: word, original: original, counts: counts, isOn: isOn)
         var draft = ScenarioDraft.always(test.condition, from: time, after: steps)
