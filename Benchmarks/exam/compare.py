@@ -96,7 +96,7 @@ def measure_old(binary, name):
         return measure(binary, program, flags)
 
     # Without the test cases and the shrinking, this is a lower bound.
-    consequences = {"calls dead instances", "stops calling healthy instances", "recovers slowly"}
+    consequences = {"calls dead instances", "stops calling healthy instances", "does not recover"}
     for rule in sorted(JVM_BUGS | consequences):
         flags += ["-disable-rule", rule]
     cost = measure(binary, program, [*flags, "-only", "search", "-seeds", str(OLD_JVM_RUNS)])

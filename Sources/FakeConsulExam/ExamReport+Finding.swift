@@ -22,7 +22,7 @@ extension ExamReport {
         private static let knownSymptoms: KeyValuePairs<ClientRule, [ClientRule]> = [
             .twoLeaders: [.keepsLostLock],
             .sendsTooManyRequests: [.noBackOff],
-            .recoversSlowly: ofOutdatedData + [.registersOnce],
+            .doesNotRecover: ofOutdatedData + [.registersOnce],
             .ignoresAnIndexThatGoesBack: ofOutdatedData,
             .forgetsState: [.stopsCalling],
             .trustsDeadInstances: ofOutdatedData,

@@ -556,7 +556,7 @@ final class ExamRun: ReplicaObserver {
             guard let replica = unreadable() else { return resume() }
 
             let failure = "\(replica.name) has stopped serving: reading its state fails with \(replica.stateError)"
-            report(.recoversSlowly, .violation, "\(limit.roughText) after the recovery, \(failure)")
+            report(.doesNotRecover, .violation, "\(limit.roughText) after the recovery, \(failure)")
             replicas.stop()
         }
     }
@@ -610,7 +610,7 @@ final class ExamRun: ReplicaObserver {
     /// A bug that the report already has can explain a lack of responses or states, as servicecatalog's deadlock does.
     private var lackOfData: String? {
         let known = replicas.request.skippedRules
-        let hasStopped = !known.isEmpty && (rules.hasStalledClient || rules.hasReported(.recoversSlowly))
+        let hasStopped = !known.isEmpty && (rules.hasStalledClient || rules.hasReported(.doesNotRecover))
         let lackOfSuccess = known.contains(.sendsFailingRequests) ? nil : replicas.lackOfSuccess
         return lackOfSuccess ?? (hasStopped ? nil : doubt)
     }

@@ -46,7 +46,7 @@ struct ExamStartTests {
 
     @Test func violation_isConfirmedFromAFreshStart() throws {
         let report = try examine("slow-responses", "connection-refused") { poll($0, untilFailure: 1) }
-        expectOutcome(report, "recovers slowly", saying: "17.000s")
+        expectOutcome(report, "does not recover", saying: "17.000s")
         expectEqual(report.testCases.map { $0.verdict?.name }, ["passed", "failed"])
     }
 
@@ -56,7 +56,7 @@ struct ExamStartTests {
             starts += 1
             poll(program, untilFailure: starts == 2 ? 2 : .max)
         }
-        expectOutcome(report, "inconclusive, warning: recovers slowly", saying: "did not repeat")
+        expectOutcome(report, "inconclusive, warning: does not recover", saying: "did not repeat")
     }
 
     @Test(arguments: [(2...2, "passed", 3), (2...9, "inconclusive", 4)])
@@ -81,7 +81,7 @@ struct ExamStartTests {
             program.timeout = nil
             program.poll("GET /v1/kv/color") { program.setFrozen(($0.header("X-Consul-Index") ?? "").count > 9) }
         }
-        expectOutcome(report, "no timeout, recovers slowly")
+        expectOutcome(report, "no timeout, does not recover")
     }
 
     @Test func timeBudget_limitsOnlyTheSearch_whichSkipsFailedRules() throws {
@@ -90,7 +90,7 @@ struct ExamStartTests {
         script.exam.timeBudget = .zero
 
         let report = try script.run()
-        expectOutcome(report, "recovers slowly", saying: "left out 98 of the search's 100 runs")
+        expectOutcome(report, "does not recover", saying: "left out 98 of the search's 100 runs")
         expectEqual(report.findings.first?.testCases, ["one-rejection", "one-reset"])
     }
 }

@@ -90,7 +90,7 @@ struct ExamTests {
         let report = try examine("one-rejection") { program in
             program.poll("PUT /v1/kv/a") { program.setFrozen($0.status != 200) }
         }
-        expectOutcome(report, "recovers slowly", saying: "has not repeated PUT /v1/kv/a since an error")
+        expectOutcome(report, "does not recover", saying: "has not repeated PUT /v1/kv/a since an error")
     }
 
     /// Each deregistration raises the index of plain reads for an empty service, but not that of blocking queries.

@@ -183,7 +183,7 @@ func TestRulesWaitForTheRecovery(t *testing.T) {
 			}
 		})
 		t.RandomFaults(time.Minute, Kinds("error"))
-	}, "failed", `the rule "recovers slowly" was violated`)
+	}, "failed", `the rule "does not recover" was violated`)
 }
 
 func TestFailureIsShrunkAndReproduced(t *testing.T) {

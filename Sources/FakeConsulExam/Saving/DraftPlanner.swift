@@ -57,7 +57,7 @@ struct DraftPlanner {
         switch violation.rule {
         case .exits: return [draftOfCrashLoop]
         case .noTimeout: return exam.limits[.noTimeout].map { [draft(withTimeout: $0)] } ?? draftsWithRules
-        case .recoversSlowly: return draftsWithRules + draftsOfStoppedWork
+        case .doesNotRecover: return draftsWithRules + draftsOfStoppedWork
         default: return ClientRule.ofExams.contains(violation.rule) ? [] : draftsWithRules
         }
     }

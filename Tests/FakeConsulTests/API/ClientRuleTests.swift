@@ -27,7 +27,7 @@ struct ClientRuleTests {
             "leaksRegistrations": .leaksRegistrations,
             "doesNotRestoreItsChecks": .doesNotRestoreItsChecks,
             "missesHeartbeats": .missesHeartbeats,
-            "recoversSlowly": .recoversSlowly,
+            "doesNotRecover": .doesNotRecover,
             "sendsFailingRequests": .sendsFailingRequests,
             "sendsTooManyRequests": .sendsTooManyRequests,
         ]

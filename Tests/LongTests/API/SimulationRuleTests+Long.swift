@@ -10,11 +10,11 @@ import Testing
 extension SimulationRuleTests {
     @Test(
         arguments: [
-            ("GET", [], #"the rule "recovers slowly" was violated"#),
+            ("GET", [], #"the rule "does not recover" was violated"#),
             ("GET", [], #""ongoing":["the process app","read","GET /v1/kv/a"]"#),
-            ("GET", [.recoversSlowly], "6 runs"),
-            ("GET", [], "To accept this, set disabledRules: [.recoversSlowly]"),
-            ("PUT", [], #"warning: the rule "recovers slowly" found that"#),
+            ("GET", [.doesNotRecover], "6 runs"),
+            ("GET", [], "To accept this, set disabledRules: [.doesNotRecover]"),
+            ("PUT", [], #"warning: the rule "does not recover" found that"#),
         ] as [(String, Set<ClientRule>, String)]
     )
     func processThatStopsAtAnError_isReported_withoutAnInvariant(

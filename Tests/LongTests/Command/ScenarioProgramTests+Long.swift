@@ -133,7 +133,7 @@ extension ScenarioProgramTests {
         (
             #"program "app" { command = "while curl -s localhost:8500/v1/kv/a; do sleep 2; done; sleep 9999" } "#
                 + #"step { at = "30s"  crash = "agent:app-1"  for = "9s" } expect { rules = true }"#, 2,
-            "recovers slowly"
+            "does not recover"
         ),
         (#"step { run = "sleep 300; test -f a.hcl" }"#, 0, "320.0s simulated"),
         (#"step { at = "2s"  run = "curl -fsS localhost:8500/v1/kv/a" }"#, 2, "failed at 2.0s: run ="),

@@ -40,7 +40,7 @@ extension VirtualExamTests {
             state: "echo leader=true",
             script
         )
-        expectEqual(report.list("findings").map { $0.text("rule") }, ["recovers slowly", "two leaders"])
+        expectEqual(report.list("findings").map { $0.text("rule") }, ["does not recover", "two leaders"])
     }
 
     @Test func flood_endsItsRun() async throws {

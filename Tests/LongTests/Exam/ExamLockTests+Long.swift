@@ -208,7 +208,7 @@ extension ExamLockTests {
             program.every(1) { _ = program.state() }
         }
         script.exam.replicas = 2
-        script.exam.disabledRules = [.doesNotReacquireItsLock, .recoversSlowly]
+        script.exam.disabledRules = [.doesNotReacquireItsLock, .doesNotRecover]
         try expectOutcome(script.run(), outcome)
     }
 

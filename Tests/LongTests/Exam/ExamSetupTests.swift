@@ -120,7 +120,7 @@ struct ExamSetupTests {
     }
 
     /// The key gets its value during the outage, and keeps it.
-    @Test(arguments: [("off", "passed"), ("on", "recovers slowly")])
+    @Test(arguments: [("off", "passed"), ("on", "does not recover")])
     func poll_isOwedWhileItsCauseExists(value: String, outcome: String) throws {
         var script = ScriptedExam(["no-leader"]) { program in
             var hasFailed = false

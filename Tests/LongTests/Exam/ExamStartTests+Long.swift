@@ -27,7 +27,7 @@ extension ExamStartTests {
         script.exam.shrinkBudget = 30
 
         let report = try script.run()
-        expectOutcome(report, "recovers slowly")
+        expectOutcome(report, "does not recover")
         let command = try require(report.findings.first?.cause?.command)
         expectEqual(["rate_limit", "reset", "machine:"].map(command.contains), [true, true, false], command)
     }
@@ -120,6 +120,6 @@ extension ExamStartTests {
         var script = ScriptedExam(["one-reset"]) { poll($0, untilFailure: 1) }
         script.exam.searchSeeds = 1...100
         script.exam.timeBudget = .seconds(86_400)
-        try expectOutcome(script.run(), "recovers slowly", saying: "left out 80 of the search's 100 runs")
+        try expectOutcome(script.run(), "does not recover", saying: "left out 80 of the search's 100 runs")
     }
 }

@@ -201,6 +201,6 @@ extension ExamStateTests {
                 program.state = { isBlocked ? nil : "color=" + response.text }
             }
         }
-        expectOutcome(report, hangs ? "recovers slowly" : "passed, warning: fails with Consul")
+        expectOutcome(report, hangs ? "does not recover" : "passed, warning: fails with Consul")
     }
 }

@@ -22,7 +22,7 @@ extension ExamTests {
     }
 
     @Test(arguments: [
-        ("2.2.0.192.in-addr.arpa", "passed"), ("db.example.com", "passed"), ("db.service.consul", "recovers slowly"),
+        ("2.2.0.192.in-addr.arpa", "passed"), ("db.example.com", "passed"), ("db.service.consul", "does not recover"),
     ])
     func failedLookup_mustBeRepeated_onlyForAService(name: String, outcome: String) throws {
         let report = try examine("dns-silence") { program in

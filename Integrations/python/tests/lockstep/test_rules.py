@@ -70,7 +70,7 @@ def test_a_correct_program_passes_without_a_warning(main):
         ("registers once", "replacement", lambda: serve(registers_again=False)),
         ("does not reacquire its lock", "session_loss", lambda: lead(replaces_session=False)),
         ("no timeout", "pause", lambda: watch(timeout=None)),
-        ("recovers slowly", "error", lambda: watch(delay=99_999)),
+        ("does not recover", "error", lambda: watch(delay=99_999)),
         ("no back-off", "crash", lambda: watch(delay=0.025)),
     ],
 )
@@ -85,10 +85,10 @@ def test_an_assertion_comes_before_an_earlier_violation(capsys):
         sim.random_faults("crash", seconds=120)
         assert sim.seed != 3, "planted"
 
-    report = r'^Run 4 .*planted(?s:.*)other failure:\n.*"recovers slowly".*\n +FAKE_CONSUL_SCHEDULE'
+    report = r'^Run 4 .*planted(?s:.*)other failure:\n.*"does not recover".*\n +FAKE_CONSUL_SCHEDULE'
     with pytest.raises(SimulationFailed, match=report):
         simulate(body, clients=1, seeds=range(20))
-    assert re.search('run 2: .*"recovers slowly".*\n.*run 4: .*planted', capsys.readouterr().err)
+    assert re.search('run 2: .*"does not recover".*\n.*run 4: .*planted', capsys.readouterr().err)
 
 
 def test_a_report_points_at_the_violation():

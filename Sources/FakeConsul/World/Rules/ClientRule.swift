@@ -96,7 +96,7 @@ extension ClientRule {
     package static let ofEveryRun: [Self] = [
         .neverStarts, .losesUpdates, .breaksALock, .exits, .noBackOff, .noTimeout, .timesOutTooEarly,
         .ignoresAnIndexThatGoesBack, .missesRenewals, .doesNotReacquireItsLock, .leaksSessions, .registersOnce,
-        .leaksRegistrations, .doesNotRestoreItsChecks, .missesHeartbeats, .neverBecomesHealthy, .recoversSlowly,
+        .leaksRegistrations, .doesNotRestoreItsChecks, .missesHeartbeats, .neverBecomesHealthy, .doesNotRecover,
         .sendsFailingRequests, .sendsTooManyRequests, .lacksAPermission, .failsWithConsul, .leaksConnections,
     ]
 
@@ -206,7 +206,7 @@ extension ClientRule {
     /// No contender takes a lost lock again.
     public static let doesNotReacquireItsLock = Self(
         name: "does not reacquire its lock",
-        reason: "Once every replica has lost its session, none does the work.",
+        reason: "Once every replica has lost its session, no replica does the work.",
         advice: """
             Keep contending for the lock. Give the session a TTL, create a new one if Consul no longer knows it, and \
             destroy one that you abandon. Remove the holders of a semaphore whose sessions are gone.
@@ -249,8 +249,8 @@ extension ClientRule {
         advice: "Send a heartbeat at least twice per TTL."
     )
     /// A watch or a poll does not resume in time after an outage.
-    public static let recoversSlowly = Self(
-        name: "recovers slowly",
+    public static let doesNotRecover = Self(
+        name: "does not recover",
         reason: "The program keeps using stale data after Consul has recovered.",
         advice: """
             Continue after every kind of error and after an empty result, without a limit on the attempts. Cap the \
@@ -262,8 +262,9 @@ extension ClientRule {
         name: "sends failing requests",
         reason: "The program assumes that its requests succeed, but Consul rejects them.",
         advice: """
-            Check the request's path, parameters, body and token. A redirect means that the path has an extra slash, \
-            and a 404 for a heartbeat that the check is not registered.
+            Check the request's method, path, parameters, body and token. A 405 means that the method is wrong: most \
+            writes need PUT. A redirect means that the path has an extra slash. A 404 for a heartbeat means that the \
+            check is not registered.
             """
     )
     /// The code sends requests at a very high rate without any fault.
@@ -287,10 +288,10 @@ extension ClientRule {
 
     package static let twoLeaders = Self(
         name: "two leaders",
-        reason: "Both replicas do the work that the lock should leave to one.",
+        reason: "Both replicas do the work that only the holder of the lock should do.",
         advice: """
             Lead only after an acquisition has returned true. Stop if a renewal returns 404, and before the last \
-            successful one is as old as the lock-delay, even while a request hangs.
+            successful renewal is as old as the lock-delay, even while a request hangs.
             """
     )
 
@@ -298,7 +299,7 @@ extension ClientRule {
         name: "keeps a lost lock",
         reason: "After the lock-delay, another client can acquire the lock, and both do the same work.",
         advice: """
-            Stop working if a renewal returns 404, and before the last successful one is as old as the lock-delay \
+            Stop working if a renewal returns 404, and before the last successful renewal is as old as the lock-delay \
             (15 seconds by default). A longer TTL gives you no more time, because a failed node loses its sessions \
             at once.
             """

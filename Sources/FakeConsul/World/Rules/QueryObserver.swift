@@ -300,7 +300,7 @@ final class QueryObserver {
 
         return client.expected(.read).filter { byName[$0.subject] == nil && !isHandedOver($0.subject) }.map {
             let problem = "has not repeated \($0.subject) since an error"
-            return client.obligation(.recoversSlowly, $0, problem, .silence, since: lostConnectionAt)
+            return client.obligation(.doesNotRecover, $0, problem, .silence, since: lostConnectionAt)
         }
     }
 
@@ -322,7 +322,7 @@ final class QueryObserver {
         guard query.isWatch || !checker.mayLackWork(after: interruptedAt, interval: interval) else { return nil }
 
         return client.obligation(
-            .recoversSlowly,
+            .doesNotRecover,
             activity(of: query),
             "has not repeated \(query.name) since an error",
             isRead && hasCause || checker.options.hasConstantLoad ? .silence : .suspicion,
@@ -342,7 +342,7 @@ final class QueryObserver {
 
         let problem = "has stopped sending \(query.name), which it keeps sending without faults"
         let poll = client.activity(.poll, query.name)
-        return client.obligation(.recoversSlowly, poll, problem, .silence, since: end, ownTime: ownTime)
+        return client.obligation(.doesNotRecover, poll, problem, .silence, since: end, ownTime: ownTime)
     }
 
     /// Returns the pause that the client's own interval and its other watches explain.

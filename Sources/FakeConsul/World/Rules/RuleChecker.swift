@@ -339,7 +339,7 @@ package final class RuleChecker {
     package var hasStalledClient: Bool {
         clients.contains { client in
             client.timeouts.isStuck || client.rejections.hasInvalidWatch
-                || client.queries.unmet.contains { $0.rule == .recoversSlowly && severity(of: $0) != nil }
+                || client.queries.unmet.contains { $0.rule == .doesNotRecover && severity(of: $0) != nil }
         }
     }
 
