@@ -97,7 +97,7 @@ final class CallObserver {
             checkRetries(calls, to: service, during: window, isHealthSteady: periods.isEmpty)
             for period in periods {
                 checkCalls(calls, to: service, in: period)
-                checkReturn(of: period, among: connections, instanceCount: service.instances.count)
+                checkReturn(of: period, among: connections, to: service)
             }
         } else if !replicas.log.rules.scheduleFaults.hitInstances, !run.hasImpairedInstances,
             !run.usage.usesLocks,
@@ -179,14 +179,16 @@ final class CallObserver {
         }
     }
 
-    private func checkReturn(of period: Period, among connections: [JournalEntry], instanceCount: Int) {
-        guard let end = period.to, connections.contains(where: { $0.agent == period.instance && $0.at < period.from })
-        else { return }
+    private func checkReturn(of period: Period, among connections: [JournalEntry], to service: ProgramUsage.Service) {
+        let used = Set(connections.filter { $0.at < period.from }.map(\.agent))
+        guard let end = period.to, used.contains(period.instance) else { return }
+        // A program that uses one instance at a time has no reason to leave a healthy one.
+        guard used.count > 1 || service.isCalledEvenly else { return }
 
         // The more instances there are, the longer random selection can miss one.
         let later = connections.filter { $0.at > end }
         let first = later.firstIndex { $0.agent == period.instance }
-        guard (first ?? later.count) >= Self.minSampleSize * max(3, instanceCount) / 3 else { return }
+        guard (first ?? later.count) >= Self.minSampleSize * max(3, service.instances.count) / 3 else { return }
 
         let time = (first.map { later[$0].at } ?? now) - end
         let behavior = "doesn't call \(period.instance) for \(time.roughText) after it has recovered"

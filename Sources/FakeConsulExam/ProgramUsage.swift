@@ -240,11 +240,16 @@ extension JournalEntry {
         "metrics", "prometheus", "federate", "stats", "vars", "status", "ping", "health", "healthz", "healthy",
         "healthcheck", "live", "livez", "liveness", "ready", "readyz", "readiness",
     ]
+    /// The other words in the paths of probes. Any further word names a resource, as in `/orders/7/status`.
+    private static let probePrefixes: Set<Substring> = [
+        "actuator", "admin", "agent", "api", "check", "debug", "internal", "management", "q", "server", "sys", "v",
+    ]
 
     /// True for a call such as `GET /actuator/health`. Its rhythm can't tell, because round-robin calls have the same.
     fileprivate var isProbe: Bool {
-        let words = path.lowercased().split { !$0.isLetter }
-        return ["GET", "HEAD"].contains(method) && words.contains(where: Self.probeWords.contains)
+        let words = path.lowercased().split { !$0.isLetter }.filter { !Self.probePrefixes.contains($0) }
+        guard ["GET", "HEAD"].contains(method), !words.isEmpty else { return false }
+        return words.last == "metrics" || words.allSatisfy(Self.probeWords.contains)
     }
 
     /// The time at which the request completed or was abandoned; nil if it is still pending.

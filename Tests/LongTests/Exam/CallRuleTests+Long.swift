@@ -104,13 +104,28 @@ extension CallRuleTests {
         try expectOutcome(script.run(), "calls dead instances", saying: "keeps calling web-3")
     }
 
+    @Test func failover_needNotReturnToItsFirstInstance() throws {
+        let script = ScriptedExam(["dead-instance"]) { program in
+            var current = ""
+            program.poll("GET /v1/health/service/web?passing", every: 1) { response in
+                let services = response.json.elements.compactMap { $0["Service"] }
+                let addresses = services.map { $0.text("Address") + ":" + $0.text("Port") }
+                if let first = addresses.first {
+                    current = addresses.contains(current) ? current : first
+                    program.send("GET /", to: current)
+                }
+            }
+        }
+        try expectOutcome(script.run(), "passed")
+    }
+
     @Test func write_isNoProbe() throws {
         try expectOutcome(exam(["drained-instance"], .writesToDead).run(), "calls dead instances")
     }
 
     @Test(arguments: [
         ("/metrics", "passed, warning: ignores health checks, warning: calls dead instances"),
-        ("/orders", "ignores health checks"),
+        ("/orders/7/status", "ignores health checks"),
     ])
     func deadTarget_mayBeKept_onlyForProbes(path: String, outcome: String) throws {
         let report = try examine("dead-node", showsState: true) { program in
