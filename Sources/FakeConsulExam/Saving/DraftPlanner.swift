@@ -17,6 +17,8 @@ struct DraftPlanner {
 
     /// The time that checks get to notice a change, before a control restarts the program.
     private static let detectionTime = Duration.seconds(20)
+    /// The time that restarted servers get to elect a leader.
+    private static let electionTime = Duration.seconds(20)
 
     /// The drafts, the simplest first.
     var drafts: [ScenarioDraft] {
@@ -86,7 +88,15 @@ struct DraftPlanner {
         if let instant = record.restoredAt {
             steps += restoration.map { Step(at: record.time(of: instant), $0) }
         }
-        return steps.filter { $0.start <= end }.sorted { $0.start < $1.start }
+        steps.removeAll { $0.start > end }
+
+        // The exam's own token survives a loss of data, but a scenario has to create it again.
+        for loss in steps where loss.fault == .fail(.startsEmpty) && loss.end <= end {
+            for (position, action) in writer.tokenCreation.enumerated() {
+                steps.append(Step(at: loss.end + Self.electionTime + .seconds(position), action))
+            }
+        }
+        return steps.sorted { $0.start < $1.start }
     }
 
     /// Returns the steps up to a time. The faults that are active then last until the end of the scenario.

@@ -144,15 +144,21 @@ struct ScenarioWriter {
 
     // MARK: The program
 
+    /// The requests that create the token of `-token-rules`.
+    var tokenCreation: [Action] {
+        guard let rules = exam.tokenRules else { return [] }
+
+        let policy: JSONValue = ["Name": "program", "Rules": .string(rules)]
+        let token: JSONValue = ["SecretID": .string(Self.programToken), "Policies": .array([["Name": "program"]])]
+        return [
+            .request("PUT /v1/acl/policy", body: policy.compact), .request("PUT /v1/acl/token", body: token.compact),
+        ]
+    }
+
     private func setup(of draft: ScenarioDraft) -> [Action] {
-        var actions: [Action] = draft.hasLargeIndexes ? [.fault(.untidy(.largeIndexes))] : []
-        if let rules = exam.tokenRules {
-            let policy: JSONValue = ["Name": "program", "Rules": .string(rules)]
-            let token: JSONValue = ["SecretID": .string(Self.programToken), "Policies": .array([["Name": "program"]])]
-            actions.append(.request("PUT /v1/acl/policy", body: policy.compact))
-            actions.append(.request("PUT /v1/acl/token", body: token.compact))
-        }
-        return actions + (exam.setupCommand.isEmpty ? [] : [.run(exam.setupCommand)])
+        let indexes: [Action] = draft.hasLargeIndexes ? [.fault(.untidy(.largeIndexes))] : []
+        let command: [Action] = exam.setupCommand.isEmpty ? [] : [.run(exam.setupCommand)]
+        return indexes + tokenCreation + command
     }
 
     private func program(of draft: ScenarioDraft) -> JSONValue {
