@@ -40,14 +40,14 @@ struct VirtualExamTests {
 
     @Test func savedScenario_failsUntilTheFix_andReplacesNoFile() async throws {
         try Files.makeDirectories(folder.path + "/saved", mode: 0o755)
-        folder.write(Array("mine".utf8), to: "saved/recovers-slowly.hcl")
+        folder.write(Array("mine".utf8), to: "saved/does-not-recover.hcl")
         // The quotes and the relative path must survive.
         let script =
             #"while :; do curl -sm5 "${NONE:-"localhost"}"':8500/v1/kv/a' || test -e fixed || sleep 9999; sleep 60; done"#
         let (_, report) = try await exam("-only connection-refused -save saved", script)
-        let file = "saved/recovers-slowly-2.hcl"
+        let file = "saved/does-not-recover-2.hcl"
         expectEqual(report.list("findings").map { $0["scenario"]?.text("file") }, [file])
-        expectEqual(try Files.read(folder.path + "/saved/recovers-slowly.hcl"), Array("mine".utf8))
+        expectEqual(try Files.read(folder.path + "/saved/does-not-recover.hcl"), Array("mine".utf8))
 
         let command = ["scenario", "run", folder.path + "/" + file]
         let before = try await BuiltCommand.run(command, environment: ["no_proxy": "*"])
