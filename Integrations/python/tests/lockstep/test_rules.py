@@ -85,7 +85,9 @@ def test_an_assertion_comes_before_an_earlier_violation(capsys):
         sim.random_faults("crash", seconds=120)
         assert sim.seed != 3, "planted"
 
-    report = r'^Run 4 .*planted(?s:.*)other failure:\n.*"does not recover".*\n +FAKE_CONSUL_SCHEDULE'
+    report = (
+        r'^Run 4 .*planted(?s:.*)other failure:\n.*"does not recover".*\n +FAKE_CONSUL_SCHEDULE'
+    )
     with pytest.raises(SimulationFailed, match=report):
         simulate(body, clients=1, seeds=range(20))
     assert re.search('run 2: .*"does not recover".*\n.*run 4: .*planted', capsys.readouterr().err)
