@@ -233,4 +233,21 @@ extension VirtualExamTests {
         _ = try await exam("-only no-faults", "mkdir $TMPDIR/a && ln -s $PWD $TMPDIR/a/link && " + Self.poller)
         expectEqual(try FileManager.default.contentsOfDirectory(atPath: folder.path), ["own"])
     }
+
+    @Test func savedScenario_restoresTheToken_afterALossOfData() async throws {
+        let url = "localhost:8500/v1/kv/a?raw&token=$CONSUL_HTTP_TOKEN"
+        folder.write(Array("curl -sXPUT -d blue \"\(url)\"".utf8), to: "setup")
+        // Until it is fixed, it ignores a value with a lower index.
+        let script = """
+            old=0; while :; do set -- $(curl -fsm5 -w " %header{x-consul-index}" "\(url)"); \
+            if [ $# = 2 ] && [ -e fixed -o $2 -gt $old ]; then old=$2; echo $1 > $TMPDIR/state; fi; sleep 20; done
+            """
+        let flags = #"-only starts-empty -save saved -setup sh<setup -token-rules key"a"{policy="read"}"#
+        _ = try await exam(flags, state: "$TMPDIR/state", script)
+
+        folder.write([], to: "fixed")
+        let command = ["scenario", "run", folder.path + "/saved/misses-updates.hcl"]
+        let outcome = try await BuiltCommand.run(command, environment: ["no_proxy": "*"])
+        expectEqual(outcome.status, 0, "\(outcome)")
+    }
 }
