@@ -155,9 +155,8 @@ def check_completeness(commands):
     names = re.findall(
         r"^## (.+?) \|", (root / "Sources/fake-consul/commands.txt").read_text(), re.MULTILINE
     )
-    names = [
-        name for name in names if not name.endswith(" options") and not name.startswith("faults ")
-    ]
+    # These sections are shared parts of help texts, and not commands.
+    names = [name for name in names if not re.fullmatch(r".* options|faults .*|selectors", name)]
     known = [command.removeprefix("! ") + " " for command in commands + WAIT_FOR_TIME]
     missing = [
         name
