@@ -84,7 +84,10 @@ extension Scenario {
     /// Returns the part of a scrape interval by which the steps of a run are late. Any four seeds in a row fall into
     /// different quarters.
     package static func scrapePhase(of seed: UInt64) -> Double {
-        (Double((seed &- 1) % 4) + Double((seed &- 1) / 4 &* 618 % 1_000) / 1_000) / 4
+        let (round, quarter) = (seed &- 1).quotientAndRemainder(dividingBy: 4)
+        let thousandths: UInt64 = round &* 618 % 1_000
+        let offset = Double(thousandths) / 1_000
+        return (Double(quarter) + offset) / 4
     }
 
     package mutating func setRuleFiles(_ paths: [String]) {

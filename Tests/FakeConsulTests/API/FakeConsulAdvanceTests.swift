@@ -330,7 +330,9 @@ struct FakeConsulAdvanceTests {
                 while let accepted = try? TestClient(acceptedBy: listener), !isOver({ $0 }) {
                     nonisolated(unsafe) let client = accepted
                     _ = client.readSome()
-                    Task { try await client.send("HTTP/1.1 \(respond(consul)) X\r\nContent-Length: 0\r\n\r\n") }
+                    Task { @Sendable in
+                        try await client.send("HTTP/1.1 \(respond(consul)) X\r\nContent-Length: 0\r\n\r\n")
+                    }
                 }
                 closeDescriptor(listener)
             }
