@@ -130,16 +130,7 @@ struct ScenarioWriter {
     }
 
     private var configuredServices: [JSONValue] {
-        let simulation = settings["simulation"] ?? .null
-        var groups = simulation["instances"] ?? .object([])
-        for entry in simulation.text("instance_counts").split(separator: ",") {
-            guard let (name, numbers) = String(entry).cut(at: "=") else { continue }
-
-            for (field, number) in zip(["count", "port"], numbers.split(separator: ":")) {
-                groups = groups.changing([name, field]) { _ in .number(String(number)) }
-            }
-        }
-        return groups.members.map { .object([("name", .string($0.name))] + $0.value.members) }
+        destination.cluster.configuredInstances.map { .object([("name", .string($0.name))] + $0.value.members) }
     }
 
     // MARK: The program

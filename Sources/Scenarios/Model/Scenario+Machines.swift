@@ -21,15 +21,25 @@ extension Scenario {
         return "\(first.name)=\(first.servers)+\(clients)" + datacenters.drop { $0 != "," }
     }
 
-    /// The number of instances in `configuration`. Unlike those of `instances` blocks, they bring no machines.
-    package var configuredInstanceCount: Int {
-        guard !configuration.isEmpty, let simulation = parsedConfiguration["simulation"] else { return 0 }
+    /// The instances in `configuration`, by service. Unlike those of `instances` blocks, they bring no machines.
+    package var configuredInstances: [(name: String, value: JSONValue)] {
+        guard !configuration.isEmpty, let simulation = parsedConfiguration["simulation"] else { return [] }
 
-        let ofBlocks = (simulation["instances"]?.members ?? []).map { $0.value.text("count") }
-        let ofList = simulation.text("instance_counts").split(separator: ",").map { entry in
-            String(entry.split { "=:".contains($0) }.dropFirst().first ?? "")
+        var groups = simulation["instances"] ?? .object([])
+        for text in simulation.text("instance_counts").split(separator: ",") {
+            // The cluster's start reports an invalid entry.
+            guard let entry = try? AgentConfiguration.Simulation.instanceCount(text) else { continue }
+
+            groups = groups.changing([entry.name, "count"]) { _ in .number(entry.count) }
+            if let port = entry.port {
+                groups = groups.changing([entry.name, "port"]) { _ in .number(port) }
+            }
         }
-        return (ofBlocks + ofList).reduce(0) { $0 + Int(UInt16($1) ?? 1) }
+        return groups.members
+    }
+
+    package var configuredInstanceCount: Int {
+        configuredInstances.reduce(0) { $0 + Int(UInt16($1.value.text("count")) ?? 1) }
     }
 
     /// Makes sure that each datacenter has this many client agents besides those of the replicas.

@@ -222,10 +222,9 @@ extension Scenario {
         let slowStart = { (group: JSONValue) in group.changing(["starts_in"]) { $0 == .null ? "20s" : $0 } }
         let blocks = instances.elements
         instances = blocks.isEmpty ? instances : .array(blocks.map(slowStart))
-        guard !configuration.isEmpty, let simulation = parsedConfiguration["simulation"] else { return }
+        let names = configuredInstances.map(\.name)
+        guard !names.isEmpty else { return }
 
-        let counted = simulation.text("instance_counts").split(separator: ",").map { String($0.prefix { $0 != "=" }) }
-        let names = ((simulation["instances"]?.members.map(\.name) ?? []) + counted).unique
         var settings = parsedConfiguration
         for name in names where !blocks.contains(where: { $0.text("name") == name }) {
             settings = settings.changing(["simulation", "instances", name]) {

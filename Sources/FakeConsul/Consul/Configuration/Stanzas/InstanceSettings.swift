@@ -148,7 +148,7 @@ extension AgentConfiguration.Simulation {
     }
 
     /// Parses `web=5` or `web=5:9090`.
-    private static func instanceCount(_ text: Substring) throws(FormatError) -> (String, count: Int, port: Int?) {
+    package static func instanceCount(_ text: Substring) throws(FormatError) -> (name: String, count: Int, port: Int?) {
         let sides = text.split(separator: "=", omittingEmptySubsequences: false)
         let parts = sides.last?.split(separator: ":", omittingEmptySubsequences: false) ?? []
         let numbers = parts.compactMap { Int($0) }
