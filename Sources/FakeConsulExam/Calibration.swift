@@ -265,8 +265,10 @@ final class Calibration: ReplicaObserver {
         var adviceOnKeys: [(key: String, line: String)] = []
         for (key, experiments) in keys.prefix(maxKeys) {
             let name = key.source.name
-            let advice =
-                key.value == nil ? "create it with -setup" : "print it, or name a valid one with -value \(name)=VALUE"
+            let valueAdvice =
+                exam.secondValues[name] == nil
+                ? "name a valid one with -value \(name)=VALUE" : "check that the program accepts the one from -value"
+            let advice = key.value == nil ? "create it with -setup" : "print it, or " + valueAdvice
             let line = "the value of \(name): \(advice)"
             adviceOnKeys.append((name, line))
             steps.append(step(Array(experiments.prefix(exam.isVirtual ? .max : 3)), orList: line))

@@ -186,7 +186,7 @@ extension CommandLineTool {
             }
             candidates = (command?.flags() ?? []).map { "-" + $0.name } + ["-help"]
         } else {
-            for command in commands {
+            for command in commands where command.name != Subcommand.lockstep.name {
                 let name = command.name.split(separator: " ").map(String.init)
                 if name.count == path.count + 1, name.starts(with: path) {
                     candidates.append(name[path.count])

@@ -37,6 +37,7 @@ struct CommandLineTests {
             completions(of: "fake-consul r"),
             ["reload", "replay", "resource", "rtt", "run"]
         )
+        try await expectEqual(completions(of: "fake-consul loc"), ["lock"])
         try await expectEqual(completions(of: "fake-consul sim cr"), ["crash"])
         try await expectEqual(completions(of: "fake-consul sim slow leader -la"), ["-latency"])
         try await expectEqual(
