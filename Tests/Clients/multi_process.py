@@ -491,6 +491,8 @@ def advance_while_frozen(servers, client):
         now = process.get("/sim/v1/clock", port=8400)["now"]
         return calendar.timegm(time.strptime(now[:19], "%Y-%m-%dT%H:%M:%S")) - time.time()
 
+    servers[0].request("DELETE", "/sim/v1/journal", port=8400)
+    servers[0].request_until_ok("PUT", "/v1/kv/load", "x")
     client.process.send_signal(signal.SIGSTOP)
     servers[0].request("POST", "/sim/v1/clock/advance", '{"by": "20s"}', port=8400)
     servers[0].request_until_ok("PUT", "/v1/kv/load", "x")
@@ -500,6 +502,12 @@ def advance_while_frozen(servers, client):
         raise Failure(
             "the clocks differ after a jump: %s" % [clock(one) for one in (*servers, client)]
         )
+
+    _, result = servers[0].request(
+        "POST", "/sim/v1/journal/verify", '{"at_most": 1000000}', port=8400
+    )
+    if not json.loads(result).get("lacks_only_skipped_time"):
+        raise Failure("a limit ignores the skipped time: %s" % result)
 
 
 def kill_all(servers, client, writer):

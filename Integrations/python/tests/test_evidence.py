@@ -83,6 +83,17 @@ def test_a_rate_names_a_paused_clock(consul_agent):
         consul_agent.journal.verify(at_most_per_second=2)
 
 
+def test_a_count_is_inconclusive_after_skipped_time(consul_agent):
+    consul.Consul().kv.get("a")
+    consul_agent.clock.advance("5m")
+    with pytest.raises(InconclusiveError, match="skipped .* allow_skipped_time=True"):
+        consul_agent.journal.verify(at_most=10)
+
+    consul_agent.journal.verify(at_most=10, allow_skipped_time=True)
+    with pytest.raises(AssertionError, match="FAIL: 1 request"):
+        consul_agent.journal.verify(exactly=2, allow_skipped_time=True)
+
+
 def test_a_rule_without_a_block_is_checked_at_the_end(pytester):
     pytester.makepyfile("""
         import consul

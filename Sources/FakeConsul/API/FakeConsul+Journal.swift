@@ -36,8 +36,7 @@ extension FakeConsul {
         guard !result.isPass else { return result.warning.map(Self.warn) ?? () }
 
         let code: FakeConsulError.Code = result.verdict.isFailure ? .verificationFailed : .inconclusive
-        let isOnlySkipped = code == .inconclusive && check(filter, expectation, countsSkippedTime: false).isPass
-        let advice = isOnlySkipped ? ". If no real timer was running, pass allowsSkippedTime: true" : ""
+        let advice = result.lacksOnlySkippedTime ? ". If no real timer was running, pass allowsSkippedTime: true" : ""
         let reason =
             "\(match.summary): \(result.verdict.reason)\(advice)" + world.journalReader.nearestRequests(to: match)
         throw FakeConsulError(code, reason).located(at: .init(fileID: fileID, filePath: filePath, line: line))
@@ -52,7 +51,7 @@ extension FakeConsul {
             world.cluster.journal.recordPausedClock()
         }
         if !isSimulating {
-            world.cluster.journal.pauses.clockUse = presence.clockUse(atRate: host.clock.virtual.rate)
+            host.clock.reportClockUse()
         }
         var check = JournalCheck(match, expectation)
         check.countsSkippedTime = countsSkippedTime

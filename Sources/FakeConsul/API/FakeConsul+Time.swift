@@ -175,8 +175,9 @@ extension FakeConsul {
             if let run = loop.simulation, !loop.isCurrent {
                 run.recordEscape("read the clock", at: nil)
             }
-            reference?.recordUse()
-            return virtualTime
+            let now = virtualTime
+            reference?.recordUse(at: now)
+            return now
         }
 
         private var virtualTime: VirtualInstant { time { $0 }.time(at: loop.clock.now) }
@@ -205,7 +206,7 @@ extension FakeConsul {
 
         private func sleep(until deadline: VirtualInstant, at callSite: CallSite?) async throws {
             let duration = deadline - virtualTime
-            reference?.recordUse()
+            reference?.recordUse(at: virtualTime)
             do {
                 try await loop.suspend(for: "a sleep of \(GoDuration.format(duration))", at: callSite) { host, resume in
                     let id =

@@ -10,13 +10,13 @@ extension ReplicationTransport {
 
         switch command {
         case .advance(let duration, _):
-            host.clock.skip(by: duration)
+            host.clock.jump(by: duration)
         case .advanceToNextEvent:
             guard let next = host.world.nextDeadline else {
                 completion(.failure(.noNextEvent))
                 return true
             }
-            host.clock.skip(by: next - host.now)
+            host.clock.jump(by: next - host.now)
         case .reset:
             reset(completion)
             return true

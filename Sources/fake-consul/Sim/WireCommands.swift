@@ -59,7 +59,8 @@ extension Subcommand {
         guard expected.count == 1 else { throw CommandError("Pass only one expectation at a time") }
         guard call.values["limit"] == nil else { throw CommandError("-limit: cannot be combined with an expectation") }
 
-        let response = try call.send("POST", "/sim/v1/journal/verify", check(expectation, call))
+        let target = "/sim/v1/journal/verify?allow_skipped_time=\(call.isOn("allow-skipped-time"))"
+        let response = try call.send("POST", target, check(expectation, call))
         let result = JSONValue.reading(response.body) ?? .null
         let reason = result.text("reason")
         guard result.text("verdict") != "passed" else {
@@ -72,7 +73,10 @@ extension Subcommand {
 
         let status = verdict.exitStatus(allowingInconclusive: call.allowsInconclusive)
         if status != 0 {
-            let hint = "The check lacks evidence. To accept that, pass -allow-inconclusive"
+            let hint =
+                result["lacks_only_skipped_time"] == .bool(true)
+                ? "If no client was waiting for a timer, pass -allow-skipped-time"
+                : "The check lacks evidence. To accept that, pass -allow-inconclusive"
             throw CommandError(verdict.isFailure ? "The requests do not meet the expectation" : hint, status: status)
         }
     }

@@ -77,6 +77,17 @@ struct FakeConsulRealTimerTests {
         }
     }
 
+    @Test func limitOnIndexes_ignoresAClientThatOnlyWrites() async throws {
+        try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
+            _ = try await TestClient.status(of: "PUT /v1/kv/a", at: consul.address)
+            let watch = Task { try await TestClient.status(of: "GET /v1/kv/a?index=999&wait=10m", at: consul.address) }
+            defer { watch.cancel() }
+
+            try await consul.advance(by: .seconds(60))
+            try await consul.verify(.all, .noIndexOlderThan(.seconds(5)))
+        }
+    }
+
     @Test func limit_isOnlyInconclusive_forTheClientWithRealTimers() async throws {
         try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
             let ticker = try await startTicker(of: consul, sending: "GET /v1/kv/beat")
@@ -238,7 +249,7 @@ struct FakeConsulRealTimerTests {
     }
 
     @Test(arguments: [true, false])
-    func limit_mentionsAClient_thatKeepsTheClockButNeverUsesIt(readsTime: Bool) async throws {
+    func limit_isInconclusive_forAClient_thatKeepsTheClockButSleepsInRealTime(readsTime: Bool) async throws {
         try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
             let client = Task { [clock = consul.clock] in
                 _ = try await TestClient.status(of: Self.poll, at: consul.address)
@@ -249,7 +260,25 @@ struct FakeConsulRealTimerTests {
             defer { client.cancel() }
 
             try await consul.advance(by: .seconds(60))
-            await expectEqual(consul.check(.all, .atMost(10)).warning == nil, readsTime)
+            await expectError(.inconclusive) { try await consul.verify(.all, .atMost(10)) }
+
+            try await consul.journal.clear()
+            try await consul.advance(by: .seconds(60))
+            client.cancel()
+            _ = await client.result
+            await expectError(.inconclusive) { try await consul.verify(.all, .exactly(0)) }
+        }
+    }
+
+    @Test func limit_isConclusive_forACache_thatReadsTheTimeAfterTheAdvance() async throws {
+        try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
+            let clock = consul.clock
+            _ = try await TestClient.status(of: Self.poll, at: consul.address)
+            let expiry = clock.now + .seconds(90)
+
+            try await consul.advance(by: .seconds(60))
+            expectLessThan(clock.now, expiry)
+            try await consul.verify(.all, .exactly(1))
         }
     }
 
@@ -273,7 +302,7 @@ struct FakeConsulRealTimerTests {
             try await consul.letTimePass(.seconds(3))
 
             let error = await expectError(.inconclusive) { try await consul.verify(.all, .atMost(10)) }
-            expect(error?.reason ?? "", contains: "the clock runs 300 times as fast as real time")
+            expect(error?.reason ?? "", contains: "the clock has run 300 times as fast as real time")
             try await consul.verify(.all, .atLeast(1))
         }
     }

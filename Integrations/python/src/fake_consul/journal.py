@@ -104,6 +104,7 @@ class Journal:
         agent: str | None = None,
         status: int | str | None = None,
         since: datetime | None = None,
+        allow_skipped_time: bool = False,
         allow_inconclusive: bool = False,
     ) -> str:
         """Raises `AssertionError` unless the matching requests meet the expectation.
@@ -112,6 +113,9 @@ class Journal:
         don't count. Raises `InconclusiveError` if no request matches, or the journal has dropped
         some; with `allow_inconclusive`, it returns that reason. Warns if a port that a client uses
         was closed. To pass an expectation of 0, a client must have sent a request at some time.
+
+        A client's timers miss the time that `clock.advance` skips, so a count is then inconclusive.
+        Pass `allow_skipped_time=True` if your client would not have sent anything in that time.
 
         Pass exactly one expectation:
 
@@ -132,15 +136,18 @@ class Journal:
             "at_most_per_second": at_most_per_second,
             "no_index_older_than": duration_text(no_index_older_than),
         }
-        result = self._control.call("POST", "/journal/verify", check)
+        options = "?allow_skipped_time=true" if allow_skipped_time else ""
+        result = self._control.call("POST", "/journal/verify" + options, check)
         reason: str = result["reason"]
         if result["verdict"] == "failed":
             requests = (str(_request(entry)) for entry in result["violations"])
             raise AssertionError("\n  ".join([f"FAIL: {reason}", *requests]))
         if result["verdict"] != "passed" and not allow_inconclusive:
-            raise InconclusiveError(
-                f"INCONCLUSIVE: {reason}. To accept that, pass allow_inconclusive=True."
-            )
+            if result.get("lacks_only_skipped_time"):
+                advice = "If no client was waiting for a timer, pass allow_skipped_time=True."
+            else:
+                advice = "To accept that, pass allow_inconclusive=True."
+            raise InconclusiveError(f"INCONCLUSIVE: {reason}. {advice}")
         if "warning" in result:
             warnings.warn(result["warning"], stacklevel=2)
         return reason

@@ -25,14 +25,13 @@ final class ClientPauses {
         }
     }
 
-    enum ClockUse: Equatable {
-        /// The clients are in other processes, or in the simulation.
+    enum ClockUse {
+        /// The clients are in the simulation, or belong to a scenario.
         case unobserved
         /// No code has the clock, so all timers are real.
         case none(rate: Double?)
-        /// Some code has the clock, but has never read it or slept on it.
-        case kept
-        case used
+        /// Some code has got the clock. The time is that of its latest read or sleep.
+        case taken(lastUse: Instant?)
     }
 
     private struct Response {
@@ -46,6 +45,8 @@ final class ClientPauses {
         var followingSleep: Int?
         /// True if that sleep may well be another client's.
         var isSleepInDoubt = false
+        /// True if some code still held the clock when the clients had finished reacting.
+        var wasClockKept = false
     }
 
     private struct Pause {
@@ -73,6 +74,8 @@ final class ClientPauses {
         var followsClock = false
         /// The time that the clock has skipped in earlier pauses.
         var missed: Range<Instant>?
+        /// The latest period in which the clock ran faster than real time, if that has ended.
+        var speedUp: (rate: Double, end: Instant)?
         /// True if the client has handled an earlier failure without a real timer.
         var retriesInVirtualTime = false
 
@@ -82,6 +85,15 @@ final class ClientPauses {
         }
 
         var isOfLifecycle: Bool { ClientPauses.lifecyclePaths.contains { request.path.hasPrefix($0) } }
+
+        /// True if it only counts as ended because some code keeps the clock.
+        var isIdleBesideClock: Bool {
+            presumedEnd.map { $0.response.wasClockKept && $0.response.followingSleep == nil } ?? false
+        }
+
+        func addMissed(_ range: Range<Instant>) {
+            missed = min(range.lowerBound, missed?.lowerBound ?? .latest)..<range.upperBound
+        }
     }
 
     private enum Trigger {
@@ -118,6 +130,8 @@ final class ClientPauses {
 
     /// How the test uses the clock. The shell updates it before the journal is checked.
     var clockUse = ClockUse.unobserved
+    /// True if all clients are in other processes. Their real timers can fire while the clock waits for one of them.
+    var areClientsRemote = false
 
     /// True if a client may be waiting for a real timer right now.
     var hasPausingClient: Bool { pauseCount > 0 || sleeperPause != nil }
@@ -143,11 +157,11 @@ final class ClientPauses {
         guard let pause = series.pause.take() else { return }
 
         pauseCount -= 1
-        if case .wakeUp(let start)? = trigger, start <= pause.start {
+        if case .wakeUp(let start)? = trigger, start <= pause.start, !areClientsRemote {
             // A ticker in another task has timed this pause.
             series.retriesInVirtualTime = true
         } else if let range = skippedRange(in: pause) {
-            series.missed = (series.missed?.lowerBound ?? range.lowerBound)..<range.upperBound
+            series.addMissed(range)
         }
     }
 
@@ -202,7 +216,7 @@ final class ClientPauses {
     }
 
     /// Records that all clients have finished reacting.
-    func recordIdle(at now: Instant, hasSleepers: Bool) {
+    func recordIdle(at now: Instant, hasSleepers: Bool, isClockHeld: Bool) {
         trigger = nil
         if exchange(&lacksReaction, with: false), sleeperPause == nil {
             sleeperPause = Pause(start: now, skippedBefore: skippedTime, isBesideClock: true)
@@ -211,13 +225,14 @@ final class ClientPauses {
         guard !reacting.isEmpty else { return }
 
         for series in exchange(&reacting, with: [:]).values {
-            guard let response = series.response.take(), series.openCount == 0 else { continue }
+            guard var response = series.response.take(), series.openCount == 0 else { continue }
 
             let pause = Pause(start: now, skippedBefore: skippedTime, isBesideClock: hasSleepers || response.hadClock)
             if !isExplained(response, of: series, hasSleepers: hasSleepers) {
                 series.pause = pause
                 pauseCount += 1
             } else if !series.followsClock, !series.isOfLifecycle {
+                response.wasClockKept = isClockHeld
                 series.presumedEnd = (pause, response)
             }
         }
@@ -248,15 +263,35 @@ final class ClientPauses {
         }
     }
 
+    /// Records that the clock has moved without waiting for any client, not even for a watch.
+    func recordJump(over range: Range<Instant>) {
+        for series in series.values {
+            series.addMissed(range)
+        }
+    }
+
+    /// Records that the clock no longer runs at a rate.
+    func recordEnd(ofRate rate: Double?, at now: Instant) {
+        guard let rate, rate > 1 else { return }
+
+        for series in series.values {
+            series.speedUp = (rate, now)
+        }
+    }
+
     /// Forgets the time that has been skipped so far.
     func clear() {
         let restart = { [self] (pause: Pause) in
             Pause(start: max(pause.start, lastSkipEnd), skippedBefore: skippedTime, isBesideClock: pause.isBesideClock)
         }
 
-        series = series.filter { $0.value.openCount > 0 || $0.value.pause != nil || $0.value.response != nil }
+        series = series.filter { _, series in
+            series.openCount > 0 || series.pause != nil || series.response != nil || series.isIdleBesideClock
+        }
         for series in series.values {
             series.missed = nil
+            series.speedUp = nil
+            series.presumedEnd = series.presumedEnd.map { (restart($0.pause), $0.response) }
             series.pause = series.pause.map(restart)
             series.wait = series.wait.map(restart)
         }
@@ -306,23 +341,30 @@ final class ClientPauses {
     private func missedTime(of series: Series, since: Instant?, until: Instant?) -> String? {
         let ranges = [series.pause.flatMap(skippedRange), series.missed].compactMap { $0 }
         if let time = ranges.lazy.compactMap({ Self.length(of: $0, since: since, until: until) }).first {
-            return "the clock skipped \(time) after \(series.key), while its client neither slept on consul.clock nor "
-                + "waited for a response. " + Self.advice
+            let circumstance =
+                areClientsRemote
+                ? "but the timers of its client run in real time"
+                : "while its client neither slept on consul.clock nor waited for a response"
+            return "the clock skipped \(time) after \(series.key), \(circumstance). " + advice
         }
 
         guard case .none(let rate) = clockUse, series.request.requestIndex == 0 || series.openCount == 0 else {
             return nil
         }
-        if let rate, rate > 1 {
-            return "the clock runs \(rate.rounded() == rate ? "\(Int(rate))" : "\(rate)") times as fast as real time, "
-                + "but the client of \(series.key) doesn't use consul.clock. Pass it that clock, or use a rate of 1"
+        let earlierRate = series.speedUp.flatMap { rate, end in since.map { $0 < end } == false ? nil : rate }
+        if let rate = earlierRate ?? rate, rate > 1 {
+            let factor = rate.rounded() == rate ? "\(Int(rate))" : "\(rate)"
+            let rest =
+                areClientsRemote ? "has real timers. Use" : "doesn't use consul.clock. Pass it that clock, or use"
+            return "the clock has run \(factor) times as fast as real time, but the client of \(series.key) \(rest) "
+                + "a rate of 1"
         }
 
         guard series.openCount > 0, let wait = series.wait, skippedTime - wait.skippedBefore > Self.minTimeout,
             let time = skippedRange(in: wait).flatMap({ Self.length(of: $0, since: since, until: until) })
         else { return nil }
         return "the clock skipped \(time) while \(series.key) had no response, and a timeout in real time doesn't "
-            + "expire meanwhile. " + Self.advice
+            + "expire meanwhile. " + advice
     }
 
     /// Describes a series that only counts as ended because of what may be another client; nil if there is none.
@@ -345,7 +387,7 @@ final class ClientPauses {
 
             // A client that is still in its own sleep after the response will probably repeat the request.
             let isInDoubt = response.followingSleep.map { $0 <= lastWokenSleep || response.isSleepInDoubt }
-            guard isInDoubt ?? (clockUse == .kept),
+            guard isInDoubt ?? (series.isIdleBesideClock && !wasClockUsed(after: pause)),
                 let time = skippedRange(in: pause).flatMap({ Self.length(of: $0, since: since, until: until) })
             else { continue }
 
@@ -353,7 +395,9 @@ final class ClientPauses {
                 "\(series.key) was not repeated while the clock skipped \(time). If its client waits for a real "
                 + "timer, it has missed this time"
             let mayBeAnothers = response.followingSleep.map { $0 <= lastWokenSleep || sleepsOfOthers.contains($0) }
-            if !response.hadClock || mayBeAnothers == true && !followsClock {
+            // The code that keeps the clock without sleeping on it may be a watch.
+            let mayBeAlone = mayBeAnothers ?? matching.allSatisfy { $0.openCount == 0 }
+            if !response.hadClock || mayBeAlone && !followsClock {
                 return (reason, true)
             }
             found = found ?? (reason, false)
@@ -361,17 +405,25 @@ final class ClientPauses {
         return found
     }
 
+    /// Returns true if some code has seen the skipped time, as a cache does when it checks the age of an entry.
+    private func wasClockUsed(after pause: Pause) -> Bool {
+        guard case .taken(let lastUse?) = clockUse else { return false }
+        return lastUse - pause.start > Self.minSkip
+    }
+
     /// Describes the time that the clock has skipped since a woken client has done nothing; nil if there is none.
     var skippedAfterWakeUp: String? {
         sleeperPause.flatMap(skippedRange).flatMap { Self.length(of: $0, since: nil, until: nil) }.map {
             "the clock skipped \($0) after it had woken a client that neither slept again nor sent a request. "
-                + Self.advice
+                + advice
         }
     }
 
-    private static let advice =
-        "Unless that client had ended, it has missed this time: let it use consul.clock for all its timers, or test it "
-        + "without advancing the clock"
+    private var advice: String {
+        let alternative = areClientsRemote ? "" : "let it use consul.clock for all its timers, or "
+        return
+            "Unless that client had ended, it has missed this time: \(alternative)test it without advancing the clock"
+    }
 
     /// Formats the length of the part of a range that is within a period; nil if that is negligible.
     private static func length(of range: Range<Instant>, since: Instant?, until: Instant?) -> String? {

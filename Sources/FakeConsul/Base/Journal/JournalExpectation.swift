@@ -28,6 +28,8 @@ package struct JournalVerdict: Sendable, Hashable, CustomStringConvertible, JSON
     package let violations: [JournalEntry]
     /// A warning if requests may be missing, as at a closed port. The verdict's reason includes it.
     package internal(set) var warning: String?
+    /// True if the check is only inconclusive because a client may have missed time, and would otherwise pass.
+    var lacksOnlySkippedTime = false
 
     /// The verdict with its reason, without the requests.
     package var description: String { verdict.description }
@@ -132,6 +134,9 @@ extension JournalVerdict {
             json.member("violations", violations)
             if let warning {
                 json.member("warning", warning)
+            }
+            if lacksOnlySkippedTime {
+                json.member("lacks_only_skipped_time", true)
             }
         }
     }

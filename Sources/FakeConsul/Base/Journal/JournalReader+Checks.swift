@@ -45,7 +45,12 @@ extension JournalReader {
         // A client that has missed some time has sent too few requests. That can't explain an excess.
         var pause: String?
         if check.countsSkippedTime, isTooFew || check.expectation.hasUpperLimit {
-            pause = skippedPause(in: check.match, hasMatches: !matching.isEmpty)
+            var senders = check.match
+            if case .noIndexOlderThan = check.expectation {
+                // A client that only writes has no blocking query to miss.
+                senders.request.method = senders.request.method ?? "GET"
+            }
+            pause = skippedPause(in: senders, hasMatches: !matching.isEmpty)
             // Most such clients have ended, so they only keep a check from failing.
             if isTooFew {
                 pause = pause ?? journal.pauses.skippedAfterWakeUp
@@ -53,7 +58,7 @@ extension JournalReader {
                 warning = warning ?? journal.pauses.skippedAfterWakeUp
             }
 
-            if let (reason, isDecisive) = presumedEnd(in: check.match) {
+            if let (reason, isDecisive) = presumedEnd(in: senders) {
                 if isDecisive {
                     pause = pause ?? reason
                 } else if !isTooFew {
@@ -76,7 +81,8 @@ extension JournalReader {
             ),
             count: matching.count,
             violations: (isViolated && isTooFew ? matching : excess).prefix(JournalVerdict.maxViolations).map(entry),
-            warning: warning
+            warning: warning,
+            lacksOnlySkippedTime: pause != nil && gaps.count == 1 && !isViolated && !isTooFew && evidence != nil
         )
     }
 
@@ -153,7 +159,7 @@ extension JournalReader {
                     "earlier request",
                     detail: detail + notes
                 )
-                if let earlier, (match.since ?? now) <= now, match.until == nil,
+                if let earlier, (match.since ?? now) <= now, match.until == nil || hasEarlierMatch(match),
                     clientRecords(JournalMatch(RequestMatch(), since: match.since, until: match.until)).isEmpty
                 {
                     return (earlier, "")
@@ -173,6 +179,12 @@ extension JournalReader {
                 ? "no client has sent a request: check that it runs, and uses this simulation"
                 : "the filter matches none of \(counted(total, "request")): \(advice)"
         )
+    }
+
+    /// Returns true if a request has matched before the filter's period, which shows that the filter is right.
+    private func hasEarlierMatch(_ match: JournalMatch) -> Bool {
+        guard let since = match.since, since < (match.until ?? .latest) else { return false }
+        return !clientRecords(JournalMatch(match.request, until: since)).isEmpty
     }
 
     /// Returns the filter's agent if no client has used it, so that the other conditions were never evaluated.

@@ -61,16 +61,18 @@ final class ClientMonitor {
     func attach(to journal: Journal) {
         open = [:]
         pauses = journal.pauses
+        pauses.areClientsRemote = presence == nil
         journal.onOpen = { [weak self] in self?.requestDidBegin($0, $1) }
     }
 
+    private var isClockHeld: Bool { presence?.isClockHeld == true }
     var mayBeInProcess: Bool { presence?.mayHaveClients == true }
     /// True if a client in this process may be running.
     var mayBeRunning: Bool { hasActivity && mayBeInProcess }
     /// True if any client may be reacting to something.
     var mayBeActing: Bool { remote.isAnyAwake || mayBeRunning }
     /// True if a client may be waiting for a real timer, and so needs real time to continue.
-    var mayUseRealTimers: Bool { mayBeInProcess && (presence?.isClockHeld == false || pauses.hasPausingClient) }
+    var mayUseRealTimers: Bool { mayBeInProcess && (!isClockHeld || pauses.hasPausingClient) }
 
     var hasOpenRequests: Bool { !open.isEmpty }
 
@@ -105,11 +107,11 @@ final class ClientMonitor {
             remote.requestDidBegin(id)
         }
 
+        pauses.recordStart(of: record)
         if let presence {
             presence.recordClient()
             recordActivity()
             lastTraffic = loop.now
-            pauses.recordStart(of: record)
             countRepetition(of: record)
         }
         // The journal uses this ID for a connection that has failed.
@@ -135,19 +137,15 @@ final class ClientMonitor {
             remote.requestDidEndQuickly(id)
         }
 
-        if let presence {
+        if presence != nil {
             recordActivity()
             lastTraffic = loop.now
             failureCount += outcome == .failure ? 1 : 0
-            let hasBlocked = request.isWatch && loop.now > request.realStart
-            pauses.recordResponse(
-                to: request.record,
-                outcome,
-                hasBlocked: hasBlocked,
-                hadClock: presence.isClockHeld,
-                at: now
-            )
         }
+
+        // Outside an advance, nothing shows when a remote client has finished reacting to its watch.
+        let hasBlocked = request.isWatch && loop.now > request.realStart && (presence != nil || isAdvancing)
+        pauses.recordResponse(to: request.record, outcome, hasBlocked: hasBlocked, hadClock: isClockHeld, at: now)
     }
 
     /// Records that connections have been reset.
@@ -238,7 +236,7 @@ final class ClientMonitor {
             return false
         }
 
-        pauses.recordIdle(at: now, hasSleepers: hasSleepers)
+        pauses.recordIdle(at: now, hasSleepers: hasSleepers, isClockHeld: isClockHeld)
         return true
     }
 

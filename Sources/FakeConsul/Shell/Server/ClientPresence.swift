@@ -14,8 +14,8 @@ package final class ClientPresence: Sendable {
         }
 
         /// Records that the test's code has read the clock, or has slept on it.
-        func recordUse() {
-            presence.state { $0.hasUsedClock = true }
+        func recordUse(at time: Instant) {
+            presence.state { $0.lastUse = time }
         }
 
         deinit {
@@ -23,7 +23,9 @@ package final class ClientPresence: Sendable {
         }
     }
 
-    private let state = Locked((hasClient: false, clockCount: 0, hasUsedClock: false, blocked: IdleMonitor.Executors()))
+    private let state = Locked(
+        (hasClient: false, clockCount: 0, lastUse: Instant?.none, blocked: IdleMonitor.Executors())
+    )
 
     /// True if the test has asked for an address or keeps the clock, or a client has sent a request or slept.
     var mayHaveClients: Bool { state { $0.hasClient || $0.clockCount > 0 } }
@@ -31,10 +33,7 @@ package final class ClientPresence: Sendable {
 
     /// - Parameter rate: that of the clock; nil if it is paused.
     func clockUse(atRate rate: Double?) -> ClientPauses.ClockUse {
-        state { state in
-            guard !state.hasUsedClock else { return .used }
-            return state.clockCount > 0 ? .kept : .none(rate: rate)
-        }
+        state { $0.lastUse != nil || $0.clockCount > 0 ? .taken(lastUse: $0.lastUse) : .none(rate: rate) }
     }
 
     /// True while a synchronous test waits for the asynchronous API.

@@ -97,12 +97,14 @@ package final class ClockController {
     var isManual: Bool { virtual.isPaused && clients.presence != nil }
 
     func pause() {
+        clients.pauses.recordEnd(ofRate: virtual.rate, at: now)
         virtual.pause(at: loop.clock.now)
         inputDidArrive()
     }
 
     func resume(rate: Double) {
         lastTarget = nil
+        clients.pauses.recordEnd(ofRate: virtual.rate, at: now)
         virtual.resume(at: loop.clock.now, rate: rate)
     }
 
@@ -111,6 +113,18 @@ package final class ClockController {
         if duration > .zero {
             virtual.advance(by: duration, at: loop.clock.now)
         }
+    }
+
+    /// Performs a user's advance at once. All clients miss that time, so the journal lacks their requests.
+    package func jump(by duration: Duration) {
+        let start = now
+        skip(by: duration)
+        clients.pauses.recordJump(over: start..<max(start, now))
+    }
+
+    /// Tells the journal how the clients use the clock. Call it before a test checks their requests.
+    func reportClockUse() {
+        clients.pauses.clockUse = clients.presence?.clockUse(atRate: virtual.rate) ?? .none(rate: virtual.rate)
     }
 
     /// Moves the clock forward if the cluster is too far ahead of it. A paused clock would never catch up by itself.

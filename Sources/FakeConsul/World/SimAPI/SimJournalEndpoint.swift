@@ -5,8 +5,10 @@ enum SimJournalEndpoint {
         (.get, "/sim/v1/journal", list),
         (.get, "/sim/v1/journal/summary", summarize),
         (.delete, "/sim/v1/journal", { _ in .operation(.clearJournal) }),
-        (.post, "/sim/v1/journal/verify", verify),
+        (.post, verifyPath, verify),
     ]
+
+    static let verifyPath = "/sim/v1/journal/verify"
 
     private static let filters = [
         "method", "path", "agent", "client", "token", "status", "since", "until", "rule",
@@ -58,7 +60,8 @@ enum SimJournalEndpoint {
     }
 
     private static func verify(_ call: SimCall) throws -> SimResult {
-        let check = try JournalCheck(json: try call.body())
+        var check = try JournalCheck(json: try call.body())
+        check.countsSkippedTime = call.query["allow_skipped_time"] != "true"
         let reader = call.world.journalReader
         try reader.check(check.match)
         return .json(reader.verify(check))

@@ -289,8 +289,10 @@ struct SimDocumentEndpointTests {
 
         for (name, schema) in SimDocument.schemas.members where !Self.asked.contains(name) {
             // Only DNS queries have a DNS status, only simulation tests have processes, and a test world has no bodies.
+            // Only a host skips time.
             let missing = Set(schema.memberNames.map { name + "." + $0 }).subtracting(checker.seen).subtracting([
                 "JournalEntry.dns_status", "JournalEntry.process", "JournalEntry.body",
+                "JournalVerdict.lacks_only_skipped_time",
             ])
             expectEqual(missing, [])
         }
