@@ -279,6 +279,12 @@ extension Limit {
             + "time.",
         .noticed("A warning says if silence was observed for less than ten minutes after the last fault")
     )
+    static let longTTLs = Limit(
+        "long TTLs",
+        "Without a `duration`, a run waits for at most five minutes for the sessions and checks of its programs to expire. "
+            + "It doesn't wait if a job is still running under a fault.",
+        .noticed("A warning says so if an expectation that depends on programs passes")
+    )
     package static let realProcessIDs = Limit(
         "real process IDs",
         "Process IDs and memory addresses only follow the seed if the system permits a PID namespace, and if no other run "
@@ -369,5 +375,5 @@ extension Limit {
             computingInService, flood,
         ]
         + [skippedCheck, unknownTarget, watchHandlers, uncountedRequests, overload, capacity, busyProgram]
-        + [metrics, controlRuns, latePages, realProcessIDs, sharedFiles, settings] + harmless
+        + [metrics, controlRuns, latePages, longTTLs, realProcessIDs, sharedFiles, settings] + harmless
 }

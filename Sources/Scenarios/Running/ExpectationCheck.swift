@@ -59,6 +59,10 @@ final class ExpectationCheck {
         var window = Window(start: start.time, end: end ?? Window.never)
         window.countsFrom = start.countsFrom
         window.safetyEnd = run.convergedAt ?? Window.never
+        if run.hasProlongedFaults, run.expiryWait > .zero, !awaitsExpiry, source?.series.statistic != nil {
+            // A total must not grow while the run waits for a TTL.
+            window.safetyEnd = window.end
+        }
         window.healedAt = run.hasHealedFaults ? run.healedAt : nil
         // The final healing also ends a step, but the expectation must not see that.
         if let stepEnd, stepEnd <= window.end, stepEnd < window.healedAt ?? Window.never {
@@ -70,12 +74,28 @@ final class ExpectationCheck {
         return window
     }
 
-    /// The end of the steps; nil until then. Without a duration, pages that are on their way get the time to arrive.
+    /// The end of the steps; nil until then. Without a duration, effects that are on their way get the time to arrive.
     private var end: Duration? {
-        guard let end = run.stepsEndedAt, source is any PagingSource, run.scenario.duration == nil,
-            run.scenario.command == nil
-        else { return run.stepsEndedAt }
+        guard let end = run.stepsEndedAt, hasOpenEnd else { return run.stepsEndedAt }
+        guard source is any PagingSource else { return awaitsExpiry ? end + run.expiryWait : end }
         return if case .within? = expected?.mode { end } else { end + run.pagingTime }
+    }
+
+    private var hasOpenEnd: Bool { run.scenario.duration == nil && run.scenario.command == nil }
+
+    /// True if the window includes the time for which the programs' TTLs and lock-delays can hide a violation.
+    ///
+    /// It is false for a total or a percentage, because a longer window would change the meaning of its limit.
+    private var awaitsExpiry: Bool {
+        guard hasOpenEnd, run.expiryTime > .zero, let source, !(source is any PagingSource),
+            source.inputs.contains(.programs), let expectation = expected?.expectation
+        else { return false }
+        guard let statistic = source.series.statistic else { return true }
+
+        let isTotal = expectation.threshold.unit == .count
+        let limitsWorstCase = statistic.neverFalls && !isTotal
+        let forbidsAny = !expectation.accepts(isTotal ? 1 : .leastNonzeroMagnitude)
+        return expectation.acceptsZero && (limitsWorstCase || forbidsAny)
     }
 
     /// The window that decides the expectation, and another one in which a violation counts too.
@@ -194,7 +214,27 @@ final class ExpectationCheck {
         return alerts.gaps(of: expected.condition, expected.expectation, pages: pages)
     }
 
+    /// A program can react to a command's write before that command has exited, and so just before the window.
     private func judge(in window: Window, _ limits: LimitLog) -> Judgement {
+        let exact = judgeExactly(in: window, limits)
+        guard let start = run.lastMomentOfCommand(before: trigger, at: window.start),
+            source == nil || source?.series.statistic == .count
+        else { return exact }
+
+        var wider = window
+        wider.countsFrom = start
+        let withReactions = judgeExactly(in: wider, limits)
+        guard exact.verdict.isPass, withReactions.verdict.isFailure else {
+            return withReactions.verdict.isPass ? withReactions : exact
+        }
+
+        let reason =
+            "it fails if the last moment of the step's command counts (\(withReactions.verdict.reason)); write with "
+            + "put or request instead, or end the command with sleep 1 to leave that moment out"
+        return Judgement(.inconclusive(reason))
+    }
+
+    private func judgeExactly(in window: Window, _ limits: LimitLog) -> Judgement {
         guard let source, let expectation = expected?.expectation else {
             return limits.qualify(checkJournal(in: window), dependingOn: [.programs, .requests])
         }
@@ -202,6 +242,12 @@ final class ExpectationCheck {
         var series = source.series
         series.hasEnded = true
         series.gaps = gaps(of: source, for: expectation, in: window, limits)
+        if awaitsExpiry, run.expiryTime > run.expiryWait + run.timing.coolDownTime, !window.isStep {
+            let text =
+                "a session or a check of a program can take \(GoDuration.format(run.expiryTime)) to expire, but the run "
+                + "ended sooner; set a duration"
+            series.gaps.append(Gap(.pass, LimitEncounter(.longTTLs, text).text, effect: .warning))
+        }
         return Judge.judge(expectation, series, in: window)
     }
 
@@ -232,7 +278,7 @@ final class ExpectationCheck {
         }
 
         var whole = window
-        whole.end = Window.never
+        whole.end = window.healedAt == nil ? window.graceEnd ?? Window.never : Window.never
         guard result.isFailure, !window.isStep, case let later = verdict(in: whole), later.isPass else {
             return Judgement(result, at: window.end)
         }

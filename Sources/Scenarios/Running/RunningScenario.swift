@@ -63,6 +63,10 @@ package final class RunningScenario {
     private var skippedTime: Duration?
     /// The time after which no step starts. Healing follows, unless it would decide an expectation.
     private(set) var stepsEndedAt: Duration?
+    /// The longest `ProgramSet.expiryTime` at the start of any step, and at the end of the steps.
+    private(set) var expiryTime = Duration.zero
+    /// The part of that time for which expectations may wait after the end of the steps.
+    private(set) var expiryWait = Duration.zero
     /// True if the command has exited before the steps had ended.
     private(set) var isCutShort = false
     private(set) var healedAt: Duration?
@@ -75,6 +79,7 @@ package final class RunningScenario {
     private var finish: ((ScenarioRun) -> Void)?
 
     package static let journalCapacity = 200_000
+    private static let maxExpiryWait = Duration.seconds(300)
 
     init(
         _ resolved: ResolvedScenario,
@@ -287,6 +292,7 @@ package final class RunningScenario {
     func recordStart(ofStep number: Int) {
         let action = scenario.steps[number].action
         timeline.recordStep(number, at: now)
+        updateExpiryTime()
         if !action.isFault {
             recorder?.note(action.summary, from: "step \(number + 1)")
         }
@@ -294,6 +300,11 @@ package final class RunningScenario {
             programs?.requestsBeforeSteps = testbed.journal.exposure.requests
         }
         programs?.log.record("start", of: scenario.steps[number], number, at: testbed.now)
+    }
+
+    private func updateExpiryTime() {
+        // The final healing is considered once a second.
+        expiryTime = max(expiryTime, programs?.expiryTime.roundedDown(to: .seconds(1)) ?? .zero)
     }
 
     func recordEnd(ofStep number: Int) {
@@ -329,9 +340,12 @@ package final class RunningScenario {
         guard stepsEndedAt == nil, !isOver else { return }
 
         evaluate()
+        updateExpiryTime()
         stepsEndedAt = now
         isCutShort = isEarly
         hasHealedFaults = timeline.hasActiveFaults
+        // A job may need the final healing to finish.
+        expiryWait = hasHealedFaults && programs?.unfinishedJob != nil ? .zero : min(expiryTime, Self.maxExpiryWait)
         for (what, reason) in isEarly ? [] : steps.unstarted {
             isIncomplete = true
             recordViolation(what, reason)
@@ -349,9 +363,11 @@ package final class RunningScenario {
         return hasHealedFaults ? stepsEndedAt + Expectation.recoveryTime : convergedAt ?? Window.never
     }
 
-    /// The end of what the user's own checks may see; nil if the aftermath of the steps counts too.
+    /// The end of what the user's own checks may see; nil if late pages count too.
     var historyEnd: Duration? {
-        guard let stepsEndedAt, scenario.duration != nil || hasHealedFaults else { return nil }
+        guard let stepsEndedAt, scenario.duration != nil || hasHealedFaults else {
+            return receivers.isEmpty ? convergedAt : nil
+        }
         return scenario.duration == nil ? max(stepsEndedAt, jobsEnd ?? stepsEndedAt) : stepsEndedAt
     }
 
@@ -574,6 +590,9 @@ package final class RunningScenario {
         judge()
         observer.onChange = {}
         warnings += judgements.flatMap(\.warnings) + (programs?.warnings ?? [])
+        if let conflict = programs?.catalogConflict(), !judgements.contains(where: { $0.remark == conflict }) {
+            warn(conflict)
+        }
         if faultFilter == nil {
             faultLog.gaps.forEach { recordDoubt("the faults", $0) }
         }

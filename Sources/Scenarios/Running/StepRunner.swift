@@ -239,12 +239,11 @@ final class StepRunner {
         let loads = resolved.starts.indices.filter { run.timeline.loads[$0] == nil }
         if steps.isEmpty, loads.isEmpty {
             let endOfSetup = scenario.given.compactMap(\.duration).max() ?? .zero
-            return run.after(max(.zero, endOfSetup - run.now) + run.timing.coolDownTime) { [self] in
-                // The aftermath of a restart includes the program's start.
-                guard let end = run.programs?.endOfSlowStarts, end + run.timing.coolDownTime > run.testbed.now else {
-                    return run.endSteps()
+            let deadline = run.now + Self.conditionTimeout
+            return wait(while: \.isDeploying, until: deadline) { [self] in
+                run.after(max(.zero, endOfSetup - run.now) + run.timing.coolDownTime) { [self] in
+                    endAfterSlowStarts(until: deadline)
                 }
-                run.after(end + run.timing.coolDownTime - run.testbed.now) { [self] in run.endSteps() }
             }
         }
 
@@ -266,6 +265,49 @@ final class StepRunner {
                 }
             }
         }
+    }
+
+    /// A deployment outlasts its step.
+    private var isDeploying: Bool {
+        run.timeline.faults.contains { span in
+            if case .deploy? = span.state?.fault { span.to == nil } else { false }
+        }
+    }
+
+    private var hasStartingInstance: Bool { run.testbed.state.hasStartingInstance }
+
+    /// Waits for simulated instances, or ends the steps at the deadline, because a fault can block them forever.
+    private func wait(
+        while isBusy: KeyPath<StepRunner, Bool>,
+        until deadline: Duration,
+        then resume: @escaping () -> Void
+    ) {
+        guard self[keyPath: isBusy] else { return resume() }
+        guard run.now >= deadline else {
+            return run.after(.seconds(1)) { [self] in wait(while: isBusy, until: deadline, then: resume) }
+        }
+
+        let reason = "the scenario has waited in vain for instances to be deployed or to start; set a duration"
+        // That time would make any percentage look good.
+        if resolved.conditions.contains(where: { run.sources[$0.condition].series.statistic?.neverFalls == false }) {
+            run.recordDoubt("the end", reason)
+        } else {
+            run.warn(reason)
+        }
+        run.endSteps()
+    }
+
+    /// The aftermath of a restart includes the start of the instance or the program.
+    private func endAfterSlowStarts(until deadline: Duration) {
+        guard !hasStartingInstance else {
+            return wait(while: \.hasStartingInstance, until: deadline) { [self] in
+                run.after(run.timing.coolDownTime) { [self] in endAfterSlowStarts(until: deadline) }
+            }
+        }
+        guard let end = run.programs?.endOfSlowStarts, end + run.timing.coolDownTime > run.testbed.now else {
+            return run.endSteps()
+        }
+        run.after(end + run.timing.coolDownTime - run.testbed.now) { [self] in run.endSteps() }
     }
 
     /// The steps and loads that have not started, each with the reason if it has waited for a condition.

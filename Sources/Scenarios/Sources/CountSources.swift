@@ -88,7 +88,9 @@ final class OutputSource: SeriesSource {
 
     /// A line after the window may only have been printed because another expectation has prolonged the faults.
     private func lateHealing(after window: Window) -> Gap? {
-        guard let end = run.stepsEndedAt, run.hasProlongedFaults else { return nil }
+        guard let end = run.stepsEndedAt, run.hasProlongedFaults, (run.healedAt ?? run.now) > window.end else {
+            return nil
+        }
 
         var gap = Gap(.failure, "the run had kept its faults for another expectation; test the two separately")
         gap.trial = min(max(end, window.end) + .nanoseconds(1), Window.never)..<Window.never

@@ -154,7 +154,7 @@ extension RunningScenario {
     /// A watch can report a write before the step has got its response. That call still comes `after` the step.
     fileprivate func startOfCalls(after trigger: ResolvedScenario.Trigger, at now: Duration) -> Duration {
         guard case .afterStep(let step) = trigger, !scenario.steps[step].takesTime else {
-            return trigger.countingStart(at: now)
+            return lastMomentOfCommand(before: trigger, at: now) ?? trigger.countingStart(at: now)
         }
         return timeline.steps.first { $0.step == step }?.at ?? now
     }

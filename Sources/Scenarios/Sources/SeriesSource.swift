@@ -131,6 +131,13 @@ extension RunningScenario {
 
     private static let maxSamples = 2_000_000
 
+    /// Returns the time from which a program can have reacted to the last write of a `run` step that ends now. It is
+    /// nil for a trigger that waits for anything else.
+    func lastMomentOfCommand(before trigger: ResolvedScenario.Trigger, at now: Duration) -> Duration? {
+        guard case .afterStep(let step) = trigger, case .run = scenario.steps[step].action else { return nil }
+        return timeline.steps.last { $0.step == step }.map { max($0.at, now - .milliseconds(100)) }
+    }
+
     func datacenter(of condition: Condition) -> String {
         condition.datacenter ?? testbed.agents[0].datacenter
     }

@@ -21,6 +21,8 @@ final class StateSource: SeriesSource {
     /// The properties of the series, without its samples.
     private var template = Series(.states([]), completeUntil: .zero)
     private var subject: Subject?
+    /// The service whose instances it counts, if any.
+    private var service: String?
     /// The first time at which the subject has existed, and the time at which it last ceased to.
     private var existence: (from: Duration, until: Duration?)?
 
@@ -67,7 +69,12 @@ final class StateSource: SeriesSource {
     }
 
     func gaps(for expectation: Expectation, in window: Window) -> [Gap] {
-        let gaps = run.lackOfCause(for: expectation)
+        var gaps = run.lackOfCause(for: expectation)
+        if let service, expectation.mode.mayBeFalse, !window.isStep,
+            let conflict = run.programs?.catalogConflict(of: service)
+        {
+            gaps.append(Gap(.passWithoutChange, conflict))
+        }
         guard let subject else { return gaps }
 
         let forbidsAny = expectation.acceptsZero && !expectation.accepts(1)
@@ -105,6 +112,7 @@ extension StateSource {
             Sample(count: run.testbed.state.passingCount(condition.subject, in: run.datacenter(of: condition)))
         }
         source.subject = Subject(absence: "the service never had a passing instance") { $0.number != 0 }
+        source.service = condition.subject
         return source
     }
 

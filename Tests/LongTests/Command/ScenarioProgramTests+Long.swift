@@ -15,7 +15,7 @@ extension ScenarioProgramTests {
         #"program "app" { command = "sleep 9; curl -s 'localhost:8500/v1/kv/a#[1-300]' >/dev/null; sleep 9999" } "#
         + #"step { fail = "wrapped-error"  for = "9s" } "#
 
-    private static let blip = #" step "a" { at = "3s"  crash = "follower"  for = "1s" }"#
+    static let blip = #" step "a" { at = "3s"  crash = "follower"  for = "1s" }"#
     private static let semaphore =
         #"program "app" { command = "\#(BuiltCommand.path) lock -n 2 a sleep 5"  replicas = 4  job = true } "#
 

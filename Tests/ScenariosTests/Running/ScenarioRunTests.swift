@@ -229,6 +229,39 @@ struct ScenarioRunTests {
         try expectLessThan(require(run.timeline.faults.first?.to), .seconds(60))
     }
 
+    @Test(arguments: [("20s", true), ("1h", false)])
+    func scenario_waitsForItsDeployment_orWarns(startTime: String, finishes: Bool) throws {
+        let file = #"""
+            instances "web" { count = 2  starts_in = "\#(startTime)" }
+            step { deploy = "web" }
+            """#
+        let run = try Scenario(parsing: file).run()
+
+        try expectGreaterThan(require(run.healedAt), .seconds(50))
+        expectEqual(run.description.contains("waited in vain"), !finishes)
+    }
+
+    @Test func percentage_isInconclusive_ifADeploymentNeverFinishes() throws {
+        let file = #"""
+            instances "web" { count = 2  starts_in = "1h" }
+            load "shop" { callers = 1  service = "web"  rate = "6/m" }
+            step { deploy = "web" }
+            expect { that = "errors of shop < 50%" }
+            """#
+        try expect(Scenario(parsing: file).run().verdict.reason, contains: "waited in vain")
+    }
+
+    @Test(arguments: [#"restart = "web-1""#, #"crash = "web-1"  for = "10s""#])
+    func scenario_waitsForASlowInstance(action: String) throws {
+        let file = #"""
+            instances "web" { count = 2  starts_in = "40s" }
+            step { \#(action) }
+            expect { that = "instances of web = 2" }
+            """#
+        let run = try Scenario(parsing: file).run()
+        expect(run.passed, "\(run)")
+    }
+
     @Test func stepThatCannotRun_abortsTheRun() throws {
         let run = try Scenario("No real time.") { Step(.run("true")) }.run()
         expect(run.isAborted)

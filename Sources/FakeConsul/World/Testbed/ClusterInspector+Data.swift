@@ -64,6 +64,39 @@ extension ClusterInspector {
         }
     }
 
+    /// Returns the longest time that Consul can take to act if the programs of an agent stop working: until a check
+    /// fails, or until a session has expired and its locks are free again.
+    package func expiryTime(at agent: Int) -> Duration {
+        let agent = cluster.agents[agent]
+        // A longer TTL belongs to a check whose status is set by hand.
+        let ofChecks = agent.local.runners.all.map { max($0.type.ttl, $0.type.interval) }.filter {
+            $0 <= .seconds(3_600)
+        }
+
+        let sessions = cluster.newestStore(of: agent.identity.datacenter)?.sessions.all ?? []
+        let ofSessions = sessions.filter { $0.node == agent.identity.nodeName }.map { session -> Duration in
+            // Consul waits for twice the TTL. Without a TTL, gossip has to notice the failure.
+            let expiry = max((session.ttlDuration ?? .zero) * 2, .seconds(20))
+            return expiry + max(.zero, min(session.lockDelay, Session.maxLockDelay))
+        }
+        return (ofChecks + ofSessions).max() ?? .zero
+    }
+
+    /// Returns true if the catalog has an agent's node name with another node ID, so that the agent has not updated it.
+    ///
+    /// - Parameter service: a service that this node must have; nil for any node.
+    package func hasNodeIDConflict(at agent: Int, listing service: String?) -> Bool {
+        let identity = cluster.agents[agent].identity
+        guard let catalog = cluster.newestStore(of: identity.datacenter)?.catalog,
+            let node = catalog.node(named: identity.nodeName)?.value, !node.id.isEmpty, node.id != identity.nodeID
+        else { return false }
+        guard let service else { return true }
+        return catalog.health(of: catalog.instances(of: service)).contains { $0.node.value.name == node.name }
+    }
+
+    /// True while a simulated instance waits for the end of its `starts_in`.
+    package var hasStartingInstance: Bool { cluster.instances.all.contains { $0.start != nil } }
+
     /// Returns the name of the process that holds a lock, or else that of its session's agent.
     package func holder(of key: String, in datacenter: String) -> String? {
         cluster.holder(of: key, in: datacenter).map(cluster.name)

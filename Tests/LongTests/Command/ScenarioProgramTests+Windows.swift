@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulTestSupport
+import Testing
+
+@testable import CommandTests
+@testable import FakeConsulHarness
+
+/// The window of an expectation includes the effects of its steps, however early or late they come.
+extension ScenarioProgramTests {
+    /// Registers a service whose check passes, and then repeats a command.
+    private static func service(ttl: String, repeating command: String) -> String {
+        """
+        program "app" {
+          command = <<EOF
+        agent=localhost:8500/v1/agent
+        curl -sXPUT $agent/service/register -d '{"Name":"api","Check":{"TTL":"\(ttl)","Status":"passing"}}'
+        while sleep 20; do \(command); done
+        EOF
+        }
+
+        """
+    }
+
+    @Test(
+        arguments: [
+            #"always = "instances of api = 1""#, #"that = "instances of api = 1""#,
+            #"that = "instances of api = 1"  within = "30s""#,
+        ],
+        [true, false]
+    )
+    func run_waitsForATTL(expectation: String, sendsHeartbeats: Bool) async throws {
+        let command = sendsHeartbeats ? "curl -sXPUT $agent/check/pass/service:api" : ":"
+        let outcome = try await run(
+            Self.service(ttl: "1m", repeating: command) + "expect { \(expectation) }" + Self.blip
+        )
+        expectEqual(outcome.status, sendsHeartbeats ? 0 : 2, "\(outcome)")
+    }
+
+    @Test func run_warnsOfATTL_thatItDoesNotWaitFor() async throws {
+        let text = Self.service(ttl: "30m", repeating: ":") + #"expect { always = "instances of api = 1" }"#
+        try await file_getsItsVerdict(text: text, status: 0, message: "(limit: long TTLs)")
+    }
+
+    @Test func run_waitsForALockDelay() async throws {
+        let text = """
+            program "app" { command = "\(BuiltCommand.path) lock a 'echo lead; sleep 999'; sleep 999"  replicas = 2 }
+            probe "p" { of = "app"  output = "lead" }
+            step { partition = "holder:a/.lock" }
+            expect { always = "passing of p <= 1" }
+            """
+        try await file_getsItsVerdict(text: text, status: 2, message: "got 2")
+    }
+
+    @Test(arguments: [true, false])
+    func registration_isNotAssumed_afterAnAgentHasLostItsData(isGraceful: Bool) async throws {
+        let text = """
+            step "wipe" { restart = "agent:app-1"  wipe_data = true  graceful = \(isGraceful) }
+            expect { after = "wipe"  that = "instances of api = 1"  within = "30s" }
+            """
+        try await file_getsItsVerdict(
+            text: Self.service(ttl: "1m", repeating: ":") + text,
+            status: isGraceful ? 2 : 3,
+            message: isGraceful ? "got 0" : "can't update the catalog"
+        )
+    }
+
+    private static let besideATTL: [(String, Int32)] = [
+        (
+            #"probe "p" { of = "app"  output = "beat" } step { wait = "15s"  crash = "s3" } expect { that = "lines of p <= 3" }"#,
+            0
+        ),
+        (#"expect { command = "test $(grep -c beat) -le 1" }"#, 0),
+        (#"expect { journal = { match = { path = "/v1/agent/check/pass/*" }  at_least = 3 } }"#, 2),
+        (#"program "j" { job = true  command = "sleep 40; curl -s localhost:8500" } step { crash = "agent:j-1" }"#, 0),
+        (
+            #"instances "web" { count = 2 } step { restart = "agent:app-1"  wipe_data = true } expect { that = "instances of web = 2" }"#,
+            0
+        ),
+    ]
+
+    @Test(arguments: besideATTL)
+    func expectationOnAService_changesNoOtherResult(rest: String, status: Int32) async throws {
+        let service = Self.service(ttl: "1m", repeating: "curl -sXPUT $agent/check/pass/service:api; echo beat")
+        let outcome = try await run(service + #"expect { always = "instances of api = 1" } "# + rest)
+        expectEqual(outcome.status, status, "\(outcome)")
+    }
+
+    private static let reactions: [(String, String, Int32)] = [
+        ("0.05", #"that = "lines of p = 1""#, 0),
+        ("0.05", #"that = "requests of /v1/kv/b >= 1""#, 0),
+        ("0.05", #"journal = { match = { path = "/v1/kv/b" }  at_least = 1 }"#, 0),
+        ("0.05", #"journal = { match = { method = "PUT" }  exactly = 0 }"#, 0),
+        ("0.05", #"that = "lines of p = 0""#, 3),
+        ("1", #"that = "lines of p = 0""#, 0),
+        ("1", #"that = "requests of /v1/kv/b = 0""#, 0),
+        ("1", #"that = "requests of /v1/kv/typo = 0""#, 3),
+    ]
+
+    @Test(arguments: reactions)
+    func reaction_comesAfterACommand_inItsLastMoment(rest: String, expectation: String, status: Int32) async throws {
+        let text = """
+            given { put = "a"  value = "old" }
+            program "app" {
+              command = "\(BuiltCommand.path) watch -type key -key a 'echo changed; curl -s localhost:8500/v1/kv/b'"
+            }
+            probe "p" { of = "app"  output = "changed" }
+            step "write" { at = "5s"  run = "curl -sXPUT -d new $CONSUL_HTTP_ADDR/v1/kv/a; sleep \(rest)" }
+            expect { after = "write"  \(expectation) }
+            """
+        let outcome = try await run(text)
+        expectEqual(outcome.status, status, "\(outcome)")
+    }
+}
