@@ -76,8 +76,10 @@ struct ScenarioProgramTests {
         expect(outcome.output, contains: "2 scenarios: 1 passed, 1 failed")
         for report in [outcome.output, read("r.xml")] {
             expect(report, contains: "failed at 3.0s: unexpected exit of app")
-            expect(report, contains: "3.000s  cluster   app-1 exits with status 3")
-            expect(report, contains: "3.000s  app-1     prints: oops")
+            // The milliseconds depend on the installed shell.
+            let events = report.replacing(#/ 3\.00\ds/#, with: " 3.000s")
+            expect(events, contains: "3.000s  cluster   app-1 exits with status 3")
+            expect(events, contains: "3.000s  app-1     prints: oops")
         }
         expectEqual(read("r.xml").components(separatedBy: "<failure").count - 1, 1)
 
