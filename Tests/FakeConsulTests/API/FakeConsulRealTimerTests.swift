@@ -153,6 +153,23 @@ struct FakeConsulRealTimerTests {
         }
     }
 
+    @Test func limit_passesWithAWarning_ifAWatchOfTheSamePathHasTheClock() async throws {
+        try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
+            let watch = Task { [clock = consul.clock] in
+                _ = try await TestClient.status(of: "GET /v1/kv/a?index=999&wait=10m", at: consul.address)
+                try await clock.sleep(for: .seconds(1))
+            }
+            defer { watch.cancel() }
+            try await consul.wait(for: .blockedQueries(1), within: .unlimited)
+            _ = try await TestClient.status(of: Self.poll, at: consul.address)
+
+            try await consul.advance(by: .seconds(300))
+            let result = await consul.check(.all, .atMost(10))
+            expect(result.isPass)
+            expect(result.warning ?? "", hasPrefix: "GET /v1/kv/a was not repeated")
+        }
+    }
+
     @Test func limit_isConclusive_afterTheParallelStartOfAClientWithTheClock() async throws {
         try await withFakeConsul(.init(servers: 3, seed: 1, clock: .manual)) { consul in
             let client = Task { [clock = consul.clock] in
@@ -279,6 +296,21 @@ struct FakeConsulRealTimerTests {
             try await consul.advance(by: .seconds(60))
             expectLessThan(clock.now, expiry)
             try await consul.verify(.all, .exactly(1))
+            await expectNil(consul.check(.all, .exactly(1)).warning)
+        }
+    }
+
+    @Test func limit_passesWithAWarning_ifAnotherClientMayHaveReadTheTime() async throws {
+        try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
+            let clock = consul.clock
+            _ = try await TestClient.status(of: Self.poll, at: consul.address)
+            _ = try await TestClient.status(of: "GET /v1/kv/cached", at: consul.address)
+
+            try await consul.advance(by: .seconds(60))
+            _ = clock.now
+            let result = await consul.check(JournalMatch(.get("/v1/kv/a")), .atMost(10))
+            expect(result.isPass)
+            expect(result.warning ?? "", hasPrefix: "GET /v1/kv/a was not repeated")
         }
     }
 

@@ -62,6 +62,8 @@ final class ClientPauses {
         /// The latest request.
         var request: JournalRecord
         var openCount = 0
+        /// The part of the open requests that are blocking queries.
+        var openWatchCount = 0
         var isOpenRequestTriggered = false
         /// The response that the client may still be reacting to.
         var response: Response?
@@ -89,6 +91,11 @@ final class ClientPauses {
         /// True if it only counts as ended because some code keeps the clock.
         var isIdleBesideClock: Bool {
             presumedEnd.map { $0.response.wasClockKept && $0.response.followingSleep == nil } ?? false
+        }
+
+        func countOpen(_ request: JournalRecord, _ change: Int) {
+            openCount += change
+            openWatchCount += request.requestIndex > 0 ? change : 0
         }
 
         func addMissed(_ range: Range<Instant>) {
@@ -144,7 +151,7 @@ final class ClientPauses {
         guard let series = series(of: request, mayAdd: series.count < Journal.defaultCapacity) else { return }
 
         series.request = request
-        series.openCount += 1
+        series.countOpen(request, 1)
         series.isOpenRequestTriggered =
             if case .response(let time)? = trigger { request.at - time <= Self.minSkip } else { trigger != nil }
         series.followsClock = series.followsClock || series.isOpenRequestTriggered
@@ -184,14 +191,14 @@ final class ClientPauses {
             trigger = .response(at: now)
         }
 
-        series.openCount -= 1
+        series.countOpen(request, -1)
         series.response = Response(outcome: outcome, time: now, wasTriggered: wasTriggered, hadClock: hadClock)
         reacting[series.key] = series
         respondedSinceSleep[series.key] = series
     }
 
     func recordHangUp(of request: JournalRecord) {
-        series(of: request, mayAdd: false)?.openCount -= 1
+        series(of: request, mayAdd: false)?.countOpen(request, -1)
         lacksReaction = false
     }
 
@@ -225,7 +232,8 @@ final class ClientPauses {
         guard !reacting.isEmpty else { return }
 
         for series in exchange(&reacting, with: [:]).values {
-            guard var response = series.response.take(), series.openCount == 0 else { continue }
+            // A watch that began before the response is another client's.
+            guard var response = series.response.take(), series.openCount == series.openWatchCount else { continue }
 
             let pause = Pause(start: now, skippedBefore: skippedTime, isBesideClock: hasSleepers || response.hadClock)
             if !isExplained(response, of: series, hasSleepers: hasSleepers) {
@@ -379,6 +387,7 @@ final class ClientPauses {
         let all = newestFirst
         let matching = all.filter { isMatch($0.request) }
         let followsClock = matching.contains { $0.followsClock }
+        let hasSeveralSeries = all.count(where: { !$0.isOfLifecycle }) > 1
         let sleepsOfOthers = Set(all.filter { !isMatch($0.request) }.map { $0.presumedEnd?.response.followingSleep })
 
         var found: (reason: String, isDecisive: Bool)?
@@ -387,7 +396,9 @@ final class ClientPauses {
 
             // A client that is still in its own sleep after the response will probably repeat the request.
             let isInDoubt = response.followingSleep.map { $0 <= lastWokenSleep || response.isSleepInDoubt }
-            guard isInDoubt ?? (series.isIdleBesideClock && !wasClockUsed(after: pause)),
+            // A cache reads the time instead of repeating its request, but another client may have read it.
+            let mayBeCache = series.isIdleBesideClock && wasClockUsed(after: pause)
+            guard isInDoubt ?? (series.isIdleBesideClock && (!mayBeCache || hasSeveralSeries)),
                 let time = skippedRange(in: pause).flatMap({ Self.length(of: $0, since: since, until: until) })
             else { continue }
 
@@ -397,7 +408,7 @@ final class ClientPauses {
             let mayBeAnothers = response.followingSleep.map { $0 <= lastWokenSleep || sleepsOfOthers.contains($0) }
             // The code that keeps the clock without sleeping on it may be a watch.
             let mayBeAlone = mayBeAnothers ?? matching.allSatisfy { $0.openCount == 0 }
-            if !response.hadClock || mayBeAlone && !followsClock {
+            if !mayBeCache, !response.hadClock || mayBeAlone && !followsClock {
                 return (reason, true)
             }
             found = found ?? (reason, false)
