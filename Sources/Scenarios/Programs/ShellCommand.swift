@@ -11,9 +11,10 @@ enum ShellCommand {
     static func replacingTheShell(_ command: String) -> String {
         let command = unindented(command)
         let words = command.trimmingWhitespace()
-        let first = words.prefix { !$0.isWhitespace }
+        let assignments = words.prefixMatch(of: /(?:\w+=(?:'[^']*'|"[^"]*"|[^\s'"])*\s+)+/)?.output ?? ""
+        let first = words.dropFirst(assignments.count).prefix { !$0.isWhitespace }
         guard isSimple(words), !["exec", "exit", "eval", "."].contains(first) else { return command }
-        return (first.contains("=") ? "exec env " : "exec ") + words
+        return (words.prefix { !$0.isWhitespace }.contains("=") ? "exec env " : "exec ") + words
     }
 
     /// Removes the indentation that all lines have. HCL's `<<-` can leave some, which hides the end of a here-document.

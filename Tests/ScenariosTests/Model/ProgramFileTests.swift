@@ -81,7 +81,7 @@ struct ProgramFileTests {
         for command in ["./a --b 'c; d' 2>&1", #"a "$(b)" \; c"#] {
             expectEqual(ShellCommand.replacingTheShell(command), "exec " + command)
         }
-        for command in ["a && b", "a | b", "a\nb", "exec a", "exit 1"] {
+        for command in ["a && b", "a | b", "a\nb", "exec a", "exit 1", "A=b exec c", #"A="b c" D= exec e"#] {
             expectEqual(ShellCommand.replacingTheShell(command), command)
         }
         expectEqual(ShellCommand.replacingTheShell("A=b c\n"), "exec env A=b c")
