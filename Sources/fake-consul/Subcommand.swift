@@ -320,7 +320,8 @@ struct CommandCall {
             }
 
             rest = try flags.parse(rest) { name, value in
-                if flagsFirst {
+                // Our own commands check their other values later, with better messages.
+                if flagsFirst || flags.flags.contains(where: { $0.name == name && $0.isSwitch }) {
                     try flags.check(value, of: name)
                 }
                 values[name] = value

@@ -78,6 +78,8 @@ extension Subcommand {
         options.servers = cluster.servers
         options.skipped = skipped
         options.groupWait = try call.duration("group-wait", in: PrometheusSettings.groupWaitRange) ?? settings.groupWait
+        guard call.names("severity") != [] else { throw CommandError("-severity: needs a value, such as critical") }
+
         options.severities = call.names("severity") ?? settings.severities
         options.keepsCharts = call.needsCharts
         return try LoadedRules(RuleFile(merging: paths.map(readRules)), options)

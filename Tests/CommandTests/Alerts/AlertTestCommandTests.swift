@@ -49,6 +49,8 @@ struct AlertTestCommandTests {
         ("a.yml -skip Down", "", "has no alert that uses a metric of Consul"),
         ("a.yml -only election -skip election", "", "No outage is left"),
         ("a.yml -severity critical", "", "the severities are warning"),
+        ("a.yml -severity=", "", "-severity: needs a value"),
+        ("a.yml -exporter=no", "", #"invalid boolean value "no" for -exporter"#),
         ("a.yml -deadline soon", "", "must be a duration from 1s to 2h"),
         ("a.yml -group-wait -1s", "", "must be a duration from 0s to 1h"),
         ("b.yml", "", "no such file"),
