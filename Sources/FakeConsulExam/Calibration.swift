@@ -581,7 +581,7 @@ final class Calibration: ReplicaObserver {
         replicas.perform(steps, until: { !self.model.claims.isEmpty }) { [self] in
             if model.claims.isEmpty {
                 model.notShown.append(
-                    "its locks: print whether it leads, and if it already does, name that text with -claim"
+                    "the locks: print whether the program leads. If it already does, name that text with -claim"
                 )
             }
             resume()

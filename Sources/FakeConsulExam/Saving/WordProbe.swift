@@ -54,7 +54,15 @@ struct WordProbe {
 
     /// Returns the fields of a probe that passes if the state has the word.
     func fields(containing word: String) -> [(name: String, value: JSONValue)] {
-        pathField + [("contains", .string(label + word))]
+        pathField + [("contains", .string(text(of: word)))]
+    }
+
+    /// Adds the character after the word, if the state has a longer word with the same start, such as `10.0.0.10`.
+    private func text(of word: String) -> String {
+        let tokens = lines.flatMap { Token.all(in: $0.utf8) }
+        let isPrefix = tokens.contains { $0.word != word && $0.word.hasPrefix(word) }
+        let separator = isPrefix ? tokens.first { $0.word == word }?.separator.prefix(1) : nil
+        return label + word + (separator ?? "")
     }
 
     private var pathField: [(name: String, value: JSONValue)] { jsonPath.map { [("json", .string($0))] } ?? [] }
@@ -77,7 +85,7 @@ struct WordProbe {
             return (fields(containing: word), "passing of state = \(isPresent ? 1 : 0)")
         }
 
-        let count = lines.count { $0.contains(label + original) }
+        let count = lines.count { $0.contains(text(of: original)) }
         let comparison = (isPresent ? ">" : "<") + (isOn ? "" : "=")
         return (fields(containing: word), "lines of state \(comparison) \(count)")
     }

@@ -316,7 +316,8 @@ extension ClientRule {
         reason: "The program uses outdated data until it is restarted.",
         advice: """
             Replace your data with every successful response, including the first one after an error. Accept \
-            null values, repeated tags and 64-bit indexes. If an instance has no address, use that of its node.
+            null values, repeated tags and 64-bit indexes. If an instance has no address, use that of its node. \
+            An instance may also have no port.
             """
     )
     package static let stopsAtOneFailure = Self(
