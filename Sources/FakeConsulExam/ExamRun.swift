@@ -571,7 +571,7 @@ final class ExamRun: ReplicaObserver {
                 since: start,
                 "\(hasGivenUp ? "gives up" : "still waits") after \(time.roughText) on \(request)"
             )
-            if !hasGivenUp, !usage.isVirtual, time > .seconds(70) {
+            if !hasGivenUp, !usage.isVirtual, time > ClientRule.usualTimeout {
                 report(.noTimeout, .notChecked, Self.lackOfTime)
             }
         }

@@ -125,12 +125,8 @@ def check_report_of_real_prometheus():
         "Expiry": "consul_agent_tls_cert_expiry < 14 * 86400",
         "NotSimulated": "consul_serf_snapshot_compact > 0",
     }
-    group = [
-        {"alert": name, "expr": query, "labels": {"severity": "critical"}}
-        for name, query in rules.items()
-    ]
     with copy_of_examples() as folder:
-        (folder / "rules.yml").write_text(json.dumps({"groups": [{"name": "a", "rules": group}]}))
+        write_rules(folder, [{"alert": name, "expr": query} for name, query in rules.items()])
         flags = ["-only=dead-server", "-seed=1", "-report", folder / "a.html"]
         text = subprocess.check_output(
             [BINARY, "alerts", "test", folder / "pipeline/monitor.hcl", *flags], text=True
@@ -149,6 +145,25 @@ def check_report_of_real_prometheus():
     assert {value for _, value in chart["curves"][0]["points"]} == {0, 1}, chart
 
 
+def check_slow_rules_in_real_prometheus():
+    for outage, rule, reason in [
+        ("dead-server", {"expr": 'avg_over_time(up{job="consul"}[10m]) < 0.7'}, "late: "),
+        ("dead-server", {"expr": 'up{job="consul"} == 0', "for": "10m"}, "late: "),
+        ("election", {"expr": "sum(increase(consul_raft_state_leader[20m])) > 0", "for": "12m"}, "Slow"),
+    ]:
+        with copy_of_examples() as folder:
+            write_rules(folder, [{"alert": "Slow", **rule}])
+            monitor = folder / "pipeline/monitor.hcl"
+            (row,) = run("alerts", "test", monitor, f"-only={outage}", "-seed=1")["outages"]
+        is_right = row["verdict"] == "failed" and row["reason"].startswith(reason)
+        expect(is_right, f"{rule} in {outage}", row)
+
+
+def write_rules(folder, rules):
+    group = [{**rule, "labels": {"severity": "critical"}} for rule in rules]
+    (folder / "rules.yml").write_text(json.dumps({"groups": [{"name": "a", "rules": group}]}))
+
+
 def all_pages(outage):
     return [page for run in outage["runs"] for page in run["pages"]]
 
@@ -163,6 +178,7 @@ if not tracing.is_permitted():
 
 check_examples()
 check_report_of_real_prometheus()
+check_slow_rules_in_real_prometheus()
 for path, missed in list(MISSES.items())[: None if IS_COMPLETE else 1]:
     check_agreement(ROOT / path, missed)
 sys.exit("\n".join(problems) or None)

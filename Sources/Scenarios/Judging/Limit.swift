@@ -18,6 +18,8 @@ package struct Limit: Sendable, Equatable {
         static let requests = Inputs(rawValue: 8)
         /// The responses of the programs to their own clients.
         static let responses = Inputs(rawValue: 16)
+        /// The sessions and the TTL checks of the simulated clients.
+        static let ttls = Inputs(rawValue: 32)
     }
 
     enum Answer {
@@ -260,7 +262,8 @@ extension Limit {
     )
     static let metrics = Limit(
         "metrics that are not simulated",
-        "Some of Consul's metrics have no simulated events, and some scrape targets don't exist.",
+        "Some of Consul's metrics have no simulated events, and some scrape targets don't exist. A metric has at most "
+            + "two hours of history.",
         .noticed(
             "A result that such an alert could have changed is inconclusive. With a real Prometheus, that applies to "
                 + "each count of pages or calls, unless its condition names another alert"
@@ -281,9 +284,13 @@ extension Limit {
     )
     static let longTTLs = Limit(
         "long TTLs",
-        "Without a `duration`, a run waits for at most five minutes for the sessions and checks of its programs to expire. "
-            + "It doesn't wait if a job is still running under a fault.",
-        .noticed("A warning says so if an expectation that depends on programs passes")
+        "Without a `duration`, a run waits for at most five minutes for the sessions and checks of its clients to expire. "
+            + "It doesn't wait if a job is still running under a fault. Totals, percentages and your own `command` "
+            + "don't include that time.",
+        .noticed(
+            "A pass is inconclusive if it would be a failure with that time included. A warning says if the run ended "
+                + "before a session or a check could expire"
+        )
     )
     package static let realProcessIDs = Limit(
         "real process IDs",

@@ -8,7 +8,7 @@ extension ProgramSet {
     func decide(_ assertion: Expect.Assertion, completion: @escaping (Judgement?) -> Void) {
         switch assertion {
         case .command(let command):
-            check(with: command) { [self] in completion(Judgement($0, at: run.now)) }
+            judge(command, completion: completion)
         case .rules(let exceptions):
             awaitRecovery { [self] in completion(checkRules(without: exceptions)) }
         case .that, .always, .never, .journal:
@@ -67,7 +67,7 @@ extension ProgramSet {
         let exceptions = run.scenario.expectations.flatMap { expectation -> [String] in
             if case .rules(let names) = expectation.assertion { names } else { [] }
         }
-        return findings.filter { !exceptions.contains($0.rule.name) }.compactMap { finding in
+        let warnings: [String] = findings.filter { !exceptions.contains($0.rule.name) }.compactMap { finding in
             let rule = "the rule " + GoQuote.quote(finding.rule.name)
             return switch finding.severity {
             case .violation: expectsRules ? nil : finding.violationSummary
@@ -75,6 +75,18 @@ extension ProgramSet {
             case .notChecked: "\(rule) was not checked: \(finding.message)"
             }
         }
+        return warnings + (exceptions.contains(ClientRule.noTimeout.name) ? [] : longWait.map { [$0] } ?? [])
+    }
+
+    /// Describes a request that shows no timeout, although its fault was too short to violate the rule.
+    private var longWait: String? {
+        guard expectsRules, let wait = rules?.slowestWait, !wait.hasGivenUp, wait.time > ClientRule.usualTimeout,
+            !findings.contains(where: { $0.rule == .noTimeout })
+        else { return nil }
+
+        return "the rule \(GoQuote.quote(ClientRule.noTimeout.name)) was not checked: a program waited for "
+            + "\(wait.request) for \(wait.time.roughText) without giving up. To check the rule, keep the fault for 15 "
+            + "minutes, or expect a limit on `slowest of` the program"
     }
 
     /// The check that the programs were there for the steps. An unexpected exit is a violation instead.
@@ -105,8 +117,25 @@ extension ProgramSet {
         run.after(time) { [self] in awaitRecovery(then: resume) }
     }
 
-    private func check(with command: String, completion: @escaping (Verdict) -> Void) {
-        guard let history = log.jsonLines(countingFrom: run.startedAt, until: run.historyEnd) else {
+    /// Runs a user's check. If it passes, it runs again with the time in which a session or a check could expire.
+    private func judge(_ command: String, completion: @escaping (Judgement?) -> Void) {
+        check(with: command, until: run.historyEnd) { [self] verdict in
+            var judgement = Judgement(verdict, at: run.now)
+            judgement.apply(run.warningsOfLongTTLs)
+            guard verdict.isPass, let end = run.expiryEnd, end > run.historyEnd ?? end else {
+                return completion(judgement)
+            }
+
+            check(with: command, until: end) { [self] verdict in
+                var later = Judgement(verdict, at: run.now)
+                later.apply([run.gapOfExpiry])
+                completion(verdict.isFailure ? later : judgement)
+            }
+        }
+    }
+
+    private func check(with command: String, until end: Duration?, completion: @escaping (Verdict) -> Void) {
+        guard let history = log.jsonLines(countingFrom: run.startedAt, until: end) else {
             return completion(.inconclusive("the history is too large; print less, or take fewer samples"))
         }
 

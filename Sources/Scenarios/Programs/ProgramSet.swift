@@ -336,18 +336,8 @@ final class ProgramSet {
         }.max()
     }
 
-    /// The longest time that Consul can take to act if a program stops working. Jobs are meant to stop.
-    var expiryTime: Duration {
-        zip(programs, replicas).filter { !$0.0.isJob }.map { testbed.state.expiryTime(at: $1.agent) }.max() ?? .zero
-    }
-
-    /// Returns the reason why the catalog can't show what a replica does, optionally with one service; nil if it can.
-    func catalogConflict(of service: String? = nil) -> String? {
-        replicas.first { testbed.state.hasNodeIDConflict(at: $0.agent, listing: service) }.map {
-            "the agent of \($0.name) can't update the catalog, because its old node ID still reserves its name, as in "
-                + "Consul. To replace an agent, restart it with graceful = true, or keep it down for longer"
-        }
-    }
+    /// The agents of the replicas that are meant to keep running.
+    var agentsOfServices: [Int] { zip(programs, replicas).filter { !$0.0.isJob }.map(\.1.agent) }
 
     /// The reason why the run can't end yet; nil if all jobs have ended.
     var unfinishedJob: String? {

@@ -102,7 +102,8 @@ extension OutageTest {
             }
 
             let waited = row.longRun?.scenario.duration.map { $0 - start - .seconds(1) } ?? deadline
-            let causes = [row.longRun?.checks[0].remark, check.remark].compactMap { $0 }.filter(isRelevant)
+            let remarks = [run.findings.first?.text, row.longRun?.checks[0].remark, check.remark]
+            let causes = remarks.compactMap { $0 }.filter(isRelevant)
             return "no page within \(brief(waited))\(share)" + (causes.first.map { "; " + $0 } ?? "")
         case (.failed, false):
             let time = page.map { $0.delay < .zero ? " before it began" : " after \(brief($0.delay))" } ?? ""

@@ -9,6 +9,8 @@ final class ClientPool {
     private(set) var requests: [RequestEvent] = []
     /// The number of requests that callers have sent to Consul.
     var lookups = 0
+    /// The agents of the lockers and the registrars.
+    private(set) var agentsWithTTLs: [Int] = []
 
     private unowned let run: RunningScenario
     private let scenario: Scenario
@@ -32,6 +34,11 @@ final class ClientPool {
     func start(load number: Int) {
         let load = scenario.loads[number]
         let agents = testbed.agents(for: load.via)
+        switch load.clients {
+        case .lockers, .registrars: agentsWithTTLs += agents.prefix(load.clients.count)
+        default: break
+        }
+
         for client in 0..<load.clients.count {
             let client = Client(client, of: number, at: agents[client % agents.count], in: run)
             all.append(client)

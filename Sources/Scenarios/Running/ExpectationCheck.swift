@@ -4,6 +4,13 @@ import FakeConsul
 
 /// Finds the windows of one expectation in a run, and asks the judge about them.
 final class ExpectationCheck {
+    private enum ExpiryRole {
+        /// Its window includes that time.
+        case waits
+        /// A longer window would change the meaning of a total or a percentage, so it can only withdraw a pass.
+        case checksAgain
+    }
+
     private unowned let run: RunningScenario
     private let index: Int
     private let assertion: Expect.Assertion
@@ -59,8 +66,8 @@ final class ExpectationCheck {
         var window = Window(start: start.time, end: end ?? Window.never)
         window.countsFrom = start.countsFrom
         window.safetyEnd = run.convergedAt ?? Window.never
-        if run.hasProlongedFaults, run.expiryWait > .zero, !awaitsExpiry, source?.series.statistic != nil {
-            // A total must not grow while the run waits for a TTL.
+        if run.hasProlongedFaults, expiryRole == .checksAgain, window.end < run.expiryEnd ?? .zero {
+            // Only the longer window sees the healing.
             window.safetyEnd = window.end
         }
         window.healedAt = run.hasHealedFaults ? run.healedAt : nil
@@ -76,26 +83,38 @@ final class ExpectationCheck {
 
     /// The end of the steps; nil until then. Without a duration, effects that are on their way get the time to arrive.
     private var end: Duration? {
-        guard let end = run.stepsEndedAt, hasOpenEnd else { return run.stepsEndedAt }
-        guard source is any PagingSource else { return awaitsExpiry ? end + run.expiryWait : end }
+        guard let end = run.stepsEndedAt, run.hasOpenEnd else { return run.stepsEndedAt }
+        guard source is any PagingSource else { return expiryRole == .waits ? run.expiryEnd ?? end : end }
         return if case .within? = expected?.mode { end } else { end + run.pagingTime }
     }
 
-    private var hasOpenEnd: Bool { run.scenario.duration == nil && run.scenario.command == nil }
-
-    /// True if the window includes the time for which the programs' TTLs and lock-delays can hide a violation.
-    ///
-    /// It is false for a total or a percentage, because a longer window would change the meaning of its limit.
-    private var awaitsExpiry: Bool {
-        guard hasOpenEnd, run.expiryTime > .zero, let source, !(source is any PagingSource),
-            source.inputs.contains(.programs), let expectation = expected?.expectation
-        else { return false }
-        guard let statistic = source.series.statistic else { return true }
+    /// What it does about the time for which TTLs and lock-delays can hide a violation; nil if they can't.
+    private var expiryRole: ExpiryRole? {
+        guard run.hasOpenEnd, run.expiryTime > .zero else { return nil }
+        guard let source, let expectation = expected?.expectation else {
+            return if case .command = assertion { .checksAgain } else { nil }
+        }
+        guard !(source is any PagingSource), !source.inputs.isDisjoint(with: [.programs, .healthChecks, .ttls]) else {
+            return nil
+        }
+        guard let statistic = source.series.statistic else { return .waits }
 
         let isTotal = expectation.threshold.unit == .count
         let limitsWorstCase = statistic.neverFalls && !isTotal
         let forbidsAny = !expectation.accepts(isTotal ? 1 : .leastNonzeroMagnitude)
-        return expectation.acceptsZero && (limitsWorstCase || forbidsAny)
+        if expectation.acceptsZero, limitsWorstCase || forbidsAny {
+            return .waits
+        }
+
+        // A correct program keeps sending requests, too.
+        let growsAnyway = statistic == .count && source.inputs.contains(.requests)
+        return expectation.hasUpperLimit && !growsAnyway ? .checksAgain : nil
+    }
+
+    /// The window of the second check, if there is one.
+    private var expiryWindow: Window? {
+        guard expiryRole == .checksAgain, let end = run.expiryEnd, let window = window(until: end) else { return nil }
+        return window.isStep ? nil : window
     }
 
     /// The window that decides the expectation, and another one in which a violation counts too.
@@ -124,12 +143,16 @@ final class ExpectationCheck {
     // MARK: Waiting
 
     /// True while the final healing has to wait for it.
-    var delaysHealing: Bool { isUndecided(in: window(until: end)) }
+    var delaysHealing: Bool { awaitsExpiry || isUndecided(in: window(until: end)) }
 
     /// True while the end of the run has to wait for it.
     var delaysEnd: Bool {
         let (main, other) = windows
-        return isUndecided(in: main) || isUndecided(in: other)
+        return awaitsExpiry || isUndecided(in: main) || isUndecided(in: other)
+    }
+
+    private var awaitsExpiry: Bool {
+        expiryWindow.map { run.now < $0.end || isUndecided(in: $0) } ?? false
     }
 
     private func isUndecided(in window: Window?) -> Bool {
@@ -173,6 +196,21 @@ final class ExpectationCheck {
             run.alerts?.update()
         }
 
+        let judgement = judge(in: main, and: other, limits)
+        guard judgement.verdict.isPass, var longer = expiryWindow, longer.end > main.end else { return judgement }
+
+        var later = judge(in: longer, limits)
+        guard later.verdict.isFailure else { return later.withdrawnAt == nil ? judgement : later }
+
+        // A failure during the final healing counts, unless the wait has added to it.
+        longer.safetyEnd = longer.end
+        if judge(in: longer, limits).number != judgement.number {
+            later.apply([run.gapOfExpiry])
+        }
+        return later
+    }
+
+    private func judge(in main: Window, and other: Window?, _ limits: LimitLog) -> Judgement {
         let judgement = judge(in: main, limits)
         guard judgement.verdict.isPass, let other else { return judgement }
 
@@ -225,7 +263,7 @@ final class ExpectationCheck {
         wider.countsFrom = start
         let withReactions = judgeExactly(in: wider, limits)
         guard exact.verdict.isPass, withReactions.verdict.isFailure else {
-            return withReactions.verdict.isPass ? withReactions : exact
+            return withReactions.verdict.isPass || exact.results.contains(.failureOfLowerLimit) ? withReactions : exact
         }
 
         let reason =
@@ -242,11 +280,8 @@ final class ExpectationCheck {
         var series = source.series
         series.hasEnded = true
         series.gaps = gaps(of: source, for: expectation, in: window, limits)
-        if awaitsExpiry, run.expiryTime > run.expiryWait + run.timing.coolDownTime, !window.isStep {
-            let text =
-                "a session or a check of a program can take \(GoDuration.format(run.expiryTime)) to expire, but the run "
-                + "ended sooner; set a duration"
-            series.gaps.append(Gap(.pass, LimitEncounter(.longTTLs, text).text, effect: .warning))
+        if expiryRole != nil, !window.isStep {
+            series.gaps += run.warningsOfLongTTLs
         }
         return Judge.judge(expectation, series, in: window)
     }

@@ -36,6 +36,7 @@ package final class RunningScenario {
     let receivers: [ReceiverLog]
     private(set) var alerts: AlertMonitor?
     private(set) var realAlerts: AlertSummary?
+    private(set) var realRuleTimes = RuleTimes()
     /// These two observe the programs.
     private(set) var tracker: RequestTracker?
     private(set) var recorder: TimelineRecorder?
@@ -63,7 +64,7 @@ package final class RunningScenario {
     private var skippedTime: Duration?
     /// The time after which no step starts. Healing follows, unless it would decide an expectation.
     private(set) var stepsEndedAt: Duration?
-    /// The longest `ProgramSet.expiryTime` at the start of any step, and at the end of the steps.
+    /// The longest time that a session or a check needed to expire, at the start of any step or at the end of the steps.
     private(set) var expiryTime = Duration.zero
     /// The part of that time for which expectations may wait after the end of the steps.
     private(set) var expiryWait = Duration.zero
@@ -205,7 +206,7 @@ package final class RunningScenario {
 
     /// Starts the simulated Prometheus, if there is one, and then the command or the scenario's clock.
     private func startAlerts() {
-        guard let rules = scenario.alertRules else { return startCommand() }
+        guard let rules = scenario.alertRules else { return fillRangesOfRealPrometheus() }
 
         do {
             alerts = AlertMonitor(try rules.makeEvaluator(for: scenario, on: testbed), in: self)
@@ -215,6 +216,18 @@ package final class RunningScenario {
             )
         } catch {
             abort(because: error.reason)
+        }
+    }
+
+    /// An average over a range that began with the run would react much faster than in production.
+    private func fillRangesOfRealPrometheus() {
+        guard let inspector = scenario.prometheusInspector, testbed is EmbeddedTestbed,
+            let server = PrometheusServer(in: self)
+        else { return startCommand() }
+
+        inspector.readRuleTimes(of: server) { [self] times in
+            realRuleTimes = times
+            after(timeline.hasActiveFaults ? .zero : times.history) { [unowned self] in startCommand() }
         }
     }
 
@@ -303,8 +316,10 @@ package final class RunningScenario {
     }
 
     private func updateExpiryTime() {
+        guard hasOpenEnd, let time = agentsWithTTLs.map(testbed.state.expiryTime).max() else { return }
+
         // The final healing is considered once a second.
-        expiryTime = max(expiryTime, programs?.expiryTime.roundedDown(to: .seconds(1)) ?? .zero)
+        expiryTime = max(expiryTime, time.roundedDown(to: .seconds(1)))
     }
 
     func recordEnd(ofStep number: Int) {
@@ -590,7 +605,7 @@ package final class RunningScenario {
         judge()
         observer.onChange = {}
         warnings += judgements.flatMap(\.warnings) + (programs?.warnings ?? [])
-        if let conflict = programs?.catalogConflict(), !judgements.contains(where: { $0.remark == conflict }) {
+        if let conflict = catalogConflict(), !judgements.contains(where: { $0.remark == conflict }) {
             warn(conflict)
         }
         if faultFilter == nil {

@@ -287,7 +287,7 @@ final class StepRunner {
             return run.after(.seconds(1)) { [self] in wait(while: isBusy, until: deadline, then: resume) }
         }
 
-        let reason = "the scenario has waited in vain for instances to be deployed or to start; set a duration"
+        let reason = "instances were still being deployed or starting after ten minutes; set a duration"
         // That time would make any percentage look good.
         if resolved.conditions.contains(where: { run.sources[$0.condition].series.statistic?.neverFalls == false }) {
             run.recordDoubt("the end", reason)

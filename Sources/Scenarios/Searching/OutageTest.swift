@@ -95,7 +95,9 @@ package struct OutageTest: Sendable {
 
         var rows = makeRows()
         let missed = rows.indices.filter { outages[$0].isPageDue && rows[$0].shown.checks[0].verdict.isFailure }
-        let longestWait = max(deadline + Self.lateness, options.longestWait)
+        // Only a run knows the rules of a real Prometheus.
+        let ofPrograms = monitor.runsPrometheus ? rows[0].shown.pageChecks.first?.pagingTime : nil
+        let longestWait = max(deadline + Self.lateness, options.longestWait, ofPrograms ?? .zero)
         for (row, run) in zip(missed, try perform(missed.map { ($0, rows[$0].shown.seed, longestWait) })) {
             rows[row].longRun = run
         }

@@ -16,6 +16,8 @@ package struct Page: Sendable {
     var isOpaque = false
     /// False for a call that only says that nothing is wrong, or not any more.
     var reportsProblem = true
+    /// True if its receiver got exactly the same call during the setup.
+    var repeatsSetup = false
     /// The labels of the alerts in a message of Alertmanager.
     fileprivate var alerts: (firing: [[String: String]], resolved: [[String: String]]) = ([], [])
     /// The group in Alertmanager's default title, such as `[FIRING:2] NodeDown`, and its number of firing alerts.
@@ -81,8 +83,9 @@ extension Page {
                 Self.titleFields.lazy.compactMap { body?.texts(at: $0)?.first }.first { !$0.isEmpty }
                 ?? failing.map { "\($0.text("CheckID")) on \($0.text("Node"))" } ?? text
             let words = title.prefix(200).split { $0 <= " " }.drop { $0.hasPrefix("[FIRING:") }
-            let labels = Self.labels(in: body?.texts(at: "payload.custom_details.firing")?.first ?? "")
-            let name = labels.isEmpty ? words.joined(separator: " ").shortened(to: 60) : Self.name(ofAlerts: labels)
+            let (labels, resolved) = Self.alerts(in: body, withText: title)
+            let named = labels.isEmpty ? resolved : labels
+            let name = named.isEmpty ? words.joined(separator: " ").shortened(to: 60) : Self.name(ofAlerts: named)
             self.init(at: time, name: name, series: [Self.withoutNumbers(request.target + text)])
 
             let isResolved =
@@ -94,10 +97,10 @@ extension Page {
                 if case .array? = body { checks.allSatisfy { $0.text("Status") == "passing" } } else {
                     false
                 }
-            alerts = (labels, Self.labels(in: body?.texts(at: "payload.custom_details.resolved")?.first ?? ""))
+            alerts = (labels, resolved)
             group = labels.isEmpty ? Self.group(inTitle: title) : nil
             isOpaque = true
-            reportsProblem = !isResolved && !isHealthy && body != .null
+            reportsProblem = !isResolved && !isHealthy && body != .null && (resolved.isEmpty || !labels.isEmpty)
         }
         self.receiver = receiver
     }
@@ -111,7 +114,17 @@ extension Page {
         return (rest.prefix { $0 != "(" }.filter { $0 != " " }, count)
     }
 
-    /// Reads Alertmanager's default details for PagerDuty, in which a line ` - name = value` follows `Labels:`.
+    /// Reads the alerts in Alertmanager's default details for PagerDuty, or in its default text for Telegram and others.
+    private static func alerts(
+        in body: JSONValue?,
+        withText text: String
+    ) -> (firing: [[String: String]], resolved: [[String: String]]) {
+        let details = ["firing", "resolved"].map { body?.texts(at: "payload.custom_details." + $0)?.first }
+        let (firing, resolved) = text.cut(at: "Alerts Resolved:") ?? (text, "")
+        return (labels(in: details[0] ?? firing.cut(at: "Alerts Firing:")?.1 ?? ""), labels(in: details[1] ?? resolved))
+    }
+
+    /// Reads a list of alerts, in which a line ` - name = value` follows `Labels:`.
     private static func labels(in details: String) -> [[String: String]] {
         details.split(separator: "Labels:\n").map { alert in
             let lines = alert.split(separator: "\n").prefix { $0.hasPrefix(" - ") }

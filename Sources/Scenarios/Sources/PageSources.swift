@@ -81,7 +81,7 @@ final class PageSource: PagingSource {
     func gaps(for expectation: Expectation, in window: Window) -> [Gap] {
         let ofCalls =
             run.gapsOfCalls(to: receivers, areAll: true, in: window)
-            + gapsOfAmbiguousCalls(for: expectation, in: window)
+            + gapsOfAmbiguousCalls(for: expectation, in: window) + remarksOnCalls(for: expectation, in: window)
         guard let evaluator = run.alerts?.evaluator else { return ofCalls }
 
         let nearMiss = evaluator.nearMiss(since: run.startedAt + window.start).map {
@@ -120,6 +120,26 @@ final class PageSource: PagingSource {
         }
     }
 
+    /// A monitor can say in its own words that all is well, or report a problem with an empty list.
+    private func remarksOnCalls(for expectation: Expectation, in window: Window) -> [Gap] {
+        let start = window.countsFrom.map { run.startedAt + $0 }
+        let isInWindow = { (call: Page) in call.at >= (start ?? call.at) }
+        if let page = pages.first(where: isInWindow) {
+            let text = "\(page.text) is the same call as before the scenario began, so it may not report a problem"
+            let gap =
+                expectation.acceptsZero ? Gap(.failure, text, effect: .explanation) : Gap(.pass, text, effect: .warning)
+            return page.repeatsSetup ? [gap] : []
+        }
+
+        return receivers.compactMap { receiver in
+            let calls = receiver.calls.filter(isInWindow)
+            guard !calls.isEmpty, !calls.contains(where: \.reportsProblem) else { return nil }
+
+            let text = "\(receiver.name) got \(counted(calls.count, "call")), but none reported a problem"
+            return Gap(.failureOfLowerLimit, text + ": " + calls[0].name, effect: .explanation)
+        }
+    }
+
     /// A `duration` can end the scenario while Alertmanager still holds a page back.
     private func gapsOfUnsentAlerts(of evaluator: any AlertEvaluator, in window: Window) -> [Gap] {
         guard let duration = run.scenario.duration, !window.isStep, window.end >= duration else { return [] }
@@ -143,11 +163,12 @@ final class PageSource: PagingSource {
 }
 
 extension RunningScenario {
-    private static let maxPagingTime = Duration.seconds(600)
+    /// The time that a program gets to page. An alert of a real Prometheus may wait for Alertmanager's `group_interval`.
+    private var maxPagingTime: Duration { max(.seconds(600), realRuleTimes.longestFor + .seconds(300)) }
 
     /// The time after a step within which its pages arrive.
     var pagingTime: Duration {
-        let ofCalls: Duration = testbed is EmbeddedTestbed ? Self.maxPagingTime : .seconds(120)
+        let ofCalls: Duration = testbed is EmbeddedTestbed ? maxPagingTime : .seconds(120)
         return max(receivers.isEmpty ? .zero : ofCalls, alerts?.evaluator.pagingTime ?? .zero)
     }
 
@@ -187,7 +208,7 @@ extension RunningScenario {
 
         if isUnused {
             // Unlike a watch, a correct monitor need not call at its start.
-            let advice = "; to test that path, add a step for which a page is due"
+            let advice = "; only an outage for which a page is due can test that path"
             gaps.append(
                 programs?.haveMonitored == true
                     ? Gap(.passOfUpperLimit, reasons[0] + advice, effect: .warning) : Gap(.passOfUpperLimit, reasons[0])
@@ -197,7 +218,7 @@ extension RunningScenario {
 
         let ends = timeline.faults.map { $0.to ?? Window.never } + timeline.steps.map(\.at)
         if scenario.declaresPrograms, !window.isStep, let last = ends.max(), last < window.end,
-            window.end - last < Self.maxPagingTime
+            window.end - last < maxPagingTime
         {
             let text = "the scenario ended \(ScenarioRun.time(window.end - last)) after its last step, so a page may "
             gaps.append(

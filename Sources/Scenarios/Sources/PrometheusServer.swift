@@ -6,13 +6,24 @@ import FakeConsul
 package protocol PrometheusInspector: Sendable {
     /// Gives the agents what the rules may expect of them.
     func prepare(_ testbed: Testbed)
+    /// Completes with zero times if Prometheus has no usable response.
+    func readRuleTimes(of server: PrometheusServer, completion: @escaping (RuleTimes) -> Void)
     /// Completes with nil if Prometheus has no usable response.
     func summarize(_ server: PrometheusServer, completion: @escaping (AlertSummary?) -> Void)
 }
 
-/// A Prometheus among the programs of a run that has ended.
+/// The times that the alerts of a real Prometheus need.
+package struct RuleTimes {
+    /// The healthy period without which an alert would compute another value than in production.
+    package var history = Duration.zero
+    package var longestFor = Duration.zero
+
+    package init() {}
+}
+
+/// A Prometheus among the programs of a run.
 package struct PrometheusServer {
-    /// From the start of the scenario's clock until its end.
+    /// From the start of the scenario's clock until now.
     package let period: ClosedRange<Instant>
     package let pages: [Page]
 
@@ -47,7 +58,7 @@ package struct PrometheusServer {
 }
 
 extension AlertSummary {
-    /// The alerts of a real Prometheus that read a metric which is not simulated.
+    /// The alerts of a real Prometheus that read a metric which is not simulated, or need too much of its history.
     var unsimulatedAlerts: [(name: String, encounter: LimitEncounter)] {
         notes.sorted(by: <).map { ($0.key, LimitEncounter(.metrics, "\($0.key): \($0.value)")) }
     }

@@ -18,6 +18,8 @@ final class ReceiverLog {
     private let conditions: [Condition]
     /// True after any call, including those during the setup.
     private var wasReached = false
+    /// The hashes of the calls during the setup.
+    private var setupCalls: Set<Int> = []
     /// For the text of each condition, the calls that it selects.
     private var selected: [String: [Page]] = [:]
     /// The paths that a condition reads, and that no call has had.
@@ -54,9 +56,12 @@ final class ReceiverLog {
     func record(_ request: Request, at time: Instant) -> Response {
         wasReached = true
         let response = crashCount > 0 ? .text("the receiver is down", .serviceUnavailable) : receiver.response
-        guard isCounting else { return response }
-
         let text = "\(request.method.name) \(request.target) " + String(decoding: request.body, as: UTF8.self)
+        guard isCounting else {
+            setupCalls.formUnion(setupCalls.count < Self.maxEvents ? [text.hashValue] : [])
+            return response
+        }
+
         if events.count < Self.maxEvents {
             let line = text.prefix(300).split { $0 <= " " }.joined(separator: " ")
             let verb = crashCount > 0 ? "is down, and rejects" : "got"
@@ -64,7 +69,8 @@ final class ReceiverLog {
         }
 
         let body = JSONValue.reading(request.body)
-        let call = Page(request, body: body, to: name, at: time)
+        var call = Page(request, body: body, to: name, at: time)
+        call.repeatsSetup = setupCalls.contains(text.hashValue)
         guard crashCount == 0 else {
             rejections += call.reportsProblem && rejections.count < Self.maxEvents ? [time] : []
             return response

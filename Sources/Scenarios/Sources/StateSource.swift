@@ -70,9 +70,7 @@ final class StateSource: SeriesSource {
 
     func gaps(for expectation: Expectation, in window: Window) -> [Gap] {
         var gaps = run.lackOfCause(for: expectation)
-        if let service, expectation.mode.mayBeFalse, !window.isStep,
-            let conflict = run.programs?.catalogConflict(of: service)
-        {
+        if let service, expectation.mode.mayBeFalse, !window.isStep, let conflict = run.catalogConflict(of: service) {
             gaps.append(Gap(.passWithoutChange, conflict))
         }
         guard let subject else { return gaps }
@@ -146,11 +144,15 @@ extension StateSource {
     }
 
     static func missing(_ condition: Condition, in run: RunningScenario) -> StateSource {
-        clients(condition, in: run, inputs: [], ClientPool.missing)
+        let source = clients(condition, in: run, inputs: .ttls, ClientPool.missing)
+        if case .registrars(_, let service, _, _) = run.scenario.loads[condition.load ?? 0].clients {
+            source.service = service
+        }
+        return source
     }
 
     static func holders(_ condition: Condition, in run: RunningScenario) -> StateSource {
-        let source = clients(condition, in: run, inputs: [], ClientPool.holders)
+        let source = clients(condition, in: run, inputs: .ttls, ClientPool.holders)
         source.template.safetyLimit = 1
         source.subject = Subject(absence: "no client held the lock", isNeededInWindow: true) { [unowned source] _ in
             source.run.clients.all.contains { $0.load == condition.load && $0.holdsLock }

@@ -14,6 +14,27 @@ struct PrometheusQueries: PrometheusInspector {
         }
     }
 
+    func readRuleTimes(of server: PrometheusServer, completion: @escaping (RuleTimes) -> Void) {
+        server.get(["rules"]) { results in
+            var times = RuleTimes()
+            guard let file = Self.ruleFile(in: results[0]) else { return completion(times) }
+
+            for rule in file.alerts {
+                let inputs = RuleInputs(of: rule, in: file, scraping)
+                if inputs.concernsConsul, Self.excessiveTime(of: rule, inputs) == nil {
+                    times.history = max(times.history, inputs.history)
+                    times.longestFor = max(times.longestFor, rule.forDuration)
+                }
+            }
+            completion(times)
+        }
+    }
+
+    private static func excessiveTime(of rule: RuleFile.Rule, _ inputs: RuleInputs) -> String? {
+        guard inputs.concernsConsul, inputs.history + rule.forDuration > LoadedRules.maxPeriod else { return nil }
+        return "its range and its `for` add up to more than \(brief(LoadedRules.maxPeriod))"
+    }
+
     func summarize(_ server: PrometheusServer, completion: @escaping (AlertSummary?) -> Void) {
         let length = (server.period.upperBound - server.period.lowerBound).components.seconds + 1
         let fired = #"count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[\#(length)s]))"#
@@ -25,7 +46,9 @@ struct PrometheusQueries: PrometheusInspector {
             summary.names = file.alerts.map(\.name).unique
             summary.fired = Set(results[1].list("result").compactMap { $0["metric"]?.text("alertname") })
             for (rule, inputs) in alerts {
-                summary.notes[rule.name] = summary.notes[rule.name] ?? inputs.metricGaps(scraping).first
+                summary.notes[rule.name] =
+                    summary.notes[rule.name] ?? inputs.metricGaps(scraping).first
+                    ?? Self.excessiveTime(of: rule, inputs)
             }
 
             let shown = alerts.filter { keepsCharts && $0.inputs.concernsConsul }.prefix(AlertChart.maxCount)
@@ -39,7 +62,11 @@ struct PrometheusQueries: PrometheusInspector {
     private static func ruleFile(in response: JSONValue) -> RuleFile? {
         let rules = response.list("groups").flatMap { $0.list("rules") }.map { rule -> JSONValue in
             let kind = rule.text("type") == "alerting" ? "alert" : "record"
-            return .object([(kind, .string(rule.text("name"))), ("expr", .string(rule.text("query")))])
+            let seconds = rule["duration"].flatMap { UInt32($0.compact) } ?? 0
+            return .object(
+                [(kind, .string(rule.text("name"))), ("expr", .string(rule.text("query")))]
+                    + (seconds > 0 ? [("for", .string("\(seconds)s"))] : [])
+            )
         }
         let group: JSONValue = ["name": "all", "rules": .array(rules)]
         let file: JSONValue = ["groups": .array([group])]

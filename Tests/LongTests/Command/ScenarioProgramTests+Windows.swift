@@ -65,12 +65,59 @@ extension ScenarioProgramTests {
         )
     }
 
+    @Test func run_waitsForAllFailuresOfACheck() async throws {
+        let text = """
+            instances "web" { count = 1 }
+            program "app" {
+              command = "sleep 999"
+              service { check { http = "http://127.64.0.1:7380/"  interval = "20s"  failures_before_critical = 3 } }
+            }
+            step { at = "1s"  crash = "web-1" }
+            expect { always = "instances of app = 1" }
+            """
+        try await file_getsItsVerdict(text: text, status: 2, message: "got 0")
+    }
+
+    /// The service expires after the scenario's end, and from then on every sample fails.
+    private static let beforeAnExpiry: [(String, Int32)] = [
+        (#"that = "errors of p < 3""#, 3), (#"that = "errors of p < 10%""#, 3), (#"that = "errors of p < 99%""#, 0),
+        (#"command = "! grep -q 'passed.:false'""#, 3), (#"command = "grep -q 'passed.:true'""#, 0),
+    ]
+
+    @Test(arguments: beforeAnExpiry)
+    func limit_isInconclusive_ifItIsExceededOnceATTLHasExpired(expectation: String, status: Int32) async throws {
+        let text = """
+            probe "p" { of = "app"  get = "http://localhost:8500/v1/agent/health/service/name/api" }
+            expect { \(expectation) }
+            """
+        try await file_getsItsVerdict(
+            text: Self.service(ttl: "1m", repeating: ":") + text + Self.blip,
+            status: status,
+            message: status == 3 ? "(limit: long TTLs)" : "PASS"
+        )
+    }
+
+    @Test(arguments: ["", #"expect { always = "instances of api = 1" }"#])
+    func lineAfterTheHealing_counts_whateverElseIsExpected(other: String) async throws {
+        let text = """
+            program "b" {
+              command = "echo again; sleep 10; until curl -s localhost:8500; do sleep 1; done; echo again; sleep 999"
+            }
+            probe "p" { of = "b"  output = "again" }
+            step { crash = "agent:b-1" }
+            expect { that = "lines of p <= 1" }
+
+            """
+        let service = Self.service(ttl: "1m", repeating: "curl -sXPUT $agent/check/pass/service:api")
+        try await file_getsItsVerdict(text: service + text + other, status: 2, message: "got 2")
+    }
+
     private static let besideATTL: [(String, Int32)] = [
         (
-            #"probe "p" { of = "app"  output = "beat" } step { wait = "15s"  crash = "s3" } expect { that = "lines of p <= 3" }"#,
+            #"probe "p" { of = "app"  output = "beat" } step { wait = "15s"  crash = "s3" } expect { that = "lines of p <= 9" }"#,
             0
         ),
-        (#"expect { command = "test $(grep -c beat) -le 1" }"#, 0),
+        (#"expect { command = "test $(grep -c beat) -le 9" }"#, 0),
         (#"expect { journal = { match = { path = "/v1/agent/check/pass/*" }  at_least = 3 } }"#, 2),
         (#"program "j" { job = true  command = "sleep 40; curl -s localhost:8500" } step { crash = "agent:j-1" }"#, 0),
         (
@@ -84,6 +131,34 @@ extension ScenarioProgramTests {
         let service = Self.service(ttl: "1m", repeating: "curl -sXPUT $agent/check/pass/service:api; echo beat")
         let outcome = try await run(service + #"expect { always = "instances of api = 1" } "# + rest)
         expectEqual(outcome.status, status, "\(outcome)")
+    }
+
+    @Test(arguments: [("", true), ("-m 100", false)])
+    func rules_warnOfALongWait_thatIsTooShortToViolateThem(timeout: String, warns: Bool) async throws {
+        let text = """
+            program "app" { command = "while sleep 10; do curl -s \(timeout) localhost:8500/v1/kv/a; done" }
+            step { at = "15s"  pause = "agent:app-1"  for = "150s" }
+            expect { rules = true }
+            """
+        let outcome = try await run(text)
+        expectEqual(outcome.status, 0, "\(outcome)")
+        expectEqual(outcome.output.contains("without giving up"), warns, "\(outcome)")
+    }
+
+    @Test(arguments: [("fine", true), ("$(grep -c critical)", false)])
+    func page_getsAWarning_ifItRepeatsTheCallOfTheHealthyCluster(message: String, warns: Bool) async throws {
+        let text = """
+            receiver "pager" {}
+            instances "web" { count = 1 }
+            config {
+              watches = [{ type = "checks"  state = "critical"  args = ["sh", "-c", "curl -d \(message) pager"] }]
+            }
+            step "loss" { at = "10s"  crash = "web"  for = "1m" }
+            expect { during = "loss"  that = "pages >= 1"  within = "30s" }
+            """
+        let outcome = try await run(text, "-seed=1")
+        expectEqual(outcome.status, 0, "\(outcome)")
+        expectEqual(outcome.output.contains("before the scenario began"), warns, "\(outcome)")
     }
 
     private static let reactions: [(String, String, Int32)] = [

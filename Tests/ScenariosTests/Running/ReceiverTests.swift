@@ -126,12 +126,28 @@ struct ReceiverTests {
         (#"{"attachments":[{"title":"Consul","fallback":"[RESOLVED] A"}]}"#, "Consul", false),
         (#"{"message_type":"RECOVERY","title":"A"}"#, "A", false),
         ("[]", "[]", false),
+        (#"{"text":"\nAlerts Firing:\nLabels:\n - alertname = A\n - node = c2\nSource: a"}"#, #"A{node="c2"}"#, true),
+        (#"{"text":"\nAlerts Resolved:\nLabels:\n - alertname = A\nSource: a"}"#, "A", false),
     ])
     func call_isNamed_andOnlyAProblemIsAPage(body: String, name: String, isPage: Bool) throws {
         let request = try require(Request(method: "POST", target: "/", headers: [], body: Array(body.utf8)))
         let call = Page(request, body: JSONValue.reading(request.body), to: "pager", at: .simulationStart)
         expectEqual(call.name, name)
         expectEqual(call.reportsProblem, isPage)
+    }
+
+    @Test func missingPage_isExplained_ifCallsHaveReportedNoProblem() throws {
+        let text = """
+            servers = 1
+            given { put = "k"  value = "v" }
+            receiver "pager" {}
+            step { at = "1s"  delete = "k" }
+            expect { that = "pages >= 1" }
+            """
+        let run = try Scenario(
+            parsing: Self.watch.replacing(#""key"  key"#, with: #""keyprefix"  prefix"#) + "\n" + text
+        ).run()
+        expect(run.verdict.reason, contains: "pager got 1 call, but none reported a problem")
     }
 
     @Test func silence_isInconclusive_whenNothingCanCall() throws {

@@ -238,7 +238,7 @@ struct ScenarioRunTests {
         let run = try Scenario(parsing: file).run()
 
         try expectGreaterThan(require(run.healedAt), .seconds(50))
-        expectEqual(run.description.contains("waited in vain"), !finishes)
+        expectEqual(run.description.contains("still being deployed or starting"), !finishes)
     }
 
     @Test func percentage_isInconclusive_ifADeploymentNeverFinishes() throws {
@@ -248,7 +248,7 @@ struct ScenarioRunTests {
             step { deploy = "web" }
             expect { that = "errors of shop < 50%" }
             """#
-        try expect(Scenario(parsing: file).run().verdict.reason, contains: "waited in vain")
+        try expect(Scenario(parsing: file).run().verdict.reason, contains: "still being deployed or starting")
     }
 
     @Test(arguments: [#"restart = "web-1""#, #"crash = "web-1"  for = "10s""#])
@@ -260,6 +260,29 @@ struct ScenarioRunTests {
             """#
         let run = try Scenario(parsing: file).run()
         expect(run.passed, "\(run)")
+    }
+
+    @Test func scenario_waitsForTheSessionOfASimulatedLocker() throws {
+        let file = #"""
+            clients = 2
+            load "jobs" { lockers = 2  lock = "jobs"  hold_time = "10m"  misbehavior = "keeps a lost lock" }
+            step { at = "5s"  partition = "holder:jobs" }
+            expect { always = "holders of jobs <= 1" }
+            """#
+        try expect(Scenario(parsing: file).run().verdict.reason, contains: "got 2")
+    }
+
+    @Test(arguments: ["missing of fleet = 0", "instances of web = 1"])
+    func frozenCatalog_isNoEvidenceThatARegistrarHasRecovered(condition: String) throws {
+        let file = #"""
+            clients = 1
+            load "fleet" { registrars = 1  service = "web"  misbehavior = "registers once" }
+            step "wipe" { at = "10s"  restart = "c1"  wipe_data = true }
+            expect { after = "wipe"  that = "\#(condition)"  within = "30s" }
+            """#
+        let run = try Scenario(parsing: file).run()
+        expectEqual(run.verdict.name, "inconclusive")
+        expect(run.verdict.reason, contains: "can't update the catalog")
     }
 
     @Test func stepThatCannotRun_abortsTheRun() throws {

@@ -18,7 +18,6 @@ final class TimeoutObserver {
     private var slowest: Wait?
     private var lastLateEnd: Instant?
 
-    private static let minLimit = Duration.seconds(70)
     /// TCP gives up on a half-open connection soon afterwards.
     private static let maxLimit = Duration.seconds(890)
 
@@ -29,7 +28,7 @@ final class TimeoutObserver {
     /// The longest acceptable timeout. Many clients have one for all requests, which must suit their longest wait.
     private var limit: Duration {
         guard !client.checker.options.acceptsLongTimeouts else { return Self.maxLimit }
-        return min(Self.maxLimit, max(Self.minLimit, longestWait * 2 + .seconds(10)))
+        return min(Self.maxLimit, max(ClientRule.usualTimeout, longestWait * 2 + .seconds(10)))
     }
 
     var slowestWait: (start: Instant, time: Duration, request: String, hasGivenUp: Bool)? {
@@ -112,4 +111,9 @@ final class TimeoutObserver {
         finding.activity = wait.activity
         return [finding]
     }
+}
+
+extension ClientRule {
+    /// The longest timeout that the rule `no timeout` accepts, unless long waits or the options allow more.
+    package static let usualTimeout = Duration.seconds(70)
 }

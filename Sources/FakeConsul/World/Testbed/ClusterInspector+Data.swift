@@ -69,8 +69,9 @@ extension ClusterInspector {
     package func expiryTime(at agent: Int) -> Duration {
         let agent = cluster.agents[agent]
         // A longer TTL belongs to a check whose status is set by hand.
-        let ofChecks = agent.local.runners.all.map { max($0.type.ttl, $0.type.interval) }.filter {
-            $0 <= .seconds(3_600)
+        let ofChecks = agent.local.runners.all.map(\.type).compactMap { check -> Duration? in
+            guard max(check.ttl, check.interval) <= .seconds(3_600) else { return nil }
+            return max(check.ttl, check.interval * min(max(1, check.failuresBeforeCritical), 1_000))
         }
 
         let sessions = cluster.newestStore(of: agent.identity.datacenter)?.sessions.all ?? []
