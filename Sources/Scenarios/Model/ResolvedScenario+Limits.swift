@@ -50,9 +50,7 @@ extension ResolvedScenario {
     }
 
     /// A test must never page a real person.
-    func checkOutsideCalls(of actions: [(path: String, action: Action)], on testbed: Testbed) throws(FakeConsulError) {
-        guard !(testbed is EmbeddedTestbed) else { return }
-
+    func checkOutsideCallsInRealTime(on testbed: Testbed) throws(FakeConsulError) {
         if let index = scenario.receivers.firstIndex(where: { $0.host != nil }) {
             let problem = "in real time, a call would reach the real \(scenario.receivers[index].host ?? "")"
             throw Limit.pagesInRealTime.error(problem, field: "receiver[\(index)].host")
@@ -69,7 +67,7 @@ extension ResolvedScenario {
             let parts = program.templates + program.variables + [program.command]
             commands.append(("program[\(index)]", parts.joined(separator: " ")))
         }
-        for case (let path, .run(let command)) in actions {
+        for case (let path, .run(let command)) in actionsWithPaths {
             commands.append((path, command))
         }
 

@@ -161,6 +161,11 @@ struct ResolvedScenario {
         return nil
     }
 
+    var actionsWithPaths: [(path: String, action: Action)] {
+        scenario.given.enumerated().map { ("given[\($0)]", $1.action) }
+            + scenario.steps.enumerated().map { ("step[\($0)]", $1.action) }
+    }
+
     /// Validates the parts of the scenario that depend on the agents.
     ///
     /// - Parameter isAlone: true if no command runs alongside, which could register services of its own.
@@ -186,16 +191,15 @@ struct ResolvedScenario {
             try Self.at("load[\(index)].via") { () throws(FakeConsulError) in try validator.check(via) }
         }
 
-        let all =
-            scenario.given.enumerated().map { ("given[\($0)]", $1.action) }
-            + scenario.steps.enumerated().map { ("step[\($0)]", $1.action) }
-        let actions = all.filter { scenario.receiver(crashedBy: $1) == nil }
+        let actions = actionsWithPaths.filter { scenario.receiver(crashedBy: $1) == nil }
 
         // Scaling comes first, because steps don't have to be in chronological order.
         for (path, action) in actions.filter(\.1.isScaling) + actions.filter({ !$1.isScaling }) {
             try Self.check(action, at: path, with: validator)
         }
-        try checkOutsideCalls(of: actions, on: testbed)
+        if !(testbed is EmbeddedTestbed) {
+            try checkOutsideCallsInRealTime(on: testbed)
+        }
         try checkLimits(of: actions, on: testbed, with: validator)
 
         for (index, expectation) in scenario.expectations.enumerated() {

@@ -186,6 +186,17 @@ extension Scenario {
         _ = try whole.resolve(on: whole.makeTestbed(seed: 1), isAlone: whole.programs.isEmpty)
     }
 
+    /// Throws if a run in real time could page a real person.
+    ///
+    /// Call it before the agents start, because their watches call their handlers at once.
+    package func checkOutsideCallsInRealTime() throws(FakeConsulError) {
+        let testbed = try makeTestbed(seed: 1, isObserved: false)
+        defer { testbed.cancelTimers() }
+        try withErrorLocations { () throws(FakeConsulError) in
+            try ResolvedScenario(self).checkOutsideCallsInRealTime(on: testbed)
+        }
+    }
+
     package func makeTestbed(
         seed: UInt64,
         recording: RecordingTarget? = nil,

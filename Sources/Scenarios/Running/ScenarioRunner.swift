@@ -99,6 +99,10 @@ package final class ScenarioRunner: Sendable {
         on engine: Engine,
         as job: Int
     ) throws -> ScenarioRun {
+        if !engine.isVirtual {
+            try scenario.checkOutsideCallsInRealTime()
+        }
+
         let driver = engine.driver(scenario)
         while true {
             let folders = try scenario.makeFolders()

@@ -417,8 +417,11 @@ struct ScenarioCommand: Sendable {
         _ settings: RunSettings,
         onError: (ScenarioRun) throws -> Void
     ) throws -> ScenarioRun {
+        let whole = scenario.adding(command: command)
+        try whole.checkOutsideCallsInRealTime()
+
         var arguments = ["-dev", "-http-port=0", "-sim-seed=\(settings.schedule.seed)", "-hcl=" + scenario.settings]
-        for (name, value) in scenario.adding(command: command).simulationSettings.members {
+        for (name, value) in whole.simulationSettings.members {
             arguments.append("-sim-\(String(name.map { $0 == "_" ? "-" : $0 }))=\(value.text)")
         }
 

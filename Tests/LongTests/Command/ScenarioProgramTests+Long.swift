@@ -366,7 +366,7 @@ extension ScenarioProgramTests {
         #"step { run = "touch ran; : alertmanager.yml" }"#,
         #"program "app" { command = "touch ran; : start.sh" }"#,
         #"program "app" { command = "touch ran; : --config.file=alertmanager.yml" }"#,
-        #"config { watches = [{ type = "nodes"  handler = "touch ran; : alertmanager.yml" }] }"#,
+        #"config { watches = [{ type = "nodes"  handler = "touch $TMPDIR/ran; : alertmanager.yml" }] }"#,
     ])
     func realTime_refusesToCallAnOutsideHost(text: String) async throws {
         write("receivers: [{name: a, pagerduty_configs: []}]", to: "alertmanager.yml")
@@ -383,7 +383,7 @@ extension ScenarioProgramTests {
 
     @Test(arguments: [
         #"program "app" { command = "touch ran" }"#, #"step { run = "touch ran" }"#,
-        #"config { watches = [{ type = "nodes"  handler = "touch ran" }] }"#,
+        #"config { watches = [{ type = "nodes"  handler = "touch $TMPDIR/ran" }] }"#,
     ])
     func realTime_refusesAnyProcess_besideAReceiverThatPages(text: String) async throws {
         let outcome = try await run(#"receiver "pager" {} "# + text, "-real-time")
