@@ -291,7 +291,8 @@ public actor FakeConsul {
     /// Creates an ACL token with these rules, in HCL or JSON, and returns its secret.
     ///
     /// Unlike a token from `PUT /v1/acl/token`, it works at once at every agent, and comes back if the servers lose
-    /// their data. If you have changed or deleted the token or its policy, that remains so.
+    /// their data. If you have changed or deleted the token or its policy, that remains so. The secrets follow from the
+    /// seed, so they repeat after a reset.
     ///
     /// - Throws: ``FakeConsulError`` if the rules are invalid, or ACLs are disabled.
     public func createToken(rules: String) throws(FakeConsulError) -> String {
