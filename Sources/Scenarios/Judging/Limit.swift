@@ -279,17 +279,17 @@ extension Limit {
     static let latePages = Limit(
         "late pages",
         "A run doesn't know how late a program pages. Without a `duration`, it waits for ten minutes, or for two in real "
-            + "time.",
-        .noticed("A warning says if silence was observed for less than ten minutes after the last fault")
+            + "time. It waits longer if a real Prometheus has a rule with a long `for`.",
+        .noticed("A warning says if silence was observed for less than that time after the last fault")
     )
     static let longTTLs = Limit(
         "long TTLs",
-        "Without a `duration`, a run waits for at most five minutes for the sessions and checks of its clients to expire. "
-            + "It doesn't wait if a job is still running under a fault. Totals, percentages and your own `command` "
-            + "don't include that time.",
+        "Without a `duration`, a run waits for at most five minutes for the sessions and checks of its programs, "
+            + "lockers and registrars to expire. It doesn't wait if a job is still running under a fault. "
+            + "Totals, percentages and your own `command` don't include that time.",
         .noticed(
-            "A pass is inconclusive if it would be a failure with that time included. A warning says if the run ended "
-                + "before a session or a check could expire"
+            "A pass is inconclusive if errors or lines only begin in that time, and would make it fail. A warning "
+                + "says if they had begun earlier, or if the run ended before a session or a check could expire"
         )
     )
     package static let realProcessIDs = Limit(

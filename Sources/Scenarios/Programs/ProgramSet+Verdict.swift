@@ -126,11 +126,24 @@ extension ProgramSet {
                 return completion(judgement)
             }
 
-            check(with: command, until: end) { [self] verdict in
-                var later = Judgement(verdict, at: run.now)
-                later.apply([run.gapOfExpiry])
-                completion(verdict.isFailure ? later : judgement)
+            check(with: command, until: end) { [self] later in
+                later.isFailure ? withdraw(judgement, of: command, after: later, completion) : completion(judgement)
             }
+        }
+    }
+
+    /// A third run shows whether the longer history has caused a failure, or the command just can't run twice.
+    private func withdraw(
+        _ pass: Judgement,
+        of command: String,
+        after failure: Verdict,
+        _ completion: @escaping (Judgement?) -> Void
+    ) {
+        check(with: command, until: run.historyEnd) { [self] third in
+            var judgement = third.isPass ? Judgement(failure, at: run.now) : pass
+            let text = "the command only works once, so it has not seen the time in which a TTL could expire"
+            judgement.apply([run.gapOfExpiry, Gap(.pass, LimitEncounter(.longTTLs, text), effect: .warning)])
+            completion(judgement)
         }
     }
 

@@ -106,8 +106,8 @@ final class ExpectationCheck {
             return .waits
         }
 
-        // A correct program keeps sending requests, too.
-        let growsAnyway = statistic == .count && source.inputs.contains(.requests)
+        // Correct clients keep sending requests, too.
+        let growsAnyway = statistic == .count && source.series.safetyLimit == nil
         return expectation.hasUpperLimit && !growsAnyway ? .checksAgain : nil
     }
 
@@ -204,14 +204,31 @@ final class ExpectationCheck {
 
         // A failure during the final healing counts, unless the wait has added to it.
         longer.safetyEnd = longer.end
-        if judge(in: longer, limits).number != judgement.number {
-            later.apply([run.gapOfExpiry])
-        }
-        return later
+        guard judge(in: longer, limits).number != judgement.number else { return later }
+
+        later.apply([run.gapOfExpiry])
+        guard hasGrownSinceLastStep(in: main, limits) else { return later }
+
+        // It has probably just kept growing, which needs no expiry.
+        var passed = judgement
+        passed.warnings.append("\(run.scenario.expectations[index].text): \(later.verdict.reason)")
+        return passed
+    }
+
+    private func hasGrownSinceLastStep(in window: Window, _ limits: LimitLog) -> Bool {
+        var recent = window
+        recent.countsFrom = max(window.start, run.timeline.steps.last?.at ?? .zero)
+        return (judge(in: recent, limits).number ?? 0) > 0
     }
 
     private func judge(in main: Window, and other: Window?, _ limits: LimitLog) -> Judgement {
-        let judgement = judge(in: main, limits)
+        var judgement = judge(in: main, limits)
+        if judgement.verdict.isFailure, isExceededOnlyBeforeStart(in: main, limits) {
+            let text =
+                "that includes the \(GoDuration.format(run.healthyPeriod)) for which the programs ran before the "
+                + #"scenario, to fill the ranges of alert rules; add at = "1ms" to leave that time out"#
+            judgement.apply([Gap(.failure, text)])
+        }
         guard judgement.verdict.isPass, let other else { return judgement }
 
         // A count may well be too low in the shorter window.
@@ -219,6 +236,17 @@ final class ExpectationCheck {
         let isTooLow = source?.series.statistic != nil && expected?.expectation.needsMore(than: second.number) == true
         let counts = second.verdict.isFailure || second.verdict == .inconclusive(Judge.metAfterHealing)
         return counts && !isTooLow && (source != nil || other.end > main.end) ? second : judgement
+    }
+
+    /// Returns true if a total would pass without the healthy period of alert rules, and the programs' start before it.
+    private func isExceededOnlyBeforeStart(in window: Window, _ limits: LimitLog) -> Bool {
+        guard run.healthyPeriod > .zero, window.countsFrom == nil, !(source is any PagingSource),
+            expected?.expectation.accepts(1) != false
+        else { return false }
+
+        var fromStart = window
+        fromStart.countsFrom = .zero
+        return judge(in: fromStart, limits).verdict.isPass
     }
 
     /// Nil unless it is about pages, and has started.

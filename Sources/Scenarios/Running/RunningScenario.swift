@@ -37,6 +37,8 @@ package final class RunningScenario {
     private(set) var alerts: AlertMonitor?
     private(set) var realAlerts: AlertSummary?
     private(set) var realRuleTimes = RuleTimes()
+    /// The time for which the run has waited before its start, so that the ranges of alert rules have data.
+    private(set) var healthyPeriod = Duration.zero
     /// These two observe the programs.
     private(set) var tracker: RequestTracker?
     private(set) var recorder: TimelineRecorder?
@@ -212,7 +214,7 @@ package final class RunningScenario {
             alerts = AlertMonitor(try rules.makeEvaluator(for: scenario, on: testbed), in: self)
             alerts?.evaluator.start(
                 hasFaults: { [weak self] in self?.timeline.hasActiveFaults ?? true },
-                then: { [weak self] in self?.startCommand() }
+                then: { [weak self, start = testbed.now] in self?.endHealthyPeriod(since: start) }
             )
         } catch {
             abort(because: error.reason)
@@ -227,8 +229,15 @@ package final class RunningScenario {
 
         inspector.readRuleTimes(of: server) { [self] times in
             realRuleTimes = times
-            after(timeline.hasActiveFaults ? .zero : times.history) { [unowned self] in startCommand() }
+            after(timeline.hasActiveFaults ? .zero : times.history) { [unowned self, start = testbed.now] in
+                endHealthyPeriod(since: start)
+            }
         }
+    }
+
+    private func endHealthyPeriod(since start: Instant) {
+        healthyPeriod = testbed.now - start
+        startCommand()
     }
 
     private func startCommand() {

@@ -76,8 +76,9 @@ extension AlertSummary {
         let certainCount = pages.count { page in simulated.contains(where: page.mentions) }
         let advice = ". Remove that rule for this test, or count the calls that contain another alert's name"
         return unsimulatedAlerts.filter { named.isEmpty || named.contains($0.name) }.map { name, encounter in
-            let explainsExcess = fired.contains(name) && expectation.accepts(Double(certainCount))
-            return Gap(explainsExcess ? [.tooLow, .failure] : .tooLow, encounter, advice: advice)
+            // Without its pages, the result may be the other one.
+            let ofItsPages: Gap.Results = expectation.accepts(Double(certainCount)) ? .failure : .pass
+            return Gap(fired.contains(name) ? [.tooLow, ofItsPages] : .tooLow, encounter, advice: advice)
         }
     }
 }

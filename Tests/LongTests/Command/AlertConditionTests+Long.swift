@@ -38,6 +38,20 @@ extension AlertConditionTests {
         expectEqual(outcome.status, 2, "\(outcome)")
     }
 
+    @Test(.enabled(if: TestSystem.permitsTracing), arguments: [("", Int32(3)), (#"at = "1ms""#, 0)])
+    func healthyPeriod_doesNotFailATotal(start: String, status: Int32) async throws {
+        let text = """
+            duration = "30s"
+            program "app" { command = "while sleep 5; do echo poll; done" }
+            probe "p" { of = "app"  output = "poll" }
+            step { at = "5s"  crash = "s3"  for = "1s" }
+            expect { \(start)  that = "lines of p <= 10" }
+
+            """
+        let outcome = try await run(text + Self.silence)
+        expectEqual(outcome.status, status, "\(outcome)")
+    }
+
     @Test func step_canWaitForAnAlert() async throws {
         let outcome = try await run(
             """

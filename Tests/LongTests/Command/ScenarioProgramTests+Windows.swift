@@ -81,6 +81,7 @@ extension ScenarioProgramTests {
     /// The service expires after the scenario's end, and from then on every sample fails.
     private static let beforeAnExpiry: [(String, Int32)] = [
         (#"that = "errors of p < 3""#, 3), (#"that = "errors of p < 10%""#, 3), (#"that = "errors of p < 99%""#, 0),
+        (#"that = "requests of p < 30""#, 0), (#"command = "mkdir $TMPDIR/once""#, 0),
         (#"command = "! grep -q 'passed.:false'""#, 3), (#"command = "grep -q 'passed.:true'""#, 0),
     ]
 
@@ -114,7 +115,7 @@ extension ScenarioProgramTests {
 
     private static let besideATTL: [(String, Int32)] = [
         (
-            #"probe "p" { of = "app"  output = "beat" } step { wait = "15s"  crash = "s3" } expect { that = "lines of p <= 9" }"#,
+            #"probe "p" { of = "app"  output = "beat" } step { wait = "15s"  crash = "s3" } expect { that = "lines of p <= 3" }"#,
             0
         ),
         (#"expect { command = "test $(grep -c beat) -le 9" }"#, 0),

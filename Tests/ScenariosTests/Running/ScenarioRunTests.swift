@@ -272,6 +272,19 @@ struct ScenarioRunTests {
         try expect(Scenario(parsing: file).run().verdict.reason, contains: "got 2")
     }
 
+    @Test(arguments: ["requests of shop < 100", "errors of shop < 20%"])
+    func sessionOfALocker_doesNotWithdrawALimit_onOtherClients(condition: String) throws {
+        let file = #"""
+            instances "web" { count = 1 }
+            load "shop" { callers = 1  service = "web" }
+            load "jobs" { lockers = 2  lock = "jobs" }
+            step { at = "60s"  crash = "web" }
+            expect { that = "\#(condition)" }
+            """#
+        let run = try Scenario(parsing: file).run()
+        expect(run.passed, "\(run)")
+    }
+
     @Test(arguments: ["missing of fleet = 0", "instances of web = 1"])
     func frozenCatalog_isNoEvidenceThatARegistrarHasRecovered(condition: String) throws {
         let file = #"""
