@@ -149,7 +149,11 @@ def check_slow_rules_in_real_prometheus():
     for outage, rule, reason in [
         ("dead-server", {"expr": 'avg_over_time(up{job="consul"}[10m]) < 0.7'}, "late: "),
         ("dead-server", {"expr": 'up{job="consul"} == 0', "for": "10m"}, "late: "),
-        ("election", {"expr": "sum(increase(consul_raft_state_leader[20m])) > 0", "for": "12m"}, "Slow "),
+        (
+            "election",
+            {"expr": "sum(increase(consul_raft_state_leader[20m])) > 0", "for": "12m"},
+            "Slow ",
+        ),
         ("dead-server", {"expr": 'avg_over_time(up{job="consul"}[6h]) < 0.9'}, "Slow: its range"),
     ]:
         with copy_of_examples() as folder:

@@ -88,7 +88,7 @@ final class ExpectationCheck {
         return if case .within? = expected?.mode { end } else { end + run.pagingTime }
     }
 
-    /// What it does about the time for which TTLs and lock-delays can hide a violation; nil if they can't.
+    /// The way it treats the time for which TTLs and lock-delays can hide a violation; nil if they can't.
     private var expiryRole: ExpiryRole? {
         guard run.hasOpenEnd, run.expiryTime > .zero else { return nil }
         guard let source, let expectation = expected?.expectation else {

@@ -66,7 +66,7 @@ package final class RunningScenario {
     private var skippedTime: Duration?
     /// The time after which no step starts. Healing follows, unless it would decide an expectation.
     private(set) var stepsEndedAt: Duration?
-    /// The longest time that a session or a check needed to expire, at the start of any step or at the end of the steps.
+    /// The longest time that a session or a check needed to expire, measured at each step and after the last one.
     private(set) var expiryTime = Duration.zero
     /// The part of that time for which expectations may wait after the end of the steps.
     private(set) var expiryWait = Duration.zero

@@ -114,7 +114,7 @@ extension Page {
         return (rest.prefix { $0 != "(" }.filter { $0 != " " }, count)
     }
 
-    /// Reads the alerts in Alertmanager's default details for PagerDuty, or in its default text for Telegram and others.
+    /// Reads the alerts in Alertmanager's default details for PagerDuty, or in its default text, as for Telegram.
     private static func alerts(
         in body: JSONValue?,
         withText text: String

@@ -163,7 +163,7 @@ final class PageSource: PagingSource {
 }
 
 extension RunningScenario {
-    /// The time that a program gets to page. An alert of a real Prometheus may wait for Alertmanager's `group_interval`.
+    /// The time that a program gets to page. A real alert may also wait for Alertmanager's `group_interval`.
     private var maxPagingTime: Duration { max(.seconds(600), realRuleTimes.longestFor + .seconds(300)) }
 
     /// The time after a step within which its pages arrive.
