@@ -146,21 +146,25 @@ def check_report_of_real_prometheus():
 
 
 def check_slow_rules_in_real_prometheus():
-    for outage, rule, reason in [
-        ("dead-server", {"expr": 'avg_over_time(up{job="consul"}[10m]) < 0.7'}, "late: "),
-        ("dead-server", {"expr": 'up{job="consul"} == 0', "for": "10m"}, "late: "),
+    for outage, rule, result in [
+        ("dead-server", {"expr": 'avg_over_time(up{job="consul"}[10m]) < 0.7'}, "failed: late: "),
+        ("dead-server", {"expr": 'up{job="consul"} == 0', "for": "10m"}, "failed: late: "),
         (
             "election",
             {"expr": "sum(increase(consul_raft_state_leader[20m])) > 0", "for": "12m"},
-            "Slow ",
+            "failed: Slow ",
         ),
-        ("dead-server", {"expr": 'avg_over_time(up{job="consul"}[6h]) < 0.9'}, "Slow: its range"),
+        (
+            "dead-server",
+            {"expr": 'avg_over_time(up{job="consul"}[6h]) < 0.9'},
+            "inconclusive: Slow: its range",
+        ),
     ]:
         with copy_of_examples() as folder:
             write_rules(folder, [{"alert": "Slow", **rule}])
             monitor = folder / "pipeline/monitor.hcl"
             (row,) = run("alerts", "test", monitor, f"-only={outage}", "-seed=1")["outages"]
-        is_right = row["verdict"] != "passed" and row["reason"].startswith(reason)
+        is_right = f"{row['verdict']}: {row['reason']}".startswith(result)
         expect(is_right, f"{rule} in {outage}", row)
 
 

@@ -85,7 +85,8 @@ struct WordProbe {
             return (fields(containing: word), "passing of state = \(isPresent ? 1 : 0)")
         }
 
-        let count = lines.count { $0.contains(text(of: original)) }
+        let originalText = text(of: original)
+        let count = lines.count { $0.contains(originalText) }
         let comparison = (isPresent ? ">" : "<") + (isOn ? "" : "=")
         return (fields(containing: word), "lines of state \(comparison) \(count)")
     }
