@@ -252,16 +252,62 @@ struct FakeConsulRealTimerTests {
         }
     }
 
-    @Test func limit_doesNotMentionAPoller_thatIsStillInItsFirstSleep() async throws {
+    /// A slow poller looks exactly like a real timer beside another client's sleep.
+    @Test(arguments: [true, false])
+    func limit_passesWithAWarning_untilAPollerHasRepeatedItsRequest(clears: Bool) async throws {
         try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
             let poller = Task { [clock = consul.clock] in
-                _ = try await TestClient.status(of: Self.poll, at: consul.address)
-                try await clock.sleep(for: .seconds(61))
+                while true {
+                    _ = try await TestClient.status(of: Self.poll, at: consul.address)
+                    try await clock.sleep(for: .seconds(61))
+                }
             }
             defer { poller.cancel() }
+            try await consul.advance(by: .seconds(1))
+            if clears {
+                try await consul.journal.clear()
+            }
+            _ = try await TestClient.status(of: "PUT /v1/session/create", at: consul.address)
+
+            try await consul.advance(by: .seconds(59))
+            let result = await consul.check(.all, .atMost(10))
+            expect(result.isPass)
+            expect(result.warning ?? "", hasPrefix: "GET /v1/kv/a was not repeated")
+            let error = await expectError(.verificationFailed) { try await consul.verify(.all, .atLeast(60)) }
+            expect(error?.reason ?? "", contains: "If its client waits for a real timer")
+
+            try await consul.advance(by: .seconds(30))
+            await expectNil(consul.check(.all, .atMost(10)).warning)
+        }
+    }
+
+    @Test func limit_passesWithAWarning_ifOtherCodeHasReleasedTheClock() async throws {
+        try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
+            await Task { [clock = consul.clock] in
+                _ = try? await TestClient.status(of: Self.poll, at: consul.address)
+                _ = clock.now
+            }.value
 
             try await consul.advance(by: .seconds(60))
-            await expectNil(consul.check(.all, .atMost(1)).warning)
+            let result = await consul.check(.all, .atMost(10))
+            expect(result.isPass)
+            expect(result.warning ?? "", hasPrefix: "GET /v1/kv/a was not repeated")
+        }
+    }
+
+    @Test func limit_passesWithAWarning_ifAWatchHasStartedAClientWithoutTheClock() async throws {
+        try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
+            let client = Task {
+                _ = try await TestClient.status(of: "GET /v1/kv/a?index=999&wait=10s", at: consul.address)
+                _ = try await TestClient.status(of: "PUT /v1/kv/beat", at: consul.address)
+                try await Task.sleep(for: .unlimited)
+            }
+            defer { client.cancel() }
+            try await consul.wait(for: .blockedQueries(1), within: .unlimited)
+
+            try await consul.advance(by: .seconds(60))
+            let result = await consul.check(JournalMatch(.put("/v1/kv/beat")), .atMost(10))
+            expect(result.warning ?? "", hasPrefix: "PUT /v1/kv/beat was not repeated")
         }
     }
 
@@ -287,7 +333,8 @@ struct FakeConsulRealTimerTests {
         }
     }
 
-    @Test func limit_isConclusive_forACache_thatReadsTheTimeAfterTheAdvance() async throws {
+    /// A cache looks exactly like a real timer beside other code that reads the time.
+    @Test func limit_passesWithAWarning_forACache() async throws {
         try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
             let clock = consul.clock
             _ = try await TestClient.status(of: Self.poll, at: consul.address)
@@ -296,7 +343,8 @@ struct FakeConsulRealTimerTests {
             try await consul.advance(by: .seconds(60))
             expectLessThan(clock.now, expiry)
             try await consul.verify(.all, .exactly(1))
-            await expectNil(consul.check(.all, .exactly(1)).warning)
+            await expect(consul.check(.all, .exactly(1)).warning ?? "", hasPrefix: "GET /v1/kv/a was not repeated")
+            await expectNil(consul.check(.all, .exactly(1), countsSkippedTime: false).warning)
         }
     }
 

@@ -68,7 +68,7 @@ final class ClientPauses {
         /// The response that the client may still be reacting to.
         var response: Response?
         var pause: Pause?
-        /// The time since the series has presumably ended, and its last response.
+        /// The time since the series has presumably ended or begun to sleep on the clock, and its last response.
         var presumedEnd: (pause: Pause, response: Response)?
         /// The time since its latest request began.
         var wait: Pause?
@@ -87,11 +87,6 @@ final class ClientPauses {
         }
 
         var isOfLifecycle: Bool { ClientPauses.lifecyclePaths.contains { request.path.hasPrefix($0) } }
-
-        /// True if it only counts as ended because some code keeps the clock.
-        var isIdleBesideClock: Bool {
-            presumedEnd.map { $0.response.wasClockKept && $0.response.followingSleep == nil } ?? false
-        }
 
         func countOpen(_ request: JournalRecord, _ change: Int) {
             openCount += change
@@ -139,6 +134,8 @@ final class ClientPauses {
     var clockUse = ClockUse.unobserved
     /// True if all clients are in other processes. Their real timers can fire while the clock waits for one of them.
     var areClientsRemote = false
+
+    private var isClockTaken: Bool { if case .taken = clockUse { true } else { false } }
 
     /// True if a client may be waiting for a real timer right now.
     var hasPausingClient: Bool { pauseCount > 0 || sleeperPause != nil }
@@ -239,7 +236,7 @@ final class ClientPauses {
             if !isExplained(response, of: series, hasSleepers: hasSleepers) {
                 series.pause = pause
                 pauseCount += 1
-            } else if !series.followsClock, !series.isOfLifecycle {
+            } else if !series.followsClock || !hasSleepers && !isClockTaken, !series.isOfLifecycle {
                 response.wasClockKept = isClockHeld
                 series.presumedEnd = (pause, response)
             }
@@ -294,9 +291,14 @@ final class ClientPauses {
         }
 
         series = series.filter { _, series in
-            series.openCount > 0 || series.pause != nil || series.response != nil || series.isIdleBesideClock
+            series.openCount > 0 || series.pause != nil || series.response != nil || series.presumedEnd != nil
         }
         for series in series.values {
+            // The test has declared the requests so far to be its setup, so another client's sleep only gets a warning.
+            if series.presumedEnd?.response.followingSleep != nil {
+                series.presumedEnd?.response.followingSleep = nil
+                series.presumedEnd?.response.wasClockKept = false
+            }
             series.missed = nil
             series.speedUp = nil
             series.presumedEnd = series.presumedEnd.map { (restart($0.pause), $0.response) }
@@ -375,7 +377,8 @@ final class ClientPauses {
             + "expire meanwhile. " + advice
     }
 
-    /// Describes a series that only counts as ended because of what may be another client; nil if there is none.
+    /// Describes a series that was not repeated in skipped time, and is only presumed to need no real timer; nil if
+    /// there is none.
     ///
     /// - Returns: `isDecisive` is true if the selected requests may all be those of a client that has no clock, or if
     ///   that series is known to be.
@@ -387,28 +390,25 @@ final class ClientPauses {
         let all = newestFirst
         let matching = all.filter { isMatch($0.request) }
         let followsClock = matching.contains { $0.followsClock }
-        let hasSeveralSeries = all.count(where: { !$0.isOfLifecycle }) > 1
         let sleepsOfOthers = Set(all.filter { !isMatch($0.request) }.map { $0.presumedEnd?.response.followingSleep })
 
         var found: (reason: String, isDecisive: Bool)?
         for series in matching {
-            guard let (pause, response) = series.presumedEnd else { continue }
-
-            // A client that is still in its own sleep after the response will probably repeat the request.
-            let isInDoubt = response.followingSleep.map { $0 <= lastWokenSleep || response.isSleepInDoubt }
-            // A cache reads the time instead of repeating its request, but another client may have read it.
-            let mayBeCache = series.isIdleBesideClock && wasClockUsed(after: pause)
-            guard isInDoubt ?? (series.isIdleBesideClock && (!mayBeCache || hasSeveralSeries)),
+            guard let (pause, response) = series.presumedEnd,
                 let time = skippedRange(in: pause).flatMap({ Self.length(of: $0, since: since, until: until) })
             else { continue }
 
+            // A slow poller is still in its first sleep, and a cache reads the time instead of repeating its request.
+            let isInDoubt =
+                response.followingSleep.map { $0 <= lastWokenSleep || response.isSleepInDoubt }
+                ?? (response.wasClockKept && !wasClockUsed(after: pause))
             let reason =
                 "\(series.key) was not repeated while the clock skipped \(time). If its client waits for a real "
                 + "timer, it has missed this time"
             let mayBeAnothers = response.followingSleep.map { $0 <= lastWokenSleep || sleepsOfOthers.contains($0) }
             // The code that keeps the clock without sleeping on it may be a watch.
             let mayBeAlone = mayBeAnothers ?? matching.allSatisfy { $0.openCount == 0 }
-            if !mayBeCache, !response.hadClock || mayBeAlone && !followsClock {
+            if isInDoubt, !response.hadClock || mayBeAlone && !followsClock {
                 return (reason, true)
             }
             found = found ?? (reason, false)

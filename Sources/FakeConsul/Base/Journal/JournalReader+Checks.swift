@@ -61,8 +61,11 @@ extension JournalReader {
             if let (reason, isDecisive) = presumedEnd(in: senders) {
                 if isDecisive {
                     pause = pause ?? reason
-                } else if !isTooFew {
-                    warning = warning ?? reason + ". If it doesn't, pass allowsSkippedTime: true"
+                } else if isTooFew {
+                    notes += pause == nil ? "; " + reason : ""
+                } else {
+                    let option = journal.pauses.areClientsRemote ? "-allow-skipped-time" : "allowsSkippedTime: true"
+                    warning = warning ?? reason + ". If it doesn't, pass \(option)"
                 }
             }
         }
