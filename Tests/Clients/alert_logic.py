@@ -154,6 +154,12 @@ def check_slow_rules_in_real_prometheus():
             {"expr": "sum(increase(consul_raft_state_leader[20m])) > 0", "for": "12m"},
             "failed: Slow ",
         ),
+        # The healthy cluster reaches this number of scrapes, but only in a full range.
+        (
+            "election",
+            {"expr": 'increase(consul_api_http_count{path="v1_agent_metrics"}[20m]) > 70'},
+            "failed: Slow",
+        ),
         (
             "dead-server",
             {"expr": 'avg_over_time(up{job="consul"}[6h]) < 0.9'},

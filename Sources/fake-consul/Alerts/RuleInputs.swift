@@ -16,11 +16,6 @@ struct RuleInputs: Sendable {
         "minute", "hour", "day_of_week", "day_of_month", "day_of_year", "days_in_month", "month", "year",
     ]
 
-    /// These give the same result without the quiet time before an event.
-    private static let eventFunctions: Set<String> = [
-        "increase", "changes", "resets", "min_over_time", "max_over_time", "last_over_time",
-    ]
-
     /// The selectors that can match metrics from Consul, its exporter, or a scrape of either.
     let selectors: [PromQL.VectorSelector]
     let jobs: [Scraping.Job]
@@ -28,7 +23,7 @@ struct RuleInputs: Sendable {
     let foreignMetrics: [String]
     /// The longest time from a change in the cluster until the rule's state no longer depends on the time before it.
     let reactionTime: Duration
-    /// The past that must have samples, because the rule computes an average or a ratio from it, or compares with it.
+    /// The past that must have samples, because the rule reads it through a range or an offset.
     let history: Duration
     /// True if the rule counts series or their changes, and doesn't turn the result into a ratio.
     let isCount: Bool
@@ -69,12 +64,8 @@ struct RuleInputs: Sendable {
         jobs = scraping.jobs.filter { names.contains($0.name) }
         foreignMetrics = foreign.sorted()
         reactionTime = rule.query.lookback + recordedLookback + rule.forDuration + rule.keepFiringFor
+        history = rule.query.lookback + recordedLookback
         let functions = Set(rules.flatMap(\.query.functions))
-        let others = functions.subtracting(
-            PromQL.aggregations.union(PromQL.comparisons).union(["and", "or", "unless"])
-        )
-        let onlyFindsEvents = !others.isEmpty && others.isSubset(of: Self.eventFunctions)
-        history = onlyFindsEvents ? .zero : rule.query.lookback + recordedLookback
         isCount = !functions.isDisjoint(with: ["sum", "count", "changes"]) && !functions.contains("/")
         configurationGaps = scraping.gaps + jobs.flatMap(\.gaps)
         simulationGaps = gaps(in: rules, scraping)
