@@ -56,6 +56,8 @@ package struct ScenarioComparison: Sendable {
         let lacksData: Bool
         /// The seed and the reason, because many failures of programs have no column.
         var failureOfPrograms: String?
+        /// True if it could not run. Reports count that as a failure, so that it can't be allowed as inconclusive.
+        var isAborted = false
 
         init(interruptedWith columnCount: Int) {
             numbers = Array(repeating: Measurement(value: 0, isLowerBound: true), count: columnCount)
@@ -94,9 +96,8 @@ package struct ScenarioComparison: Sendable {
             raftMultiplier = run.raftMultiplier
             lacksData = run.lacksData
             failureOfPrograms = run.code == nil ? nil : run.failures.first.map { "seed \(run.seed): " + $0 }
-            verdict =
-                run.isAborted && run.verdict.reason != ScenarioRunner.interruption
-                ? .failed(run.verdict.reason) : run.verdict
+            isAborted = run.isAborted && run.verdict.reason != ScenarioRunner.interruption
+            verdict = isAborted ? .failed(run.verdict.reason) : run.verdict
         }
     }
 
@@ -233,13 +234,19 @@ package struct ScenarioComparison: Sendable {
                     "\(verdict.label): \(runs.count(where: \.verdict.isPass)) of \(runs.count) passed"
                     + (runs.lazy.compactMap(\.failureOfPrograms).first.map { "; " + $0 } ?? "")
                 let single = verdict.isPass ? verdict.label : verdict.description
-                let result = runs.count > 1 ? share : single
-                return values + cells + [result]
+                let error = runs.first(where: \.isAborted).map { "ERROR: " + $0.verdict.reason }
+                return values + cells + [error ?? (runs.count > 1 ? share : single)]
             }
     }
 
     /// The worst verdict of any combination.
     package var verdict: Verdict { Verdict(combining: rows.map { Self.verdict(of: $0.runs) }) }
+
+    /// The command's exit status. An error takes precedence over the verdict.
+    package var exitStatus: Int32 {
+        rows.contains { $0.runs.contains(where: \.isAborted) }
+            ? 1 : verdict.exitStatus(allowingInconclusive: allowsInconclusive)
+    }
 
     private static func verdict(of runs: [RunMetrics]) -> Verdict {
         if let failure = runs.first(where: \.verdict.isFailure) {

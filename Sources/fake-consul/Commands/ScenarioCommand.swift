@@ -296,7 +296,7 @@ struct ScenarioCommand: Sendable {
             throw commandError
         }
 
-        let status = comparison.verdict.exitStatus(allowingInconclusive: call.allowsInconclusive)
+        let status = comparison.exitStatus
         if call.isJSON {
             Terminal.print(comparison.json)
             return status

@@ -500,6 +500,13 @@ extension ScenarioProgramTests {
         expect(read("r.xml"), contains: #"tests="2" failures="1""#)
     }
 
+    @Test func vary_reportsAnError_ifAProgramCannotStart() async throws {
+        let text = #"program "app" { command = "./missing" } step "a" { pause = "app"  for = "1s" }"#
+        let outcome = try await run(text, "-vary", "a.for=2s,9s")
+        expectEqual(outcome.status, 1, "\(outcome)")
+        expect(outcome.output, contains: "ERROR: ")
+    }
+
     @Test(arguments: ["-real-time=false", "-real-time"])
     func interrupt_writesTheReport_andLeavesNoProcess(_ mode: String) async throws {
         let program = "exec > pipe; setsid tail -f /dev/null & sleep 0.2; echo started; while :; do sleep 1; done"
