@@ -46,11 +46,11 @@ extension Program {
         }
     }
 
-    /// Throws if a probe's URL or header has a `${NAME}` that a replica lacks.
+    /// Throws if a probe's URL, header or body has a `${NAME}` that a replica lacks.
     static func checkVariables(of probe: Probe, among variables: [String]) throws(FakeConsulError) {
         guard case .url(let url) = probe.source else { return }
 
-        let names = ([url] + probe.header.map(\.value)).flatMap(references)
+        let names = ([url, probe.body] + probe.header.map(\.value)).flatMap(references)
         if let name = names.first(where: { name in !variables.contains { $0.hasPrefix(name + "=") } }) {
             throw FakeConsulError(
                 "the probe \(probe.name) has the unknown variable \(name); add it to env",

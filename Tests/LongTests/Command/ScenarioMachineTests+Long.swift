@@ -130,6 +130,10 @@ extension ScenarioProgramTests {
             1, "unknown variable NOPE"
         ),
         (
+            #"program "app" { command = "sleep 999" } probe "p" { of = "app"  get = "/"  body = "${NOPE}" }"#,
+            1, "unknown variable NOPE"
+        ),
+        (
             #"program "nomad" { command = "env | grep ^NOMAD_ADDR=$NOMAD_1_ADDR || echo unset; exit 2" }"#, 1,
             "prints: unset"
         ),
