@@ -117,6 +117,7 @@ struct FakeConsulRealTimerTests {
 
             try await consul.advance(by: .seconds(60))
             try await consul.verify(.all, .exactly(failures + 1))
+            await expectEqual(consul.check(.all, .atMost(10)).warning == nil, failures > 0)
             await expect(!(consul.diagnostics ?? "").contains("Note: "))
         }
     }

@@ -135,7 +135,7 @@ final class ClientPauses {
     /// True if all clients are in other processes. Their real timers can fire while the clock waits for one of them.
     var areClientsRemote = false
 
-    private var isClockTaken: Bool { if case .taken = clockUse { true } else { false } }
+    private var areAllTimersReal: Bool { if case .none = clockUse { true } else { false } }
 
     /// True if a client may be waiting for a real timer right now.
     var hasPausingClient: Bool { pauseCount > 0 || sleeperPause != nil }
@@ -236,7 +236,7 @@ final class ClientPauses {
             if !isExplained(response, of: series, hasSleepers: hasSleepers) {
                 series.pause = pause
                 pauseCount += 1
-            } else if !series.followsClock || !hasSleepers && !isClockTaken, !series.isOfLifecycle {
+            } else if !series.followsClock || !hasSleepers, !series.isOfLifecycle {
                 response.wasClockKept = isClockHeld
                 series.presumedEnd = (pause, response)
             }
@@ -291,7 +291,8 @@ final class ClientPauses {
         }
 
         series = series.filter { _, series in
-            series.openCount > 0 || series.pause != nil || series.response != nil || series.presumedEnd != nil
+            series.openCount > 0 || series.pause != nil || series.response != nil
+                || series.presumedEnd?.pause.isBesideClock == true
         }
         for series in series.values {
             // The test has declared the requests so far to be its setup, so another client's sleep only gets a warning.
@@ -394,7 +395,8 @@ final class ClientPauses {
 
         var found: (reason: String, isDecisive: Bool)?
         for series in matching {
-            guard let (pause, response) = series.presumedEnd,
+            // Without the clock, only a watch can have caused the request. That says nothing about the next one.
+            guard let (pause, response) = series.presumedEnd, !series.followsClock || areAllTimersReal,
                 let time = skippedRange(in: pause).flatMap({ Self.length(of: $0, since: since, until: until) })
             else { continue }
 
