@@ -288,8 +288,18 @@ extension Limit {
             + "lockers and registrars to expire. It doesn't wait if a job is still running under a fault. "
             + "Totals, percentages and your own `command` don't include that time.",
         .noticed(
-            "A pass is inconclusive if errors or lines only begin in that time, and would make it fail. A warning "
-                + "says if they had begun earlier, or if the run ended before a session or a check could expire"
+            "A pass is inconclusive if something expires in that time, and errors or lines that only begin then "
+                + "would make it fail. A warning says if a total has just kept growing, or if the run ended before a "
+                + "session or a check could expire"
+        )
+    )
+    static let healthyPeriod = Limit(
+        "healthy period",
+        "With alert rules, the programs also run during the healthy period before the scenario, which can take many "
+            + "minutes.",
+        .noticed(
+            "A total or your own `command` is inconclusive if that time changes its result. The run is inconclusive if "
+                + "a job that an expectation measures has missed all steps. Other early jobs get a warning"
         )
     )
     package static let realProcessIDs = Limit(
@@ -382,5 +392,5 @@ extension Limit {
             computingInService, flood,
         ]
         + [skippedCheck, unknownTarget, watchHandlers, uncountedRequests, overload, capacity, busyProgram]
-        + [metrics, controlRuns, latePages, longTTLs, realProcessIDs, sharedFiles, settings] + harmless
+        + [metrics, controlRuns, latePages, longTTLs, healthyPeriod, realProcessIDs, sharedFiles, settings] + harmless
 }

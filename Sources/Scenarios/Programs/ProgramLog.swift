@@ -74,11 +74,16 @@ struct ProgramLog {
         return Array(lines[..<next].suffix(100) + lines[next...].prefix(20))
     }
 
+    func hasHistory(in period: Range<Instant>) -> Bool {
+        history?.contains { period.contains($0.at) } ?? false
+    }
+
     /// Returns one JSON object per line, in the order of their times; nil if there were too many.
-    func jsonLines(countingFrom start: Instant, until end: Duration?) -> [UInt8]? {
-        history?.filter { event in end.map { event.at - start < $0 } ?? true }.sorted { $0.at < $1.at }.flatMap {
-            at,
-            fields in
+    func jsonLines(countingFrom start: Instant, until end: Duration?, without omitted: Range<Instant>?) -> [UInt8]? {
+        let events = history?.filter { event in
+            omitted?.contains(event.at) != true && end.map { event.at - start < $0 } != false
+        }
+        return events?.sorted { $0.at < $1.at }.flatMap { at, fields in
             Array((JSONValue.object([("at", .seconds(at - start))] + fields.members).orderedJSON + "\n").utf8)
         }
     }

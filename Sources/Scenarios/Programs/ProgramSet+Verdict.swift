@@ -55,12 +55,13 @@ extension ProgramSet {
         let ofOutput = silent.prefix(1).map {
             "\($0) printed no line at all; if it buffers its output, let it flush that"
         }
+        let ofJobs = presenceCheck == nil ? jobsWithHeadStart.prefix(1).map(\.reason) : []
         guard haveUsedConsul else {
             // A program whose agent registers it needs no requests.
             let needsRequests = command == nil && run.hasBegun && run.scenario.programs.allSatisfy(\.services.isEmpty)
-            return ofOutput + (needsRequests ? [Self.noRequest] : [])
+            return ofOutput + ofJobs + (needsRequests ? [Self.noRequest] : [])
         }
-        return ofOutput + ruleWarnings
+        return ofOutput + ofJobs + ruleWarnings
     }
 
     private var ruleWarnings: [String] {
@@ -93,11 +94,44 @@ extension ProgramSet {
     var presenceCheck: ScenarioRun.Check? {
         guard let firstStep = run.timeline.steps.first?.at, !replicas.isEmpty, command == nil else { return nil }
 
+        for (index, reason) in jobsWithHeadStart where isMeasured(index) {
+            guard let exit = replicas[index].lastExit, exit.at < run.startedAt + firstStep else { continue }
+            return .init(name: "the programs", verdict: .inconclusive(reason))
+        }
+
         let haveFinished = replicas.indices.allSatisfy { index in
             hasFinished(index) && states[index].allSatisfy { $0.since < run.startedAt + firstStep }
         }
         guard haveFinished, !run.scenario.given.contains(where: \.action.isFault) else { return nil }
         return .init(name: "the programs", verdict: .inconclusive("all of them had finished before the first step"))
+    }
+
+    /// The jobs that could still have been running at a step, if they had not also run during the healthy period.
+    private var jobsWithHeadStart: [(index: Int, reason: String)] {
+        guard let period = run.healthyPeriod else { return [] }
+
+        return replicas.indices.filter(hasFinished).compactMap { index in
+            guard let exit = replicas[index].lastExit?.at, exit > period.time.lowerBound,
+                run.timeline.steps.contains(where: { (exit..<exit + period.length).contains(run.startedAt + $0.at) })
+            else { return nil }
+
+            let text =
+                "the job \(replicas[index].name) may have missed a step because of \(period.text); if the step is "
+                + "meant for that job, let the job wait for a key that an earlier step puts"
+            return (index, LimitEncounter(.healthyPeriod, text).text)
+        }
+    }
+
+    /// Returns true if an expectation is about a replica's own requests, or about one of its probes.
+    private func isMeasured(_ index: Int) -> Bool {
+        let scenario = run.scenario
+        return run.resolved.expectations.contains { expected in
+            switch expected?.condition.origin {
+            case .replicas(let replicas)?: replicas.contains(index)
+            case .probe(let probe)?: scenario.replicas(named: scenario.probes[probe].target)?.contains(index) == true
+            case .cluster?, .load?, nil: false
+            }
+        }
     }
 
     private static let noRequest = "no program sent a request to this cluster; its agent is at CONSUL_HTTP_ADDR"
@@ -117,38 +151,75 @@ extension ProgramSet {
         run.after(time) { [self] in awaitRecovery(then: resume) }
     }
 
-    /// Runs a user's check. If it passes, it runs again with the time in which a session or a check could expire.
+    /// Runs a user's check. It runs again if the time before or after the scenario may have decided its result.
     private func judge(_ command: String, completion: @escaping (Judgement?) -> Void) {
         check(with: command, until: run.historyEnd) { [self] verdict in
             var judgement = Judgement(verdict, at: run.now)
             judgement.apply(run.warningsOfLongTTLs)
-            guard verdict.isPass, let end = run.expiryEnd, end > run.historyEnd ?? end else {
-                return completion(judgement)
-            }
-
-            check(with: command, until: end) { [self] later in
-                later.isFailure ? withdraw(judgement, of: command, after: later, completion) : completion(judgement)
+            checkWithoutHealthyPeriod(command, judgement) { [self] in
+                checkAfterExpiry(command, $0, completion: completion)
             }
         }
     }
 
-    /// A third run shows whether the longer history has caused a failure, or the command just can't run twice.
-    private func withdraw(
-        _ pass: Judgement,
-        of command: String,
-        after failure: Verdict,
-        _ completion: @escaping (Judgement?) -> Void
+    /// A command may need the lines of the programs' start, or a history without a hole. Either of them can confirm it.
+    private func checkWithoutHealthyPeriod(
+        _ command: String,
+        _ first: Judgement,
+        completion: @escaping (Judgement) -> Void
     ) {
-        check(with: command, until: run.historyEnd) { [self] third in
-            var judgement = third.isPass ? Judgement(failure, at: run.now) : pass
-            let text = "the command only works once, so it has not seen the time in which a TTL could expire"
-            judgement.apply([run.gapOfExpiry, Gap(.pass, LimitEncounter(.longTTLs, text), effect: .warning)])
-            completion(judgement)
+        guard let period = run.healthyPeriod, log.hasHistory(in: period.time) else { return completion(first) }
+
+        func confirm(without omissions: ArraySlice<Range<Instant>>) {
+            if let omitted = omissions.first {
+                return check(with: command, until: run.historyEnd, without: omitted) {
+                    $0.name == first.verdict.name ? completion(first) : confirm(without: omissions.dropFirst())
+                }
+            }
+
+            checkRepeats(command, first.verdict) { repeats in
+                let text =
+                    "the command has another result without \(period.text). To leave that time out, let it ignore "
+                    + "the objects whose field at is negative"
+                var judgement = first
+                let effect: Gap.Effect = repeats ? .inconclusive : .warning
+                judgement.apply([Gap(.all, LimitEncounter(.healthyPeriod, text), effect: effect)])
+                completion(judgement)
+            }
+        }
+
+        confirm(without: [period.time, Instant(nanoseconds: 0)..<period.time.upperBound])
+    }
+
+    private func checkAfterExpiry(_ command: String, _ first: Judgement, completion: @escaping (Judgement) -> Void) {
+        guard first.verdict.isPass, let end = run.expiryEnd, end > run.historyEnd ?? end, run.hasSeenExpiry else {
+            return completion(first)
+        }
+
+        check(with: command, until: end) { [self] second in
+            guard second.isFailure else { return completion(first) }
+
+            checkRepeats(command, first.verdict) { [self] repeats in
+                var judgement = repeats ? Judgement(second, at: run.now) : first
+                let text = "the command only works once, so it has not seen the time in which a TTL could expire"
+                judgement.apply([run.gapOfExpiry, Gap(.pass, LimitEncounter(.longTTLs, text), effect: .warning)])
+                completion(judgement)
+            }
         }
     }
 
-    private func check(with command: String, until end: Duration?, completion: @escaping (Verdict) -> Void) {
-        guard let history = log.jsonLines(countingFrom: run.startedAt, until: end) else {
+    /// A third run shows whether another history has changed the result, or the command just can't run twice.
+    private func checkRepeats(_ command: String, _ first: Verdict, completion: @escaping (Bool) -> Void) {
+        check(with: command, until: run.historyEnd) { completion($0.name == first.name) }
+    }
+
+    private func check(
+        with command: String,
+        until end: Duration?,
+        without omitted: Range<Instant>? = nil,
+        completion: @escaping (Verdict) -> Void
+    ) {
+        guard let history = log.jsonLines(countingFrom: run.startedAt, until: end, without: omitted) else {
             return completion(.inconclusive("the history is too large; print less, or take fewer samples"))
         }
 

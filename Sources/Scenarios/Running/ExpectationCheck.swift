@@ -26,6 +26,8 @@ final class ExpectationCheck {
     private var decidedEnds: [Duration] = []
     /// True if an assertion on the journal was not met when the run healed its last faults.
     private var needsHealing = false
+    /// The number of events before the healthy period of alert rules.
+    private var startUpCount = 0
 
     init(_ index: Int, in run: RunningScenario) {
         self.run = run
@@ -110,6 +112,8 @@ final class ExpectationCheck {
         let growsAnyway = statistic == .count && source.series.safetyLimit == nil
         return expectation.hasUpperLimit && !growsAnyway ? .checksAgain : nil
     }
+
+    var checksAgainAfterExpiry: Bool { expiryRole == .checksAgain }
 
     /// The window of the second check, if there is one.
     private var expiryWindow: Window? {
@@ -207,9 +211,9 @@ final class ExpectationCheck {
         guard judge(in: longer, limits).number != judgement.number else { return later }
 
         later.apply([run.gapOfExpiry])
-        guard hasGrownSinceLastStep(in: main, limits) else { return later }
+        guard !run.hasSeenExpiry || hasGrownSinceLastStep(in: main, limits) else { return later }
 
-        // It has probably just kept growing, which needs no expiry.
+        // It has just kept growing, which needs no expiry.
         var passed = judgement
         passed.warnings.append("\(run.scenario.expectations[index].text): \(later.verdict.reason)")
         return passed
@@ -222,13 +226,7 @@ final class ExpectationCheck {
     }
 
     private func judge(in main: Window, and other: Window?, _ limits: LimitLog) -> Judgement {
-        var judgement = judge(in: main, limits)
-        if judgement.verdict.isFailure, isExceededOnlyBeforeStart(in: main, limits) {
-            let text =
-                "that includes the \(GoDuration.format(run.healthyPeriod)) for which the programs ran before the "
-                + #"scenario, to fill the ranges of alert rules; add at = "1ms" to leave that time out"#
-            judgement.apply([Gap(.failure, text)])
-        }
+        let judgement = judgeWithoutOtherTimes(in: main, limits)
         guard judgement.verdict.isPass, let other else { return judgement }
 
         // A count may well be too low in the shorter window.
@@ -236,17 +234,6 @@ final class ExpectationCheck {
         let isTooLow = source?.series.statistic != nil && expected?.expectation.needsMore(than: second.number) == true
         let counts = second.verdict.isFailure || second.verdict == .inconclusive(Judge.metAfterHealing)
         return counts && !isTooLow && (source != nil || other.end > main.end) ? second : judgement
-    }
-
-    /// Returns true if a total would pass without the healthy period of alert rules, and the programs' start before it.
-    private func isExceededOnlyBeforeStart(in window: Window, _ limits: LimitLog) -> Bool {
-        guard run.healthyPeriod > .zero, window.countsFrom == nil, !(source is any PagingSource),
-            expected?.expectation.accepts(1) != false
-        else { return false }
-
-        var fromStart = window
-        fromStart.countsFrom = .zero
-        return judge(in: fromStart, limits).verdict.isPass
     }
 
     /// Nil unless it is about pages, and has started.
@@ -350,4 +337,86 @@ final class ExpectationCheck {
         guard window.healedAt == nil else { return Judgement(.inconclusive(Judge.metAfterHealing)) }
         return window.graceEnd == nil ? Judgement(result, at: window.end) : Judgement(later)
     }
+}
+
+// MARK: Totals
+
+/// A total grows with the length of a run, so the times before and after the scenario must not decide it.
+extension ExpectationCheck {
+    private func judgeWithoutOtherTimes(in window: Window, _ limits: LimitLog) -> Judgement {
+        let judgement = judge(in: window, limits)
+        var (result, window) = (judgement, window)
+        if judgement.verdict.isFailure, ignoresLateLines(after: window) {
+            window.safetyEnd = window.end
+            result = judge(in: window, limits)
+        }
+        if judgement.verdict.isFailure, result.verdict.isPass {
+            let text = run.scenario.expectations[index].text
+            result.warnings.append("\(text): \(judgement.verdict.reason), but only after the scenario's end")
+        }
+
+        guard let period = run.healthyPeriod, window.countsFrom == nil,
+            let passes = passesWithoutHealthyPeriod(in: window)
+        else { return result }
+
+        let advice = #"; add at = "1ms" to leave that time out, or let ready wait for the program's start"#
+        let encounter = LimitEncounter(.healthyPeriod, "that includes " + period.text + advice)
+        result.apply([Gap(passes ? .failure : .pass, encounter)])
+        return result
+    }
+
+    /// Nil for a measure that is no total.
+    private var countedEvents: [RequestEvent]? {
+        guard !(source is any PagingSource), case .events(let events, _, .count)? = source?.series.samples else {
+            return nil
+        }
+        return events
+    }
+
+    /// Lines after a `duration` only count if any line is forbidden, or if they look like a reaction to the healing.
+    private func ignoresLateLines(after window: Window) -> Bool {
+        guard run.scenario.duration != nil, expected?.expectation.forbidsAnyEvent == false, let events = countedEvents
+        else { return false }
+
+        let keepsGrowing = events.count { $0.at >= window.start && $0.at < window.end } > 1
+        return keepsGrowing || !run.hasHealedFaults
+    }
+
+    func willBeginHealthyPeriod() {
+        guard countedEvents != nil else { return }
+
+        source?.record()
+        startUpCount = countedEvents?.count ?? 0
+    }
+
+    /// Judges a total without the events of the healthy period.
+    ///
+    /// - Returns: nil for other expectations, and for those that forbid any event, whenever it happens.
+    private func passesWithoutHealthyPeriod(in window: Window) -> Bool? {
+        if case .journal(let match, let expectation) = assertion, let period = run.healthyPeriod?.time {
+            guard expectation.accepts(0) != true || expectation.accepts(1) == true else { return nil }
+
+            func count(in window: Window) -> Int {
+                run.testbed.journal.verify(JournalCheck(run.restrict(match, to: window), .atLeast(1))).count
+            }
+
+            let ofPeriod = Window(start: period.lowerBound - run.startedAt, end: period.upperBound - run.startedAt)
+            let surplus = count(in: ofPeriod)
+            return surplus == 0 ? nil : expectation.accepts(count(in: window) - surplus)
+        }
+
+        guard let expectation = expected?.expectation, !expectation.forbidsAnyEvent,
+            let events = countedEvents, var series = source?.series, case .events(_, let senders, _) = series.samples
+        else { return nil }
+
+        let others = events.prefix(startUpCount) + events.dropFirst(startUpCount).filter { $0.at >= .zero }
+        series.samples = .events(Array(others), senders: senders, .count)
+        series.hasEnded = true
+        let verdict = Judge.judge(expectation, series, in: window).verdict
+        return verdict.isPass || verdict.isFailure ? verdict.isPass : nil
+    }
+}
+
+extension Expectation {
+    fileprivate var forbidsAnyEvent: Bool { acceptsZero && !accepts(1) }
 }

@@ -10,14 +10,17 @@ extension RunningScenario {
     /// The time until which expectations wait for that; nil if they don't, or if the steps have not ended.
     var expiryEnd: Duration? { hasOpenEnd && expiryWait > .zero ? stepsEndedAt.map { $0 + expiryWait } : nil }
 
+    /// True if a session, a check or a lock-delay has really expired in that time.
+    var hasSeenExpiry: Bool { expiries?.hasSeenExpiry ?? false }
+
     /// The agents whose sessions and checks depend on a program or on a simulated client.
     var agentsWithTTLs: [Int] { ((programs?.agentsOfServices ?? []) + clients.agentsWithTTLs).unique }
 
     /// The gap of a total, a percentage or a user's check that only fails if the time until `expiryEnd` counts.
     var gapOfExpiry: Gap {
         let text =
-            "only after the scenario's end, while a session or a check could still expire; set a duration to say "
-            + "whether that time counts"
+            "only after the scenario's end, while the run waited for a session or a check to expire; set a duration "
+            + "to say whether that time counts"
         return Gap(.failure, LimitEncounter(.longTTLs, text))
     }
 

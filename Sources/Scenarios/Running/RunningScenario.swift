@@ -17,6 +17,18 @@ package final class RunningScenario {
         static let withoutWarmUp = Timing(warmUpTime: .zero)
     }
 
+    /// The time for which a run waits before its start, so that the ranges of alert rules have data.
+    struct HealthyPeriod {
+        let time: Range<Instant>
+
+        var length: Duration { time.upperBound - time.lowerBound }
+
+        var text: String {
+            "the \(GoDuration.format(length)) for which the programs ran before the scenario, to fill the ranges of "
+                + "alert rules"
+        }
+    }
+
     let resolved: ResolvedScenario
     var scenario: Scenario { resolved.scenario }
     let testbed: Testbed
@@ -37,8 +49,7 @@ package final class RunningScenario {
     private(set) var alerts: AlertMonitor?
     private(set) var realAlerts: AlertSummary?
     private(set) var realRuleTimes = RuleTimes()
-    /// The time for which the run has waited before its start, so that the ranges of alert rules have data.
-    private(set) var healthyPeriod = Duration.zero
+    private(set) var healthyPeriod: HealthyPeriod?
     /// These two observe the programs.
     private(set) var tracker: RequestTracker?
     private(set) var recorder: TimelineRecorder?
@@ -70,6 +81,8 @@ package final class RunningScenario {
     private(set) var expiryTime = Duration.zero
     /// The part of that time for which expectations may wait after the end of the steps.
     private(set) var expiryWait = Duration.zero
+    /// Nil unless an expectation has to know whether anything has expired in that time.
+    private(set) var expiries: ExpiryObserver?
     /// True if the command has exited before the steps had ended.
     private(set) var isCutShort = false
     private(set) var healedAt: Duration?
@@ -214,7 +227,7 @@ package final class RunningScenario {
             alerts = AlertMonitor(try rules.makeEvaluator(for: scenario, on: testbed), in: self)
             alerts?.evaluator.start(
                 hasFaults: { [weak self] in self?.timeline.hasActiveFaults ?? true },
-                then: { [weak self, start = testbed.now] in self?.endHealthyPeriod(since: start) }
+                then: beginHealthyPeriod()
             )
         } catch {
             abort(because: error.reason)
@@ -229,15 +242,21 @@ package final class RunningScenario {
 
         inspector.readRuleTimes(of: server) { [self] times in
             realRuleTimes = times
-            after(timeline.hasActiveFaults ? .zero : times.history) { [unowned self, start = testbed.now] in
-                endHealthyPeriod(since: start)
-            }
+            after(timeline.hasActiveFaults ? .zero : times.history, beginHealthyPeriod())
         }
     }
 
-    private func endHealthyPeriod(since start: Instant) {
-        healthyPeriod = testbed.now - start
-        startCommand()
+    /// Returns the callback that ends the period, and goes on with the run.
+    private func beginHealthyPeriod() -> () -> Void {
+        for check in checks {
+            check.willBeginHealthyPeriod()
+        }
+        return { [weak self, start = testbed.now] in
+            guard let self else { return }
+
+            healthyPeriod = start < testbed.now ? HealthyPeriod(time: start..<testbed.now) : nil
+            startCommand()
+        }
     }
 
     private func startCommand() {
@@ -299,6 +318,9 @@ package final class RunningScenario {
 
         timeline.sample(at: testbed, now, changed: observer.takeChangedAgents())
         tracker?.checkLocks()
+        if now <= expiryEnd ?? .zero {
+            expiries?.sample()
+        }
         sources.record()
         steps.checkConditions()
         for check in checks {
@@ -370,6 +392,10 @@ package final class RunningScenario {
         hasHealedFaults = timeline.hasActiveFaults
         // A job may need the final healing to finish.
         expiryWait = hasHealedFaults && programs?.unfinishedJob != nil ? .zero : min(expiryTime, Self.maxExpiryWait)
+        if checks.contains(where: \.checksAgainAfterExpiry) {
+            expiries = ExpiryObserver(of: agentsWithTTLs, on: testbed)
+            observer.watchedData = .all
+        }
         for (what, reason) in isEarly ? [] : steps.unstarted {
             isIncomplete = true
             recordViolation(what, reason)

@@ -38,18 +38,60 @@ extension AlertConditionTests {
         expectEqual(outcome.status, 2, "\(outcome)")
     }
 
-    @Test(.enabled(if: TestSystem.permitsTracing), arguments: [("", Int32(3)), (#"at = "1ms""#, 0)])
-    func healthyPeriod_doesNotFailATotal(start: String, status: Int32) async throws {
+    /// The expectation, the exit status, and whether the report mentions the healthy period.
+    private static let totals: [(String, Int32, Bool)] = [
+        (#"that = "lines of p <= 10""#, 3, true),
+        (#"that = "lines of p <= 7""#, 3, true),
+        (#"at = "1ms"  that = "lines of p <= 10""#, 0, false),
+        (#"that = "lines of p >= 12""#, 3, true),
+        (#"that = "lines of p >= 12"  within = "10s""#, 3, true),
+        (#"at = "1ms"  that = "lines of p >= 12""#, 2, false),
+        (#"that = "requests of /v1/status/leader >= 12""#, 3, true),
+        (#"journal = { match = { path = "/v1/status/leader" }  at_least = 12 }"#, 3, true),
+        (#"journal = { match = { path = "/v1/status/leader" }  at_least = 5 }"#, 0, false),
+        (#"that = "lines of start = 2""#, 0, false),
+        (#"that = "lines of early >= 1""#, 3, true),
+        (#"that = "lines of early = 0""#, 2, false),
+        (#"command = "test $(grep -c output.*poll) -ge 12""#, 3, true),
+        (#"command = "test $(grep -c output.*poll) -le 12""#, 3, true),
+        (#"command = "test $(grep -c output.*begin) = 2""#, 0, false),
+        // It fails if the time before the scenario has only the lines of the start.
+        (#"command = "grep -q output.*saved $HISTORY || ! grep -q output.*begin $HISTORY""#, 0, false),
+        (#"command = "test $(grep -v ':-' | grep -c output.*poll) -ge 12""#, 2, false),
+    ]
+
+    @Test(.enabled(if: TestSystem.permitsTracing), arguments: totals)
+    func healthyPeriod_decidesNoTotal(expectation: String, status: Int32, isMentioned: Bool) async throws {
         let text = """
             duration = "30s"
-            program "app" { command = "while sleep 5; do echo poll; done" }
+            program "app" {
+              command = "yes begin | head -2; while sleep 5; do echo poll; curl -s localhost:8500/v1/status/leader; done"
+            }
             probe "p" { of = "app"  output = "poll" }
+            program "other" { command = "sleep 60; echo saved; sleep 999" }
+            probe "early" { of = "other"  output = "saved" }
+            probe "start" { of = "app"  output = "begin" }
             step { at = "5s"  crash = "s3"  for = "1s" }
-            expect { \(start)  that = "lines of p <= 10" }
+            expect { \(expectation) }
 
             """
         let outcome = try await run(text + Self.silence)
         expectEqual(outcome.status, status, "\(outcome)")
+        expectEqual("\(outcome)".contains("ranges"), isMentioned, "\(outcome)")
+    }
+
+    @Test(.enabled(if: TestSystem.permitsTracing), arguments: [4, 40], ["job", "app"])
+    func job_mustNotMissAStep_becauseOfTheHealthyPeriod(seconds: Int, measured: String) async throws {
+        let text = """
+            program "app" { command = "while sleep 5; do curl -s localhost:8500/v1/status/leader; done" }
+            program "job" { command = "sleep \(seconds); curl -sf localhost:8500/v1/status/leader"  job = true }
+            step { at = "10s"  crash = "s3"  for = "1s" }
+            expect { that = "requests of \(measured) < 999" }
+
+            """
+        let outcome = try await run(text + Self.silence)
+        expectEqual(outcome.status, seconds == 40 && measured == "job" ? 3 : 0, "\(outcome)")
+        expectEqual(outcome.output.contains("may have missed a step"), seconds == 40, "\(outcome)")
     }
 
     @Test func step_canWaitForAnAlert() async throws {

@@ -52,6 +52,96 @@ extension ScenarioProgramTests {
         try await file_getsItsVerdict(text: text, status: 2, message: "got 2")
     }
 
+    /// The program creates a session in each round. Such a session only expires if the program fails to destroy it.
+    @Test(arguments: [("curl -sXPUT $api/destroy/$id", Int32(0)), (":", 3)])
+    func command_onlyRunsAgain_ifASessionHasExpired(ending: String, status: Int32) async throws {
+        let text = """
+            program "app" {
+              command = <<EOF
+            api=localhost:8500/v1/session
+            while id=$(curl -sXPUT $api/create -d '{"TTL":"15s"}' | grep -o '[0-9a-f-]\\{36\\}'); do
+              sleep 12; \(ending); echo round
+            done
+            EOF
+            }
+            expect { command = "test $(grep -c round) -le 2" }
+            """
+        let outcome = try await run(text + Self.blip)
+        expectEqual(outcome.status, status, "\(outcome)")
+    }
+
+    private static let hiddenExpiries = [
+        """
+        id=$(curl -sXPUT $api/session/create -d '{"TTL":"15s"}' | grep ID | cut -d'"' -f4)
+        sleep 25; curl -s $api/session/destroy/$id
+        while curl -s $api/session/info/$id | grep -q TTL; do sleep 0.05; done
+        curl -sXPUT $api/session/destroy/$id
+        """,
+        """
+        create() { curl -sXPUT $api/session/create | grep ID | cut -d'"' -f4; }
+        id=$(create); other=$(create); curl -sXPUT $api/kv/a?acquire=$id
+        sleep 25; curl -sXPUT $api/session/destroy/$id
+        until curl -sXPUT $api/kv/a?acquire=$other | grep -q true; do sleep 1; done
+        """,
+        """
+        curl -sXPUT $api/agent/service/register -d '{"Name":"w","Check":{"TTL":"3m","DeregisterCriticalServiceAfter":"1m"}}'
+        curl -sXPUT $api/agent/check/fail/service:w
+        while curl -s $api/agent/services | grep -q '"w"'; do sleep 5; done
+        """,
+        """
+        curl -sXPUT $api/agent/check/register -d '{"Name":"a","TTL":"30s","Status":"warning"}'
+        until curl -s $api/agent/checks | grep -q critical; do sleep 1; done
+        """,
+    ]
+
+    @Test(arguments: hiddenExpiries)
+    func command_seesEachKindOfExpiry(script: String) async throws {
+        let text = """
+            program "app" {
+              command = <<EOF
+            api=localhost:8500/v1; echo started
+            \(script)
+            echo; echo lost; sleep 999
+            EOF
+            }
+            expect { command = "! grep -q lost" }
+            """
+        try await file_getsItsVerdict(text: text + Self.blip, status: 3, message: "(limit: long TTLs)")
+    }
+
+    private static let lateLines: [(String, String, Int32)] = [
+        ("while sleep 4; do echo line; done", #"for = "1s""#, 0),
+        ("while sleep 4; do echo line; done", "", 0),
+        ("yes line | head -7; sleep 30; echo line; sleep 999", #"for = "1s""#, 0),
+        ("yes line | head -7; sleep 30; echo line; sleep 999", "", 2),
+    ]
+
+    @Test(arguments: lateLines)
+    func linesAfterADuration_onlyCount_asAReactionToTheHealing(script: String, end: String, status: Int32) async throws
+    {
+        let text = """
+            duration = "20s"
+            program "app" { command = "\(script)" }
+            probe "p" { of = "app"  output = "line" }
+            step { at = "1s"  crash = "s3"  \(end) }
+            expect { that = "lines of p <= 7" }
+            """
+        let message = status == 0 ? "but only after the scenario's end" : "got 8"
+        try await file_getsItsVerdict(text: text, status: status, message: message)
+    }
+
+    @Test(arguments: ["", #"step { wait = "20s"  put = "b"  value = "1" }"#])
+    func command_seesASplitBrain_afterALockDelay(laterStep: String) async throws {
+        let text = """
+            program "app" { command = "\(BuiltCommand.path) lock a 'echo lead; sleep 999'; sleep 999"  replicas = 2 }
+            step { partition = "holder:a/.lock" }
+            expect { command = "test $(grep -c lead) -le 1" }
+
+            """
+        let outcome = try await run(text + laterStep)
+        expect([2, 3].contains(outcome.status), "\(outcome)")
+    }
+
     @Test(arguments: [true, false])
     func registration_isNotAssumed_afterAnAgentHasLostItsData(isGraceful: Bool) async throws {
         let text = """
@@ -118,7 +208,9 @@ extension ScenarioProgramTests {
             #"probe "p" { of = "app"  output = "beat" } step { wait = "15s"  crash = "s3" } expect { that = "lines of p <= 3" }"#,
             0
         ),
-        (#"expect { command = "test $(grep -c beat) -le 9" }"#, 0),
+        (#"expect { command = "test $(grep -c beat) -le 1" }"#, 0),
+        (#"step { crash = "s3" } expect { command = "test $(grep -c beat) -le 1" }"#, 0),
+        (#"probe "p" { of = "app"  output = "beat" } step { crash = "s3" } expect { that = "lines of p <= 1" }"#, 0),
         (#"expect { journal = { match = { path = "/v1/agent/check/pass/*" }  at_least = 3 } }"#, 2),
         (#"program "j" { job = true  command = "sleep 40; curl -s localhost:8500" } step { crash = "agent:j-1" }"#, 0),
         (

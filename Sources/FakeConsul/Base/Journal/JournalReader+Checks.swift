@@ -281,6 +281,17 @@ extension JournalExpectation {
         if case .atLeast = self { false } else { true }
     }
 
+    /// Returns true if this number of requests meets it; nil if it isn't about their number.
+    package func accepts(_ count: Int) -> Bool? {
+        switch self {
+        case .atLeast(let number): count >= number
+        case .atMost(let number): count <= number
+        case .exactly(let number): count == number
+        case .between(let range): range.contains(count)
+        case .atMostPerSecond, .noIndexOlderThan: nil
+        }
+    }
+
     fileprivate var minimum: Int {
         switch self {
         case .atLeast(let number), .exactly(let number): number

@@ -217,7 +217,7 @@ package struct HealthStatus: Hashable, Sendable {
 
     package static let passing = HealthStatus("passing")
     static let warning = HealthStatus("warning")
-    static let critical = HealthStatus("critical")
+    package static let critical = HealthStatus("critical")
     /// The aggregated status of a service in maintenance mode. Among checks, only the `overall-check` of an imported
     /// service can have it.
     static let maintenance = HealthStatus("maintenance")

@@ -24,6 +24,14 @@ extension ClusterInspector {
         package let isCritical: Bool
     }
 
+    /// Identifies one copy of a check.
+    package struct CheckKey: Hashable, Sendable {
+        let agent: Int
+        let id: String
+        /// False if it is the catalog's copy.
+        let isLocal: Bool
+    }
+
     /// The names of the agents' nodes, by the number of the agent.
     package var nodeNames: [String] { cluster.agents.map(\.identity.nodeName) }
 
@@ -81,6 +89,35 @@ extension ClusterInspector {
             return expiry + max(.zero, min(session.lockDelay, Session.maxLockDelay))
         }
         return (ofChecks + ofSessions).max() ?? .zero
+    }
+
+    /// Returns the IDs of the sessions of an agent's node.
+    package func sessions(of agent: Int) -> [String] {
+        let identity = cluster.agents[agent].identity
+        return cluster.newestStore(of: identity.datacenter)?.sessions.onNode(identity.nodeName).map(\.id) ?? []
+    }
+
+    /// Returns the statuses of some agents' checks, at the agents themselves and in the catalog.
+    package func checkStatuses(of agents: [Int]) -> [CheckKey: HealthStatus] {
+        var statuses: [CheckKey: HealthStatus] = [:]
+        for agent in agents {
+            let identity = cluster.agents[agent].identity
+            for check in cluster.agents[agent].local.state.allChecks {
+                statuses[CheckKey(agent: agent, id: check.id, isLocal: true)] = check.status
+            }
+            for check in cluster.newestStore(of: identity.datacenter)?.catalog.checks(onNode: identity.nodeName) ?? [] {
+                statuses[CheckKey(agent: agent, id: check.value.id, isLocal: false)] = check.value.status
+            }
+        }
+        return statuses
+    }
+
+    /// Returns true if a lock-delay is running in an agent's datacenter.
+    package func hasLockDelay(near agent: Int) -> Bool {
+        guard let delays = cluster.newestStore(of: cluster.agents[agent].identity.datacenter)?.kv.lockDelays else {
+            return false
+        }
+        return delays.periods.keys.contains { delays.end(for: $0, at: cluster.now) != nil }
     }
 
     /// Returns true if the catalog has an agent's node name with another node ID, so that the agent has not updated it.
