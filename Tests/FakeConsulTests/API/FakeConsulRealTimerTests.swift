@@ -296,8 +296,11 @@ struct FakeConsulRealTimerTests {
         }
     }
 
-    @Test func limit_passesWithAWarning_ifAWatchHasStartedAClientWithoutTheClock() async throws {
+    @Test(arguments: [true, false])
+    func limit_passesWithAWarning_ifAWatchHasStartedAClientWithoutTheClock(hasSleeper: Bool) async throws {
         try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
+            let sleeper = Task { hasSleeper ? try await consul.clock.sleep(for: .unlimited) : () }
+            defer { sleeper.cancel() }
             let client = Task {
                 _ = try await TestClient.status(of: "GET /v1/kv/a?index=999&wait=10s", at: consul.address)
                 _ = try await TestClient.status(of: "PUT /v1/kv/beat", at: consul.address)

@@ -74,6 +74,8 @@ final class ClientPauses {
         var wait: Pause?
         /// True once an event of the simulation has caused one of its requests.
         var followsClock = false
+        /// True once it has had a second request.
+        var isRepeated = false
         /// The time that the clock has skipped in earlier pauses.
         var missed: Range<Instant>?
         /// The latest period in which the clock ran faster than real time, if that has ended.
@@ -147,6 +149,7 @@ final class ClientPauses {
         // With more series than that, the journal has dropped requests, which is a gap of its own.
         guard let series = series(of: request, mayAdd: series.count < Journal.defaultCapacity) else { return }
 
+        series.isRepeated = series.isRepeated || series.wait != nil
         series.request = request
         series.countOpen(request, 1)
         series.isOpenRequestTriggered =
@@ -236,7 +239,7 @@ final class ClientPauses {
             if !isExplained(response, of: series, hasSleepers: hasSleepers) {
                 series.pause = pause
                 pauseCount += 1
-            } else if !series.followsClock || !hasSleepers, !series.isOfLifecycle {
+            } else if !series.isOfLifecycle {
                 response.wasClockKept = isClockHeld
                 series.presumedEnd = (pause, response)
             }
@@ -391,12 +394,14 @@ final class ClientPauses {
         let all = newestFirst
         let matching = all.filter { isMatch($0.request) }
         let followsClock = matching.contains { $0.followsClock }
-        let sleepsOfOthers = Set(all.filter { !isMatch($0.request) }.map { $0.presumedEnd?.response.followingSleep })
+        let others = all.filter { !isMatch($0.request) && !$0.followsClock }
+        let sleepsOfOthers = Set(others.map { $0.presumedEnd?.response.followingSleep })
 
         var found: (reason: String, isDecisive: Bool)?
         for series in matching {
-            // Without the clock, only a watch can have caused the request. That says nothing about the next one.
-            guard let (pause, response) = series.presumedEnd, !series.followsClock || areAllTimersReal,
+            // A watch or a wake-up may only have started a client with real timers.
+            let isTimedByClock = series.followsClock && series.isRepeated && !areAllTimersReal
+            guard let (pause, response) = series.presumedEnd, !isTimedByClock,
                 let time = skippedRange(in: pause).flatMap({ Self.length(of: $0, since: since, until: until) })
             else { continue }
 
@@ -410,7 +415,7 @@ final class ClientPauses {
             let mayBeAnothers = response.followingSleep.map { $0 <= lastWokenSleep || sleepsOfOthers.contains($0) }
             // The code that keeps the clock without sleeping on it may be a watch.
             let mayBeAlone = mayBeAnothers ?? matching.allSatisfy { $0.openCount == 0 }
-            if isInDoubt, !response.hadClock || mayBeAlone && !followsClock {
+            if isInDoubt, !series.followsClock, !response.hadClock || mayBeAlone && !followsClock {
                 return (reason, true)
             }
             found = found ?? (reason, false)
