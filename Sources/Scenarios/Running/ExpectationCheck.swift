@@ -396,13 +396,9 @@ extension ExpectationCheck {
         if case .journal(let match, let expectation) = assertion, let period = run.healthyPeriod?.time {
             guard expectation.accepts(0) != true || expectation.accepts(1) == true else { return nil }
 
-            func count(in window: Window) -> Int {
-                run.testbed.journal.verify(JournalCheck(run.restrict(match, to: window), .atLeast(1))).count
-            }
-
             let ofPeriod = Window(start: period.lowerBound - run.startedAt, end: period.upperBound - run.startedAt)
-            let surplus = count(in: ofPeriod)
-            return surplus == 0 ? nil : expectation.accepts(count(in: window) - surplus)
+            let surplus = run.requestCount(of: match, in: ofPeriod)
+            return surplus == 0 ? nil : expectation.accepts(run.requestCount(of: match, in: window) - surplus)
         }
 
         guard let expectation = expected?.expectation, !expectation.forbidsAnyEvent,

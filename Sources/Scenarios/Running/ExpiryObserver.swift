@@ -11,8 +11,8 @@ struct ExpiryObserver {
     /// The sessions that have ended, with the number of the newest request at that moment.
     private var endedSessions: [(id: String, lastRequest: UInt64)] = []
     private var checks: [ClusterInspector.CheckKey: HealthStatus]
-    private var hasCheckExpired = false
-    private var hadLockDelay = false
+    /// True once a check has expired or a lock-delay has run. The end of a session may have another cause.
+    private var isCertain = false
 
     init(of agents: [Int], on testbed: Testbed) {
         self.testbed = testbed
@@ -24,7 +24,7 @@ struct ExpiryObserver {
 
     /// A session that its program has destroyed in time doesn't count.
     var hasSeenExpiry: Bool {
-        guard !hadLockDelay, !hasCheckExpired else { return true }
+        guard !isCertain else { return true }
 
         let writes = testbed.journal.requests(after: lastRequestBeforeEnd).filter {
             $0.method == "PUT" && $0.status == 200
@@ -38,16 +38,17 @@ struct ExpiryObserver {
 
     /// Call it after each change of Consul's data.
     mutating func sample() {
+        guard !isCertain else { return }
+
         let current = Set(agents.flatMap(testbed.state.sessions))
         let ended = exchange(&sessions, with: current).subtracting(current)
         endedSessions += ended.sorted().map { [testbed] in ($0, testbed.journal.newestRequest) }
-        hadLockDelay = hadLockDelay || agents.contains(where: testbed.state.hasLockDelay)
 
         let (old, new) = (checks, testbed.state.checkStatuses(of: agents))
         let hasFailed = new.contains { key, status in status != .passing && status != old[key] }
         // Consul can deregister a service whose check has been critical for too long.
         let isRemoved = old.contains { key, status in status == .critical && new[key] == nil }
-        hasCheckExpired = hasCheckExpired || hasFailed || isRemoved
+        isCertain = hasFailed || isRemoved || agents.contains(where: testbed.state.hasLockDelay)
         checks = new
     }
 }

@@ -167,7 +167,7 @@ final class PathSource: SeriesSource {
         }
 
         let period = run.restrict(JournalMatch(match), to: window)
-        let count = run.testbed.journal.verify(JournalCheck(period, .atLeast(1))).count
+        let count = run.requestCount(of: JournalMatch(match), in: window)
         let verdict = run.testbed.journal.verify(JournalCheck(period, .atMost(count))).verdict
         return verdict.isPass ? [] : [Gap(.pass, verdict.reason)]
     }
@@ -180,5 +180,9 @@ extension RunningScenario {
         match.since = [match.since, window.countsFrom.map { startedAt + $0 }].compactMap { $0 }.max()
         match.until = min(match.until ?? .latest, startedAt + min(window.end, now + .seconds(1)) - .nanoseconds(1))
         return match
+    }
+
+    func requestCount(of match: JournalMatch, in window: Window) -> Int {
+        testbed.journal.verify(JournalCheck(restrict(match, to: window), .atLeast(1))).count
     }
 }

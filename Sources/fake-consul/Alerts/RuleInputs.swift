@@ -63,8 +63,8 @@ struct RuleInputs: Sendable {
         selectors = own
         jobs = scraping.jobs.filter { names.contains($0.name) }
         foreignMetrics = foreign.sorted()
-        reactionTime = rule.query.lookback + recordedLookback + rule.forDuration + rule.keepFiringFor
         history = rule.query.lookback + recordedLookback
+        reactionTime = history + rule.forDuration + rule.keepFiringFor
         let functions = Set(rules.flatMap(\.query.functions))
         isCount = !functions.isDisjoint(with: ["sum", "count", "changes"]) && !functions.contains("/")
         configurationGaps = scraping.gaps + jobs.flatMap(\.gaps)
