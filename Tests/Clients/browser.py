@@ -31,6 +31,33 @@ return [...document.querySelectorAll(selector)].find(element =>
   element.checkVisibility() && words.every(word => textOf(element).includes(word)));
 """
 
+# Clicks such an element, unless it is covered or disabled. The page can't change during a script.
+CLICK = """
+const element = (function () { %s })(...arguments);
+if (!element || element.disabled) return false;
+
+for (const block of ["nearest", "center"]) {
+  element.scrollIntoView({ block, inline: "nearest", behavior: "instant" });
+  const { x, y, width, height } = element.getClientRects()[0];
+  const hit = document.elementFromPoint(x + width / 2, y + height / 2);
+  if (element.contains(hit)) {
+    element.focus({ preventScroll: true });
+    hit.dispatchEvent(new MouseEvent("click", { bubbles: true, cancelable: true }));
+    return true;
+  }
+}
+return false;
+"""
+
+# Returns the visible errors and the values of the visible fields, which the page's text lacks.
+READ_FORMS = """
+const visible = selector => [...document.querySelectorAll(selector)].filter(e => e.checkVisibility());
+return [
+  "errors: " + visible("[role=alert]").map(error => error.textContent),
+  "fields: " + visible("input, select").map(field => (field.selectedOptions?.[0] ?? field).label ?? field.value),
+];
+"""
+
 
 class WebDriverError(SystemExit):
     """An error from chromedriver. If uncaught, it ends the test."""
@@ -168,9 +195,8 @@ class Browser:
             if time.monotonic() > until:
                 # The reason comes last, because CI's summary shows the end of a log.
                 page = self.run("return document.body.innerText.slice(0, 2000)")
-                raise SystemExit(
-                    "%s\nbrowser: waited %d seconds for %s in this page" % (page, seconds, what)
-                )
+                reason = "browser: waited %d seconds for %s in this page" % (seconds, what)
+                raise SystemExit("\n".join([page, *self.run(READ_FORMS), reason]))
             time.sleep(0.05)
 
         return result
@@ -192,6 +218,12 @@ class Browser:
                     raise
 
     def click(self, selector, *words):
+        """Waits until an element can be clicked, and clicks it."""
+        what = "a click on " + " ".join([selector, *map(repr, words)])
+        self.wait(what, lambda: self.run(CLICK % FIND, selector, *words))
+
+    def click_with_mouse(self, selector, *words):
+        """Also moves the pointer. That takes time, so it misses if an update moves the element."""
         self.act("click", {}, selector, words)
 
     def type(self, text, selector, *words):

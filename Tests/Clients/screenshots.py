@@ -119,10 +119,10 @@ def take_cluster(browser, cluster):
         cluster.sim("crash", "api-2")
         generate_load(cluster, workers, 4)
         browser.open("http://%s/" % cluster.sim_addr)
-        browser.click("button", "Whole run")
-        browser.click("[role=button]", "s1", "leader")
-        browser.click("button", "Crash")
-        browser.click("h1")  # Moves the mouse away.
+        browser.click_with_mouse("button", "Whole run")
+        browser.click_with_mouse("[role=button]", "s1", "leader")
+        browser.click_with_mouse("button", "Crash")
+        browser.click_with_mouse("h1")  # Moves the mouse away.
         generate_load(cluster, workers, 5)
 
     cluster.sim("clock", "resume")
@@ -139,21 +139,21 @@ def take_leader_crash(browser, cluster):
         generate_load(cluster, workers, 6, writes)
 
     browser.open("http://%s/" % cluster.sim_addr)
-    browser.click("button", "Whole run")
-    browser.click("h1")
+    browser.click_with_mouse("button", "Whole run")
+    browser.click_with_mouse("h1")
     cluster.sim("clock", "resume")
     browser.find("button", "Pause")
     save(browser, "leader-crash.png", "body", "bottom")
 
 
 def take_scenario(browser, cluster):
-    browser.click("a", "Scenarios and recordings")
+    browser.click_with_mouse("a", "Scenarios and recordings")
     browser.type("careless-deployment", "#runs select", "careless-deployment")
-    browser.click("#runs button", "Play")
-    browser.click("#runs button", "Pause")
+    browser.click_with_mouse("#runs button", "Play")
+    browser.click_with_mouse("#runs button", "Pause")
     lane = "#runs [aria-label^='Client agents']"
-    browser.click(lane)  # Jumps to the middle of the playback.
-    browser.click("h1")
+    browser.click_with_mouse(lane)  # Jumps to the middle of the playback.
+    browser.click_with_mouse("h1")
     save(browser, "scenario.png", lane, "top")
 
 

@@ -153,7 +153,7 @@ def check_failed_calls_come_first(browser):
 def select_past_time(browser):
     """Clicks the timeline. The cluster at that time must stay visible above the requests."""
     browser.run("scrollTo(0, document.body.scrollHeight)")
-    browser.click("#cluster [aria-label=Timeline]")
+    browser.click_with_mouse("#cluster [aria-label=Timeline]")
     browser.find("h2", "At ")
     # The number of requests at that time depends on the machine's speed, and can be one.
     browser.find("h2", "request", " around ")
@@ -177,7 +177,9 @@ def use_fault_form(browser, cluster):
     browser.type("1/2", "details input[placeholder='0.1']")
     browser.click("details button", "Inject")
 
-    (fault,) = browser.wait("the fault", lambda: active_faults(cluster))
+    # The form ignores a click until it has the response to the last one, and shows its command.
+    browser.find(".snippets code", "sim lose")
+    (fault,) = active_faults(cluster)
     values = [fault.get(name) for name in ("kind", "selector", "ratio")]
     check("the fault is as in the form", values == ["lose", "followers", "1/2"], fault)
     browser.type("wire", "details select", "wire rule")
@@ -185,6 +187,7 @@ def use_fault_form(browser, cluster):
     browser.type("50ms", "details input[placeholder='200ms']")
     browser.click("details button", "Inject")
 
+    browser.find(".snippets code", "50ms")
     browser.find(".controls li", "wire delay")
     browser.type("index-zero", "details select", "index-zero")
     browser.type("1h", "details input[placeholder='30s']")
@@ -199,7 +202,6 @@ def use_fault_form(browser, cluster):
 
 def undo_one_at_a_time(browser, cluster):
     """Each button ends only its own fault, even if another one has the same name."""
-    # Packet loss causes elections, whose status lines would move the buttons during a click.
     cluster.sim("clock", "pause")
     cluster.sim("fail", "index-zero")
     browser.find("button", "Resume")
@@ -376,7 +378,6 @@ def watch_upgrade(browser, cluster):
     browser.find(".status li", "Consul 2.0.0")
     browser.click(".controls li button", "Stop")
     browser.wait("the upgrade to stop", lambda: "No active faults" in cluster.sim("faults"))
-    # This moves the controls below the list, so an earlier click on one of them could miss.
     browser.find(".controls h2", "No active faults")
 
 
