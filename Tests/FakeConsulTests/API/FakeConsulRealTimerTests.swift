@@ -21,6 +21,22 @@ struct FakeConsulRealTimerTests {
         return poller
     }
 
+    /// Sends some requests, and then sleeps on the clock, again and again.
+    private func startPoller(
+        of consul: FakeConsul,
+        every seconds: Int = 10,
+        sending count: Int = 1
+    ) -> Task<Void, any Error> {
+        Task { [clock = consul.clock] in
+            while true {
+                for _ in 0..<count {
+                    _ = try await TestClient.status(of: Self.poll, at: consul.address)
+                }
+                try await clock.sleep(for: .seconds(seconds))
+            }
+        }
+    }
+
     /// Sends a request at once and at each tick, which another task passes on.
     private func startTicker(of consul: FakeConsul, sending line: String) async throws -> Task<Void, any Error> {
         let (ticks, ticker) = AsyncStream<Void>.makeStream()
@@ -119,6 +135,58 @@ struct FakeConsulRealTimerTests {
             try await consul.verify(.all, .exactly(failures + 1))
             await expectEqual(consul.check(.all, .atMost(10)).warning == nil, failures > 0)
             await expect(!(consul.diagnostics ?? "").contains("Note: "))
+        }
+    }
+
+    /// It looks exactly like a client that has ended, but whose clock is still kept.
+    @Test(arguments: [500, 404], [true, false])
+    func limit_passesWithAWarning_ifAClientGoesOnWithARealTimer(status: Int, hasSleeper: Bool) async throws {
+        try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
+            let sleeper = Task { hasSleeper ? try await consul.clock.sleep(for: .unlimited) : () }
+            defer { sleeper.cancel() }
+            try await consul.inject(WireRule(.all, .respond(status: status), count: 3))
+            let client = Task { [clock = consul.clock] in
+                while try await TestClient.status(of: "GET /v1/status/leader", at: consul.address) != 200 {
+                    try await clock.sleep(for: .seconds(1))
+                }
+                try await Task.sleep(for: .unlimited)
+                _ = clock.now
+            }
+            defer { client.cancel() }
+
+            try await consul.advance(by: .seconds(60))
+            let result = await consul.check(.all, .atMost(10))
+            expect(result.isPass)
+            expect(result.warning ?? "", hasPrefix: "GET /v1/status/leader was not repeated")
+        }
+    }
+
+    @Test(arguments: [true, false])
+    func limit_passesWithAWarning_ifBothKindsOfClientSendTheSameRequest(isRealOneFirst: Bool) async throws {
+        try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
+            _ = isRealOneFirst ? try await TestClient.status(of: Self.poll, at: consul.address) : 0
+            let poller = startPoller(of: consul)
+            defer { poller.cancel() }
+            try await consul.advance(by: .seconds(15))
+            _ = isRealOneFirst ? 0 : try await TestClient.status(of: Self.poll, at: consul.address)
+
+            try await consul.advance(by: .seconds(300))
+            let result = await consul.check(.all, .atMost(50))
+            expect(result.isPass)
+            expect(result.warning ?? "", hasPrefix: "GET /v1/kv/a was sent 2 times without a wake-up")
+        }
+    }
+
+    @Test(arguments: [1, 3], [1, 2])
+    func limit_passesWithoutAWarning_forSeveralClientsWithTheClock(count: Int, requestsPerRound: Int) async throws {
+        try await withFakeConsul(.init(servers: 3, seed: 1, clock: .manual)) { consul in
+            let pollers = (0..<count).map { startPoller(of: consul, every: 10 + $0, sending: requestsPerRound) }
+            defer { pollers.forEach { $0.cancel() } }
+
+            try await consul.advance(by: .seconds(300))
+            let result = await consul.check(.all, .atMost(200))
+            expect(result.isPass)
+            expectNil(result.warning)
         }
     }
 

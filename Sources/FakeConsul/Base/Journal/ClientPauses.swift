@@ -57,6 +57,33 @@ final class ClientPauses {
         let isBesideClock: Bool
     }
 
+    /// The sleeps that have ended at one moment.
+    private struct Round {
+        var time = Instant.latest
+        var wakeUps = 0
+    }
+
+    /// Compares the requests with which clients have begun a series with those that the clock repeats.
+    private struct FirstRequests {
+        /// The successful requests that no event of the simulation has caused.
+        var count = 0
+        /// The time since the latest of them.
+        var pause: Pause?
+        /// The number of sleeps that began right after them.
+        var sleeps = 0
+        /// The number of them that the clients on the clock can have sent; nil until a wake-up has repeated one.
+        private(set) var explained: Int?
+        private var repeats = (time: Instant.latest, count: 0)
+
+        var haveSurplus: Bool { count > explained ?? count }
+
+        mutating func recordRepeat(in round: Round) {
+            repeats = (round.time, repeats.time == round.time ? repeats.count + 1 : 1)
+            let perClient = (repeats.count - 1) / round.wakeUps + 1
+            explained = max(explained ?? 0, repeats.count, sleeps * perClient)
+        }
+    }
+
     private final class Series {
         let key: String
         /// The latest request.
@@ -76,6 +103,11 @@ final class ClientPauses {
         var followsClock = false
         /// True once it has had a second request.
         var isRepeated = false
+        /// True if the end of a sleep has led to its latest request.
+        var wasWoken = false
+        /// The longest time from a success to its next request.
+        var longestPause = Duration.zero
+        var firstRequests = FirstRequests()
         /// The time that the clock has skipped in earlier pauses.
         var missed: Range<Instant>?
         /// The latest period in which the clock ran faster than real time, if that has ended.
@@ -103,7 +135,9 @@ final class ClientPauses {
     private enum Trigger {
         case wakeUp(sleepingSince: Instant)
         /// The response to a watch, or to a request that was itself triggered.
-        case response(at: Instant)
+        case response(at: Instant, isAfterWakeUp: Bool)
+
+        var isAfterWakeUp: Bool { if case .response(_, let result) = self { result } else { true } }
     }
 
     private var series: [String: Series] = [:]
@@ -119,6 +153,7 @@ final class ClientPauses {
     private var pauseCount = 0
     /// The number of the newest sleep that has ended.
     private var lastWokenSleep = 0
+    private var round = Round()
     private var skippedTime = Duration.zero
     private var lastSkipEnd = Instant(nanoseconds: 0)
 
@@ -153,9 +188,15 @@ final class ClientPauses {
         series.request = request
         series.countOpen(request, 1)
         series.isOpenRequestTriggered =
-            if case .response(let time)? = trigger { request.at - time <= Self.minSkip } else { trigger != nil }
+            if case .response(let time, _)? = trigger { request.at - time <= Self.minSkip } else { trigger != nil }
         series.followsClock = series.followsClock || series.isOpenRequestTriggered
-        series.presumedEnd = nil
+        series.wasWoken = series.isOpenRequestTriggered && trigger?.isAfterWakeUp == true
+        if series.wasWoken {
+            series.firstRequests.recordRepeat(in: round)
+        }
+        if let (pause, response) = series.presumedEnd.take(), response.outcome == .success {
+            series.longestPause = max(series.longestPause, request.at - pause.start)
+        }
         series.wait = Pause(start: request.at, skippedBefore: skippedTime, isBesideClock: true)
         if series.response.take()?.outcome == .failure {
             series.retriesInVirtualTime = true
@@ -188,7 +229,11 @@ final class ClientPauses {
         let wasTriggered = series.isOpenRequestTriggered && request.requestIndex == 0
         let isAfterWakeUp = if case .wakeUp? = trigger { true } else { false }
         if !isAfterWakeUp, wasTriggered || hasBlocked && outcome == .success {
-            trigger = .response(at: now)
+            trigger = .response(at: now, isAfterWakeUp: wasTriggered && series.wasWoken)
+        }
+        if !series.isOpenRequestTriggered, request.requestIndex == 0, outcome == .success {
+            series.firstRequests.count += 1
+            series.firstRequests.pause = Pause(start: now, skippedBefore: skippedTime, isBesideClock: true)
         }
 
         series.countOpen(request, -1)
@@ -204,6 +249,10 @@ final class ClientPauses {
 
     func recordSleep(_ number: Int, at now: Instant) {
         lacksReaction = false
+        for series in reacting.values where !series.isOpenRequestTriggered {
+            series.firstRequests.sleeps += 1
+        }
+
         let responded = exchange(&respondedSinceSleep, with: [:]).values
         let isShared = responded.count(where: { $0.response != nil && !$0.isOfLifecycle }) > 1
         for series in responded {
@@ -216,8 +265,9 @@ final class ClientPauses {
     }
 
     /// Records that an advance has woken a client.
-    func recordWakeUp(of number: Int, sleepingSince start: Instant) {
+    func recordWakeUp(of number: Int, sleepingSince start: Instant, until deadline: Instant) {
         lastWokenSleep = max(lastWokenSleep, number)
+        round = Round(time: deadline, wakeUps: round.time == deadline ? round.wakeUps + 1 : 1)
         trigger = .wakeUp(sleepingSince: start)
         lacksReaction = true
     }
@@ -308,6 +358,7 @@ final class ClientPauses {
             series.presumedEnd = series.presumedEnd.map { (restart($0.pause), $0.response) }
             series.pause = series.pause.map(restart)
             series.wait = series.wait.map(restart)
+            series.firstRequests.pause = series.firstRequests.pause.map(restart)
         }
         sleeperPause = nil
     }
@@ -399,9 +450,7 @@ final class ClientPauses {
 
         var found: (reason: String, isDecisive: Bool)?
         for series in matching {
-            // A watch or a wake-up may only have started a client with real timers.
-            let isTimedByClock = series.followsClock && series.isRepeated && !areAllTimersReal
-            guard let (pause, response) = series.presumedEnd, !isTimedByClock,
+            guard let (pause, response) = series.presumedEnd, !isTimedByClock(series),
                 let time = skippedRange(in: pause).flatMap({ Self.length(of: $0, since: since, until: until) })
             else { continue }
 
@@ -421,6 +470,30 @@ final class ClientPauses {
             found = found ?? (reason, false)
         }
         return found
+            ?? matching.lazy.compactMap { self.secondClient(of: $0, since: since, until: until) }.first.map {
+                ($0, false)
+            }
+    }
+
+    private func isTimedByClock(_ series: Series) -> Bool {
+        // A watch or a wake-up may only have started a client with real timers.
+        guard series.followsClock, series.isRepeated, !areAllTimersReal else { return false }
+        guard series.wasWoken, let (pause, response) = series.presumedEnd else { return true }
+
+        // A client can retry on the clock, and then go on with a real timer. A ticker keeps to its interval.
+        return response.followingSleep != nil || !response.wasClockKept
+            || lastSkipEnd - pause.start <= series.longestPause * 2
+    }
+
+    /// Describes a series that more clients have begun than the clock goes on with; nil for any other.
+    private func secondClient(of series: Series, since: Instant?, until: Instant?) -> String? {
+        let first = series.firstRequests
+        guard first.haveSurplus, !series.isOfLifecycle, !areClientsRemote,
+            let time = first.pause.flatMap(skippedRange).flatMap({ Self.length(of: $0, since: since, until: until) })
+        else { return nil }
+
+        return "\(series.key) was sent \(first.count) times without a wake-up, which may be too often for the clients "
+            + "on consul.clock. If another client waits for a real timer, it has missed \(time)"
     }
 
     /// Returns true if some code has seen the skipped time, as a cache does when it checks the age of an entry.

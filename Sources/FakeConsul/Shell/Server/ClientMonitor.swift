@@ -172,11 +172,11 @@ final class ClientMonitor {
         }
     }
 
-    func sleepDidEnd(_ number: Int, since start: Instant, isRemote: Bool) {
+    func sleepDidEnd(_ number: Int, since start: Instant, until deadline: Instant, isRemote: Bool) {
         recordActivity()
         repetitions = [:]
         if isAdvancing {
-            pauses.recordWakeUp(of: number, sleepingSince: start)
+            pauses.recordWakeUp(of: number, sleepingSince: start, until: deadline)
         }
         if isRemote {
             remote.wake(at: loop.clock.now, for: loop.timeouts.remoteClient)

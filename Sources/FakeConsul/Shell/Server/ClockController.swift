@@ -195,7 +195,7 @@ package final class ClockController {
 
         if let sleep = timer.sleep, let id = sleepIDs.removeValue(forKey: sleep.number) {
             sleepNumbers[id] = nil
-            clients.sleepDidEnd(sleep.number, since: sleep.start, isRemote: sleep.isRemote)
+            clients.sleepDidEnd(sleep.number, since: sleep.start, until: nextWakeUp, isRemote: sleep.isRemote)
         }
         timer.wake(true)
         return true
