@@ -298,8 +298,8 @@ extension Limit {
         "With alert rules, the programs also run during the healthy period before the scenario, which can take many "
             + "minutes.",
         .noticed(
-            "A total or your own `command` is inconclusive if that time changes its result. The run is inconclusive if "
-                + "a job that an expectation measures has missed all steps. Other early jobs get a warning"
+            "A total or your own `command` is inconclusive if that time changes its result. If a job has missed a step, "
+                + "the run is repeated, and starts that job later. Where that is impossible, the run names the job"
         )
     )
     package static let realProcessIDs = Limit(

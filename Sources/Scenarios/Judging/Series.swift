@@ -64,6 +64,32 @@ struct Series {
     var isPolled: Bool { if case .polls = samples { true } else { false } }
 }
 
+extension Series {
+    /// Returns true if its events come at a regular interval, from before a time until the series' end.
+    ///
+    /// A total of such events grows without any cause, so its value after a window says nothing about that window.
+    func isPeriodic(since time: Duration) -> Bool {
+        guard case .events(let events, _, _) = samples, let last = events.last?.at else { return false }
+
+        let intervals = zip(events, events.dropFirst()).map { (start: $0.at, length: $1.at - $0.at) }
+        let tolerance = { (length: Duration) in length / 10 }
+        let candidates = intervals.filter {
+            $0.length > .zero && $0.start + $0.length >= time
+                && last + $0.length + tolerance($0.length) >= completeUntil
+        }
+
+        return candidates.suffix(Self.maxPeriods).contains { _, period in
+            let similar = intervals.filter { max($0.length - period, period - $0.length) <= tolerance(period) }
+            return similar.count >= Self.minRepetitions && similar[0].start < time
+        }
+    }
+
+    /// The start and the end of a fault can cause two equal intervals by chance.
+    private static let minRepetitions = 3
+    /// Limits the work for a long series.
+    private static let maxPeriods = 20
+}
+
 /// The value of a measure at one time. It is unknown if it has neither a number nor a text.
 struct Sample: Equatable {
     /// The value of a key, or that of one replica.

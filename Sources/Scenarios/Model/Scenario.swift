@@ -65,6 +65,10 @@ public struct Scenario: Sendable {
     package var prometheusInspector: (any PrometheusInspector)?
     /// True if only its pages matter. See `ControlRuns`.
     var isControlRun = false
+    /// True if its programs are all part of a monitor, so that the steps are not meant for any of its jobs.
+    var isMonitor = false
+    /// The jobs that only start after the healthy period of alert rules, because they would otherwise miss a step.
+    var lateJobs: [String] = []
     /// The user's programs. Only a file can have them, because only the command can run them.
     package var programs: [Program] = []
     var probes: [Probe] = []

@@ -106,20 +106,29 @@ extension ProgramSet {
         return .init(name: "the programs", verdict: .inconclusive("all of them had finished before the first step"))
     }
 
-    /// The jobs that could still have been running at a step, if they had not also run during the healthy period.
+    /// The jobs that could still have been running at a step, if they had not also run while alerts got their data.
     private var jobsWithHeadStart: [(index: Int, reason: String)] {
-        guard let period = run.healthyPeriod else { return [] }
+        guard let time = run.headStart else { return [] }
 
+        let length = time.upperBound - time.lowerBound
         return replicas.indices.filter(hasFinished).compactMap { index in
-            guard let exit = replicas[index].lastExit?.at, exit > period.time.lowerBound,
-                run.timeline.steps.contains(where: { (exit..<exit + period.length).contains(run.startedAt + $0.at) })
+            guard !run.scenario.lateJobs.contains(programs[index].name), let exit = replicas[index].lastExit?.at,
+                exit > time.lowerBound,
+                run.timeline.steps.contains(where: { (exit..<exit + length).contains(run.startedAt + $0.at) })
             else { return nil }
 
             let text =
-                "the job \(replicas[index].name) may have missed a step because of \(period.text); if the step is "
-                + "meant for that job, let the job wait for a key that an earlier step puts"
+                "the job \(replicas[index].name) may have missed a step, because the programs ran for "
+                + "\(length.roughText) before the scenario, to give the alerts their data; if the step is meant for "
+                + "that job, let the job wait for a key that an earlier step puts"
             return (index, LimitEncounter(.healthyPeriod, text).text)
         }
+    }
+
+    /// The names of such jobs, if another run can start them later.
+    var jobsToStartLater: [String] {
+        guard command == nil, !run.scenario.isMonitor else { return [] }
+        return jobsWithHeadStart.map { programs[$0.index] }.filter { !isAwaited($0) }.map(\.name).unique
     }
 
     /// Returns true if an expectation is about a replica's own requests, or about one of its probes.

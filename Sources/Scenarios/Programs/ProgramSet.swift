@@ -32,7 +32,7 @@ final class ProgramSet {
     unowned let run: RunningScenario
 
     /// The program of each replica.
-    private let programs: [Program]
+    let programs: [Program]
     /// The variables with the addresses of all replicas and receivers, such as `WORKER_1_ADDR`.
     private var addresses: [String] = []
     /// The reason why a receiver, an exporter or a replica can't start.
@@ -230,12 +230,13 @@ final class ProgramSet {
             replica.onLine = synchronized { [unowned self] in record(line: $0, of: index) }
             replica.onExit = synchronized { [unowned self] in exited(index, wasTerminated: $0) }
         }
-        startPrograms(then: resume)
+        startPrograms(except: scenario.lateJobs, then: resume)
     }
 
-    private func startPrograms(then resume: @escaping () -> Void) {
-        let declared = scenario.declaredPrograms
-        for (program, readiness) in zip(declared, run.resolved.readiness) where !run.isOver {
+    /// Starts the programs that have not started yet, and continues when they are ready.
+    func startPrograms(except names: [String] = [], then resume: @escaping () -> Void) {
+        let declared = zip(scenario.declaredPrograms, run.resolved.readiness).filter { !names.contains($0.0.name) }
+        for (program, readiness) in declared where !run.isOver {
             if let start = startTimes[program.name], !readyPrograms.contains(program.name) {
                 checkReadiness(of: program, readiness, since: start)
             } else if startTimes[program.name] == nil, program.dependencies.allSatisfy(readyPrograms.contains) {
@@ -245,7 +246,7 @@ final class ProgramSet {
 
         guard !run.isOver else { return }
         guard readyPrograms.count < declared.count else { return resume() }
-        run.after(.milliseconds(250)) { [self] in startPrograms(then: resume) }
+        run.after(.milliseconds(250)) { [self] in startPrograms(except: names, then: resume) }
     }
 
     private func launch(_ program: Program) {
@@ -289,13 +290,17 @@ final class ProgramSet {
             return threshold.holds(for: sample)
                 ? nil : "\(condition.text) is false (\(threshold.explanation(of: sample)))"
         }
-        if program.isJob, scenario.programs.contains(where: { $0.dependencies.contains(program.name) }) {
+        if program.isJob, isAwaited(program) {
             return own.allSatisfy(hasFinished) ? nil : "the job has not finished"
         }
 
         // A program that starts during a fault may only become ready after a step has healed that.
         guard !run.timeline.hasActiveFaults, let late = own.first(where: { !isReady($0) }) else { return nil }
         return "\(replicas[late].name) \(replicas[late].lastExit?.summary ?? "is not running")"
+    }
+
+    func isAwaited(_ program: Program) -> Bool {
+        scenario.programs.contains { $0.dependencies.contains(program.name) }
     }
 
     /// Returns true once a replica has used Consul, responds to its probes, and its services pass their checks.

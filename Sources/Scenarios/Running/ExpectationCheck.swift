@@ -26,8 +26,8 @@ final class ExpectationCheck {
     private var decidedEnds: [Duration] = []
     /// True if an assertion on the journal was not met when the run healed its last faults.
     private var needsHealing = false
-    /// The number of events before the healthy period of alert rules.
-    private var startUpCount = 0
+    /// The indexes of the events in the healthy period of alert rules.
+    private var eventsOfHealthyPeriod = 0..<0
 
     init(_ index: Int, in run: RunningScenario) {
         self.run = run
@@ -201,28 +201,39 @@ final class ExpectationCheck {
         }
 
         let judgement = judge(in: main, and: other, limits)
-        guard judgement.verdict.isPass, var longer = expiryWindow, longer.end > main.end else { return judgement }
+        guard judgement.verdict.isPass, let whole = expiryWindow, whole.end > main.end else { return judgement }
 
-        var later = judge(in: longer, limits)
+        var later = judge(in: whole, limits)
         guard later.verdict.isFailure else { return later.withdrawnAt == nil ? judgement : later }
 
         // A failure during the final healing counts, unless the wait has added to it.
-        longer.safetyEnd = longer.end
-        guard judge(in: longer, limits).number != judgement.number else { return later }
+        var untilHealing = whole
+        untilHealing.safetyEnd = whole.end
+        guard judge(in: untilHealing, limits).number != judgement.number else {
+            return discountingHealthyPeriod(later, in: whole)
+        }
 
         later.apply([run.gapOfExpiry])
-        guard !run.hasSeenExpiry || hasGrownSinceLastStep(in: main, limits) else { return later }
+        guard hasGrownAnyway(after: main, until: whole.end, limits) else { return later }
 
-        // It has just kept growing, which needs no expiry.
         var passed = judgement
         passed.warnings.append("\(run.scenario.expectations[index].text): \(later.verdict.reason)")
         return passed
     }
 
-    private func hasGrownSinceLastStep(in window: Window, _ limits: LimitLog) -> Bool {
-        var recent = window
-        recent.countsFrom = max(window.start, run.timeline.steps.last?.at ?? .zero)
-        return (judge(in: recent, limits).number ?? 0) > 0
+    /// Returns true if a value has only exceeded its limit because the wait for an expiry has made the run longer.
+    private func hasGrownAnyway(after main: Window, until end: Duration, _ limits: LimitLog) -> Bool {
+        guard countedEvents == nil else {
+            var withHealing = main
+            withHealing.safetyEnd = run.convergedAt ?? Window.never
+            let wait = main.end..<end
+            return source?.series.isPeriodic(since: main.end) == true
+                || !run.hasSeenExpiry && passes(in: withHealing) { _, event in !wait.contains(event.at) } == true
+        }
+
+        var recent = main
+        recent.countsFrom = max(main.start, run.timeline.steps.last?.at ?? .zero)
+        return !run.hasSeenExpiry || (judge(in: recent, limits).number ?? 0) > 0
     }
 
     private func judge(in main: Window, and other: Window?, _ limits: LimitLog) -> Judgement {
@@ -233,7 +244,8 @@ final class ExpectationCheck {
         let second = judge(in: other, limits)
         let isTooLow = source?.series.statistic != nil && expected?.expectation.needsMore(than: second.number) == true
         let counts = second.verdict.isFailure || second.verdict == .inconclusive(Judge.metAfterHealing)
-        return counts && !isTooLow && (source != nil || other.end > main.end) ? second : judgement
+        guard counts, !isTooLow, source != nil || other.end > main.end else { return judgement }
+        return discountingHealthyPeriod(second, in: other)
     }
 
     /// Nil unless it is about pages, and has started.
@@ -343,28 +355,6 @@ final class ExpectationCheck {
 
 /// A total grows with the length of a run, so the times before and after the scenario must not decide it.
 extension ExpectationCheck {
-    private func judgeWithoutOtherTimes(in window: Window, _ limits: LimitLog) -> Judgement {
-        let judgement = judge(in: window, limits)
-        var (result, window) = (judgement, window)
-        if judgement.verdict.isFailure, ignoresLateLines(after: window) {
-            window.safetyEnd = window.end
-            result = judge(in: window, limits)
-        }
-        if judgement.verdict.isFailure, result.verdict.isPass {
-            let text = run.scenario.expectations[index].text
-            result.warnings.append("\(text): \(judgement.verdict.reason), but only after the scenario's end")
-        }
-
-        guard let period = run.healthyPeriod, window.countsFrom == nil,
-            let passes = passesWithoutHealthyPeriod(in: window)
-        else { return result }
-
-        let advice = #"; add at = "1ms" to leave that time out, or let ready wait for the program's start"#
-        let encounter = LimitEncounter(.healthyPeriod, "that includes " + period.text + advice)
-        result.apply([Gap(passes ? .failure : .pass, encounter)])
-        return result
-    }
-
     /// Nil for a measure that is no total.
     private var countedEvents: [RequestEvent]? {
         guard !(source is any PagingSource), case .events(let events, _, .count)? = source?.series.samples else {
@@ -373,40 +363,83 @@ extension ExpectationCheck {
         return events
     }
 
-    /// Lines after a `duration` only count if any line is forbidden, or if they look like a reaction to the healing.
-    private func ignoresLateLines(after window: Window) -> Bool {
+    private func judgeWithoutOtherTimes(in window: Window, _ limits: LimitLog) -> Judgement {
+        var judgement = judge(in: window, limits)
+        guard judgement.verdict.isFailure, mayDoubtLines(after: window) else {
+            return discountingHealthyPeriod(judgement, in: window)
+        }
+
+        var exact = window
+        exact.safetyEnd = window.end
+        var result = discountingHealthyPeriod(judge(in: exact, limits), in: exact)
+        guard result.verdict.isPass else { return result }
+
+        guard source?.series.isPeriodic(since: window.end) == true else {
+            let advice = "lengthen the duration to count the later lines, or add during to leave them out"
+            judgement.apply([Gap(.failure, "only after the scenario's end; " + advice)])
+            // The passes of other seeds must not make up for it.
+            judgement.hasMetLimit = true
+            return judgement
+        }
+
+        let text = run.scenario.expectations[index].text
+        result.warnings.append("\(text): \(judgement.verdict.reason), but only after the scenario's end")
+        return result
+    }
+
+    /// Lines after a `duration` surely count if any line is forbidden, or if the healing has ended a silence.
+    private func mayDoubtLines(after window: Window) -> Bool {
         guard run.scenario.duration != nil, expected?.expectation.forbidsAnyEvent == false, let events = countedEvents
         else { return false }
 
-        let keepsGrowing = events.count { $0.at >= window.start && $0.at < window.end } > 1
-        return keepsGrowing || !run.hasHealedFaults
+        return !run.hasHealedFaults || events.count { $0.at >= window.start && $0.at < window.end } > 1
+            || source?.series.isPeriodic(since: window.end) == true
     }
 
-    func willBeginHealthyPeriod() {
-        guard countedEvents != nil else { return }
+    /// Returns the function to call at the end of the healthy period.
+    func beginHealthyPeriod() -> () -> Void {
+        let count = { [weak self] () -> Int in
+            guard self?.countedEvents != nil else { return 0 }
 
-        source?.record()
-        startUpCount = countedEvents?.count ?? 0
-    }
-
-    /// Judges a total without the events of the healthy period.
-    ///
-    /// - Returns: nil for other expectations, and for those that forbid any event, whenever it happens.
-    private func passesWithoutHealthyPeriod(in window: Window) -> Bool? {
-        if case .journal(let match, let expectation) = assertion, let period = run.healthyPeriod?.time {
-            guard expectation.accepts(0) != true || expectation.accepts(1) == true else { return nil }
-
-            let ofPeriod = Window(start: period.lowerBound - run.startedAt, end: period.upperBound - run.startedAt)
-            let surplus = run.requestCount(of: match, in: ofPeriod)
-            return surplus == 0 ? nil : expectation.accepts(run.requestCount(of: match, in: window) - surplus)
+            self?.source?.record()
+            return self?.countedEvents?.count ?? 0
         }
+        return { [weak self, first = count()] in self?.eventsOfHealthyPeriod = first..<max(first, count()) }
+    }
 
-        guard let expectation = expected?.expectation, !expectation.forbidsAnyEvent,
-            let events = countedEvents, var series = source?.series, case .events(_, let senders, _) = series.samples
+    /// Withdraws the verdict on a total if the events of the healthy period have decided it.
+    private func discountingHealthyPeriod(_ judgement: Judgement, in window: Window) -> Judgement {
+        guard let period = run.healthyPeriod, window.countsFrom == nil,
+            let passes = passes(in: window, without: period)
+        else { return judgement }
+
+        let advice = #"; add at = "1ms" to leave that time out, or let ready wait for the program's start"#
+        let encounter = LimitEncounter(.healthyPeriod, "that includes " + period.text + advice)
+        var result = judgement
+        result.apply([Gap(passes ? .failure : .pass, encounter)])
+        return result
+    }
+
+    /// - Returns: nil unless it is about a total, and for one that forbids any event, whenever it happens.
+    private func passes(in window: Window, without period: RunningScenario.HealthyPeriod) -> Bool? {
+        guard case .journal(let match, let expectation) = assertion else {
+            guard expected?.expectation.forbidsAnyEvent == false else { return nil }
+            return passes(in: window) { index, _ in !eventsOfHealthyPeriod.contains(index) }
+        }
+        guard expectation.accepts(0) != true || expectation.accepts(1) == true else { return nil }
+
+        let time = Window(start: period.time.lowerBound - run.startedAt, end: period.time.upperBound - run.startedAt)
+        let surplus = run.requestCount(of: match, in: time)
+        return surplus == 0 ? nil : expectation.accepts(run.requestCount(of: match, in: window) - surplus)
+    }
+
+    /// Judges a total with only some of its events; nil if that is inconclusive, or if the measure is no total.
+    private func passes(in window: Window, counting isCounted: (Int, RequestEvent) -> Bool) -> Bool? {
+        guard let expectation = expected?.expectation, let events = countedEvents, var series = source?.series,
+            case .events(_, let senders, _) = series.samples
         else { return nil }
 
-        let others = events.prefix(startUpCount) + events.dropFirst(startUpCount).filter { $0.at >= .zero }
-        series.samples = .events(Array(others), senders: senders, .count)
+        series.samples = .events(events.enumerated().filter(isCounted).map(\.element), senders: senders, .count)
         series.hasEnded = true
         let verdict = Judge.judge(expectation, series, in: window).verdict
         return verdict.isPass || verdict.isFailure ? verdict.isPass : nil

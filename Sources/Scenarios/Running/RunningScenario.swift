@@ -50,6 +50,8 @@ package final class RunningScenario {
     private(set) var realAlerts: AlertSummary?
     private(set) var realRuleTimes = RuleTimes()
     private(set) var healthyPeriod: HealthyPeriod?
+    /// The time for which the programs have run before the scenario only because of alerts.
+    private(set) var headStart: Range<Instant>?
     /// These two observe the programs.
     private(set) var tracker: RequestTracker?
     private(set) var recorder: TimelineRecorder?
@@ -213,11 +215,14 @@ package final class RunningScenario {
             guard scenario.declaresPrograms else { return startAlerts() }
 
             steps.drawSchedules()
-            after(timing.warmUpTime + (programs.map { $0.phaseShift + $0.scrapeShift } ?? .zero)) { [unowned self] in
-                startAlerts()
-            }
+            let usualStart = testbed.now + leadTime
+            headStart = usualStart..<usualStart
+            after(leadTime + (programs?.scrapeShift ?? .zero)) { [unowned self] in startAlerts() }
         }
     }
+
+    /// The time for which the programs run before the scenario's start, once they are ready.
+    private var leadTime: Duration { timing.warmUpTime + (programs?.phaseShift ?? .zero) }
 
     /// Starts the simulated Prometheus, if there is one, and then the command or the scenario's clock.
     private func startAlerts() {
@@ -238,7 +243,7 @@ package final class RunningScenario {
     private func fillRangesOfRealPrometheus() {
         guard let inspector = scenario.prometheusInspector, testbed is EmbeddedTestbed,
             let server = PrometheusServer(in: self)
-        else { return startCommand() }
+        else { return startLateJobs() }
 
         inspector.readRuleTimes(of: server) { [self] times in
             realRuleTimes = times
@@ -248,14 +253,22 @@ package final class RunningScenario {
 
     /// Returns the callback that ends the period, and goes on with the run.
     private func beginHealthyPeriod() -> () -> Void {
-        for check in checks {
-            check.willBeginHealthyPeriod()
-        }
+        let endsOfChecks = checks.map { $0.beginHealthyPeriod() }
         return { [weak self, start = testbed.now] in
             guard let self else { return }
 
             healthyPeriod = start < testbed.now ? HealthyPeriod(time: start..<testbed.now) : nil
-            startCommand()
+            endsOfChecks.forEach { $0() }
+            startLateJobs()
+        }
+    }
+
+    private func startLateJobs() {
+        headStart = headStart.map { $0.lowerBound..<max($0.lowerBound, testbed.now) }
+        guard let programs, !scenario.lateJobs.isEmpty else { return startCommand() }
+
+        programs.startPrograms { [unowned self] in
+            after(leadTime) { [unowned self] in startCommand() }
         }
     }
 

@@ -48,7 +48,8 @@ public struct ScenarioRun: Sendable {
     /// A sentence that says whether a failure has repeated in a second run; nil if there was none.
     package var repetition: String?
     /// True if a check is undecided although there was something to observe, so that it may hide a violation.
-    private(set) var lacksData: Bool
+    var lacksData: Bool { lacksOtherData || checks.contains { !$0.verdict.isPass && $0.hasMetLimit } }
+    private let lacksOtherData: Bool
     /// The findings that don't change the verdict.
     var warnings: [String]
 
@@ -84,6 +85,8 @@ public struct ScenarioRun: Sendable {
     /// The calls of the receivers, and the changes of the alerts, in order.
     let notifications: [(at: Duration, text: String)]
     var pageChecks: [PageCheck]
+    /// See `Scenario.lateJobs`.
+    let jobsToStartLater: [String]
     /// Nil without Prometheus rules.
     let alerts: AlertSummary?
     let requests: [RequestEvent]
@@ -118,14 +121,15 @@ public struct ScenarioRun: Sendable {
         doubtedAt = running.withdrawnTimes.min() ?? running.now
         warnings = (running.warnings + running.coverageWarnings).unique
         pageChecks = running.pageChecks
+        jobsToStartLater = running.programs?.jobsToStartLater ?? []
         alerts = running.alertSummary
         isIncomplete = running.isIncomplete
         checks = running.judgements
         builtInChecks = problem == nil ? running.invariantChecks + running.coverageChecks : []
         let hasOverflowed = running.testbed.journal.newestRequest > UInt64(RunningScenario.journalCapacity)
-        lacksData =
+        lacksOtherData =
             running.invariantChecks.contains { !$0.verdict.isPass }
-            || checks.contains { !$0.verdict.isPass && (hasOverflowed || $0.hasMetLimit) }
+            || hasOverflowed && running.judgements.contains { !$0.verdict.isPass }
         startedAt = running.startedAt
         timeline = running.timeline
         let countsPages = running.resolved.conditions.contains { $1.measure == .pages }

@@ -59,9 +59,33 @@ package final class ScenarioRunner: Sendable {
     /// Blocks until the run and its control runs have ended. Several threads can call it at once.
     package func run(_ scenario: Scenario, _ settings: RunSettings) throws(FakeConsulError) -> ScenarioRun {
         let scenario = try Result { try loadRules(scenario) }.mapError(Self.error).get()
-        var run = try runOnce(scenario, settings)
+        var run = try runWithTimelyJobs(scenario, settings)
         try controls.check(&run) { control throws(FakeConsulError) in try runOnce(control, settings) }
         return run
+    }
+
+    /// Repeats a run in which a job has missed a step, and then starts that job after the healthy period.
+    ///
+    /// Only a run can tell such a job from one that quickly sets up what the alert rules need.
+    private func runWithTimelyJobs(_ scenario: Scenario, _ settings: RunSettings) throws(FakeConsulError) -> ScenarioRun
+    {
+        let first = try runOnce(scenario, settings)
+        guard !first.jobsToStartLater.isEmpty, first.problem?.kind != .aborted else { return first }
+
+        var delayed = scenario
+        delayed.lateJobs = first.jobsToStartLater
+        var second = try runOnce(delayed, settings)
+
+        let text =
+            "it only passes if the job \(delayed.lateJobs[0]) starts before the alerts get their data, but the job "
+            + "then misses a step. If the alerts need its work, name it in the `after` of another program. Otherwise "
+            + "let it wait for a key that an earlier step puts"
+        for index in second.pageChecks.map(\.index)
+        where first.checks[index].verdict.isPass && !second.checks[index].verdict.isPass {
+            second.checks[index] = first.checks[index]
+            second.checks[index].apply([Gap(.pass, LimitEncounter(.healthyPeriod, text))])
+        }
+        return second
     }
 
     private func runOnce(_ scenario: Scenario, _ settings: RunSettings) throws(FakeConsulError) -> ScenarioRun {

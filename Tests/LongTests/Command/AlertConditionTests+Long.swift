@@ -80,18 +80,74 @@ extension AlertConditionTests {
         expectEqual("\(outcome)".contains("ranges"), isMentioned, "\(outcome)")
     }
 
-    @Test(.enabled(if: TestSystem.permitsTracing), arguments: [4, 40], ["job", "app"])
-    func job_mustNotMissAStep_becauseOfTheHealthyPeriod(seconds: Int, measured: String) async throws {
+    /// One request comes in the healthy period, and the other while the cluster converges.
+    @Test(
+        .enabled(if: TestSystem.permitsTracing),
+        arguments: [
+            #"that = "requests of /v1/status/peers <= 1""#,
+            #"journal = { match = { path = "/v1/status/peers" }  at_most = 1 }"#,
+        ]
+    )
+    func healthyPeriod_decidesNoTotal_inTheAftermath(expectation: String) async throws {
         let text = """
-            program "app" { command = "while sleep 5; do curl -s localhost:8500/v1/status/leader; done" }
-            program "job" { command = "sleep \(seconds); curl -sf localhost:8500/v1/status/leader"  job = true }
-            step { at = "10s"  crash = "s3"  for = "1s" }
-            expect { that = "requests of \(measured) < 999" }
+            program "app" {
+              command = <<EOF
+            api=localhost:8500/v1
+            sleep 40; curl -s $api/status/peers
+            until curl -sf $api/kv/a; do sleep 1; done
+            sleep 5; curl -s $api/status/peers; sleep 999
+            EOF
+            }
+            step { put = "a"  value = "1" }
+            expect { \(expectation) }
 
             """
         let outcome = try await run(text + Self.silence)
-        expectEqual(outcome.status, seconds == 40 && measured == "job" ? 3 : 0, "\(outcome)")
-        expectEqual(outcome.output.contains("may have missed a step"), seconds == 40, "\(outcome)")
+        expectEqual(outcome.status, 3, "\(outcome)")
+        expect(outcome.output, contains: "(limit: healthy period)")
+    }
+
+    /// The job's command, the rest of the file, and the exit status.
+    private static let jobs: [(String, String, Int32)] = [
+        ("sleep 40; curl -sf localhost:8500/v1/status/leader", "", 2),
+        ("sleep 40; curl -sf --retry 9 --retry-all-errors localhost:8500/v1/status/leader", "", 0),
+        ("sleep 4; curl -sf localhost:8500/v1/status/leader", "", 0),
+        // The time in which it starts doesn't belong to the healthy period.
+        ("echo begin; sleep 40", #"probe "p" { of = "job"  output = "begin" } expect { that = "lines of p = 1" }"#, 0),
+        ("sleep 40; curl -sf localhost:8500", #"program "next" { command = "sleep 999"  after = ["job"] }"#, 0),
+    ]
+
+    @Test(.enabled(if: TestSystem.permitsTracing), arguments: jobs)
+    func job_missesNoStep_becauseOfTheHealthyPeriod(command: String, rest: String, status: Int32) async throws {
+        let text = """
+            program "app" { command = "while sleep 5; do curl -s localhost:8500/v1/status/leader; done" }
+            program "job" { command = "\(command)"  job = true }
+            step { at = "10s"  crash = "agent:job-1"  for = "40s" }
+            \(rest)
+
+            """
+        let outcome = try await run(text + Self.silence)
+        expectEqual(outcome.status, status, "\(outcome)")
+        expect(!outcome.output.contains("may have missed a step"), "\(outcome)")
+    }
+
+    /// The rule fires while a service is missing, and the job takes its time to register that service.
+    @Test(.enabled(if: TestSystem.permitsTracing))
+    func alert_doesNotFail_becauseAJobHasStartedAfterTheHealthyPeriod() async throws {
+        let text = """
+            prometheus { rules = ["a.yml"]  exporter = true }
+            program "app" { command = "while sleep 5; do curl -s localhost:8500/v1/status/leader; done" }
+            program "setup" {
+              command = "sleep 20; curl -sXPUT localhost:8500/v1/agent/service/register -d '{\\"Name\\":\\"web\\"}'"
+              job = true
+            }
+            step { at = "5s"  put = "a"  value = "1" }
+
+            """
+        write(text + Self.silence, "{alert: A, expr: consul_catalog_services < 2, for: 1m}")
+        let outcome = try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl", "-seed", "1"])
+        expectEqual(outcome.status, 3, "\(outcome)")
+        expect(outcome.output, contains: "name it in the `after` of another program")
     }
 
     @Test func step_canWaitForAnAlert() async throws {

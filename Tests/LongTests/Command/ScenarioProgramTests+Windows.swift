@@ -109,25 +109,49 @@ extension ScenarioProgramTests {
         try await file_getsItsVerdict(text: text + Self.blip, status: 3, message: "(limit: long TTLs)")
     }
 
-    private static let lateLines: [(String, String, Int32)] = [
-        ("while sleep 4; do echo line; done", #"for = "1s""#, 0),
-        ("while sleep 4; do echo line; done", "", 0),
-        ("yes line | head -7; sleep 30; echo line; sleep 999", #"for = "1s""#, 0),
-        ("yes line | head -7; sleep 30; echo line; sleep 999", "", 2),
+    /// The script, whether its step ends before the scenario, and the exit status. The steps begin after seven seconds.
+    private static let lateLines: [(String, Bool, Int32)] = [
+        ("while sleep 4; do echo line; done", true, 0),
+        ("while sleep 4; do echo line; done", false, 0),
+        ("sleep 13; while sleep 4; do echo line; echo line; done", false, 0),
+        ("yes line | head -7; sleep 30; echo line; sleep 999", true, 3),
+        ("yes line | head -7; sleep 30; echo line; sleep 999", false, 2),
+        ("sleep 12; yes line | head -7; sleep 18; echo line; sleep 999", false, 3),
+        // The lines come at a regular interval, but they stop.
+        (
+            "for pause in 9 12; do sleep $pause; for i in 1 2 3 4 5 6 7; do sleep 1; echo line; done; done; sleep 999",
+            false,
+            3
+        ),
+        // They only become regular after the end.
+        ("sleep 12; echo line; echo line; sleep 16; while sleep 1; do echo line; done", false, 3),
     ]
 
     @Test(arguments: lateLines)
-    func linesAfterADuration_onlyCount_asAReactionToTheHealing(script: String, end: String, status: Int32) async throws
-    {
+    func linesAfterADuration_onlyPass_ifTheyArePeriodic(script: String, stepEnds: Bool, status: Int32) async throws {
         let text = """
             duration = "20s"
             program "app" { command = "\(script)" }
             probe "p" { of = "app"  output = "line" }
-            step { at = "1s"  crash = "s3"  \(end) }
+            step { at = "1s"  crash = "s3"  \(stepEnds ? #"for = "1s""# : "") }
             expect { that = "lines of p <= 7" }
             """
-        let message = status == 0 ? "but only after the scenario's end" : "got 8"
+        let message = status == 2 ? "got 8" : "but only after the scenario's end"
         try await file_getsItsVerdict(text: text, status: status, message: message)
+    }
+
+    /// Each script prints one line too many at the final healing, and others before and during the wait for a TTL.
+    @Test(arguments: ["echo again; sleep 30; echo again", "sleep 7.5; echo again; sleep 30; echo again"])
+    func lineAfterTheHealing_isNotHidden_byOneInTheWaitForATTL(script: String) async throws {
+        let text = """
+            program "b" { command = "\(script); until curl -s localhost:8500; do sleep 1; done; echo again; sleep 999" }
+            probe "p" { of = "b"  output = "again" }
+            step { crash = "agent:b-1" }
+            step { at = "2s"  put = "a"  value = "1" }
+            expect { that = "lines of p <= 1" }
+            """
+        let service = Self.service(ttl: "1m", repeating: "curl -sXPUT $agent/check/pass/service:api")
+        try await file_getsItsVerdict(text: service + text, status: 3, message: "(limit: long TTLs)")
     }
 
     @Test(arguments: ["", #"step { wait = "20s"  put = "b"  value = "1" }"#])
