@@ -65,29 +65,25 @@ struct Series {
 }
 
 extension Series {
-    /// Returns true if its events come at a regular interval, from before a time until the series' end.
+    /// Returns true if its events go on across a time at about their usual pace, as those of a poll or a retry do.
     ///
-    /// A total of such events grows without any cause, so its value after a window says nothing about that window.
-    func isPeriodic(since time: Duration) -> Bool {
-        guard case .events(let events, _, _) = samples, let last = events.last?.at else { return false }
+    /// A total of such events grows without any cause, whereas an event that ends a silence may be a reaction.
+    ///
+    /// - Parameter minIntervals: the number of other intervals that have to show this pace.
+    func continues(across time: Duration, minIntervals: Int) -> Bool {
+        guard case .events(let events, _, _) = samples, let next = events.firstIndex(where: { $0.at >= time }), next > 0
+        else { return false }
 
-        let intervals = zip(events, events.dropFirst()).map { (start: $0.at, length: $1.at - $0.at) }
-        let tolerance = { (length: Duration) in length / 10 }
-        let candidates = intervals.filter {
-            $0.length > .zero && $0.start + $0.length >= time
-                && last + $0.length + tolerance($0.length) >= completeUntil
-        }
+        let intervals = zip(events, events.dropFirst()).map { $1.at - $0.at }
+        let pause = intervals[next - 1]
+        let isBetweenBursts = { (interval: Duration) in interval * 100 > pause }
+        let neighbors =
+            intervals[..<(next - 1)].filter(isBetweenBursts).suffix(5)
+            + intervals[next...].filter(isBetweenBursts).prefix(5)
 
-        return candidates.suffix(Self.maxPeriods).contains { _, period in
-            let similar = intervals.filter { max($0.length - period, period - $0.length) <= tolerance(period) }
-            return similar.count >= Self.minRepetitions && similar[0].start < time
-        }
+        // A back-off doubles its interval, and may add some jitter.
+        return neighbors.contains { $0 * 2.5 >= pause } && neighbors.count { $0 * 10 >= pause } >= minIntervals
     }
-
-    /// The start and the end of a fault can cause two equal intervals by chance.
-    private static let minRepetitions = 3
-    /// Limits the work for a long series.
-    private static let maxPeriods = 20
 }
 
 /// The value of a measure at one time. It is unknown if it has neither a number nor a text.

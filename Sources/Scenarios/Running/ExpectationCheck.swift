@@ -227,7 +227,7 @@ final class ExpectationCheck {
             var withHealing = main
             withHealing.safetyEnd = run.convergedAt ?? Window.never
             let wait = main.end..<end
-            return source?.series.isPeriodic(since: main.end) == true
+            return linesContinue(after: main)
                 || !run.hasSeenExpiry && passes(in: withHealing) { _, event in !wait.contains(event.at) } == true
         }
 
@@ -374,8 +374,10 @@ extension ExpectationCheck {
         var result = discountingHealthyPeriod(judge(in: exact, limits), in: exact)
         guard result.verdict.isPass else { return result }
 
-        guard source?.series.isPeriodic(since: window.end) == true else {
-            let advice = "lengthen the duration to count the later lines, or add during to leave them out"
+        guard linesContinue(after: window) else {
+            let advice =
+                "to count the later lines, let the duration outlast the faults and the recovery. To leave them out, "
+                + "expect this during a step that ends before the scenario"
             judgement.apply([Gap(.failure, "only after the scenario's end; " + advice)])
             // The passes of other seeds must not make up for it.
             judgement.hasMetLimit = true
@@ -387,13 +389,19 @@ extension ExpectationCheck {
         return result
     }
 
+    /// Needs more evidence if the healing or an expiry could have caused the later lines.
+    private func linesContinue(after window: Window) -> Bool {
+        let minIntervals = run.hasHealedFaults || run.hasSeenExpiry ? 3 : 1
+        return source?.series.continues(across: window.end, minIntervals: minIntervals) == true
+    }
+
     /// Lines after a `duration` surely count if any line is forbidden, or if the healing has ended a silence.
     private func mayDoubtLines(after window: Window) -> Bool {
         guard run.scenario.duration != nil, expected?.expectation.forbidsAnyEvent == false, let events = countedEvents
         else { return false }
 
         return !run.hasHealedFaults || events.count { $0.at >= window.start && $0.at < window.end } > 1
-            || source?.series.isPeriodic(since: window.end) == true
+            || linesContinue(after: window)
     }
 
     /// Returns the function to call at the end of the healthy period.

@@ -114,10 +114,22 @@ extension ScenarioProgramTests {
         ("while sleep 4; do echo line; done", true, 0),
         ("while sleep 4; do echo line; done", false, 0),
         ("sleep 13; while sleep 4; do echo line; echo line; done", false, 0),
+        // A back-off, jitter, retries that end after the healing, and a slow poller.
+        (
+            "sleep 13; echo line; for pause in 0.1 0.2 0.4 1 2 4 8; do sleep $pause; echo line; done; sleep 999", false,
+            0
+        ),
+        ("sleep 7; for pause in 1 5 2 4 1 3 2 6 3; do sleep $pause; echo line; done; sleep 999", false, 0),
+        ("sleep 12; for i in 1 2 3 4 5 6 7 8 9; do sleep 2; echo line; done; sleep 999", false, 0),
+        ("while sleep 11; do yes line | head -3; done", true, 0),
         ("yes line | head -7; sleep 30; echo line; sleep 999", true, 3),
         ("yes line | head -7; sleep 30; echo line; sleep 999", false, 2),
         ("sleep 12; yes line | head -7; sleep 18; echo line; sleep 999", false, 3),
-        // The lines come at a regular interval, but they stop.
+        // The lines come at a regular interval, but the healing ends a silence.
+        (
+            "sleep 8; for i in 1 2 3 4 5; do sleep 1; echo line; done; sleep 15; while sleep 1; do echo line; done",
+            false, 3
+        ),
         (
             "for pause in 9 12; do sleep $pause; for i in 1 2 3 4 5 6 7; do sleep 1; echo line; done; done; sleep 999",
             false,
@@ -128,7 +140,7 @@ extension ScenarioProgramTests {
     ]
 
     @Test(arguments: lateLines)
-    func linesAfterADuration_onlyPass_ifTheyArePeriodic(script: String, stepEnds: Bool, status: Int32) async throws {
+    func linesAfterADuration_onlyPass_ifTheyKeepTheirPace(script: String, stepEnds: Bool, status: Int32) async throws {
         let text = """
             duration = "20s"
             program "app" { command = "\(script)" }
@@ -138,6 +150,22 @@ extension ScenarioProgramTests {
             """
         let message = status == 2 ? "got 8" : "but only after the scenario's end"
         try await file_getsItsVerdict(text: text, status: status, message: message)
+    }
+
+    @Test func linesThatResumeAfterAnExpiry_areNotExcused() async throws {
+        let text = """
+            program "b" {
+              command = <<EOF
+            for i in 1 2 3 4 5; do sleep 2; echo error; done
+            while curl -sf localhost:8500/v1/health/service/api?passing | grep -q Node; do sleep 2; done
+            while sleep 2; do echo error; done
+            EOF
+            }
+            probe "p" { of = "b"  output = "error" }
+            expect { that = "lines of p <= 8" }
+            """
+        let service = Self.service(ttl: "1m", repeating: ":")
+        try await file_getsItsVerdict(text: service + text + Self.blip, status: 3, message: "(limit: long TTLs)")
     }
 
     /// Each script prints one line too many at the final healing, and others before and during the wait for a TTL.
