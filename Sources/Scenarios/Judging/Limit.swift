@@ -298,7 +298,7 @@ extension Limit {
         "With alert rules, the programs also run during the healthy period before the scenario, which can take many "
             + "minutes.",
         .noticed(
-            "A total or your own `command` is inconclusive if that time changes its result. If a job has missed a step, "
+            "A total or your own `command` is inconclusive if that time changes its result. If a job was at work then, "
                 + "the run is repeated, and starts that job later. Where that is impossible, the run names the job"
         )
     )

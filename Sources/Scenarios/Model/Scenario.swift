@@ -67,7 +67,7 @@ public struct Scenario: Sendable {
     var isControlRun = false
     /// True if its programs are all part of a monitor, so that the steps are not meant for any of its jobs.
     var isMonitor = false
-    /// The jobs that only start after the healthy period of alert rules, because they would otherwise miss a step.
+    /// The jobs that only start after the healthy period of alert rules, so that they meet the steps as usual.
     var lateJobs: [String] = []
     /// The user's programs. Only a file can have them, because only the command can run them.
     package var programs: [Program] = []

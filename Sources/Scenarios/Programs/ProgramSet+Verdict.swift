@@ -125,10 +125,15 @@ extension ProgramSet {
         }
     }
 
-    /// The names of such jobs, if another run can start them later.
+    /// The names of the jobs that were at work while the alerts got their data, if another run can start them later.
     var jobsToStartLater: [String] {
-        guard command == nil, !run.scenario.isMonitor else { return [] }
-        return jobsWithHeadStart.map { programs[$0.index] }.filter { !isAwaited($0) }.map(\.name).unique
+        guard run.hasBegun, let time = run.headStart, !time.isEmpty, command == nil, !run.scenario.isMonitor else {
+            return []
+        }
+
+        return zip(programs, states).filter { program, states in
+            program.isJob && !isAwaited(program) && states.last { $0.since <= time.lowerBound }?.phase != .gone
+        }.map(\.0.name).unique
     }
 
     /// Returns true if an expectation is about a replica's own requests, or about one of its probes.

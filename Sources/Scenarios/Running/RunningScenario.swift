@@ -268,6 +268,7 @@ package final class RunningScenario {
         guard let programs, !scenario.lateJobs.isEmpty else { return startCommand() }
 
         programs.startPrograms { [unowned self] in
+            steps.drawSchedules()
             after(leadTime) { [unowned self] in startCommand() }
         }
     }

@@ -64,26 +64,33 @@ package final class ScenarioRunner: Sendable {
         return run
     }
 
-    /// Repeats a run in which a job has missed a step, and then starts that job after the healthy period.
+    /// Repeats a run in which a job had a head start, and then starts that job once the alerts have their data.
     ///
-    /// Only a run can tell such a job from one that quickly sets up what the alert rules need.
+    /// The steps must meet a job at the same point as without alerts. But only a run can tell such a job from one that
+    /// sets up what the other programs or the alerts need.
     private func runWithTimelyJobs(_ scenario: Scenario, _ settings: RunSettings) throws(FakeConsulError) -> ScenarioRun
     {
-        let first = try runOnce(scenario, settings)
-        guard !first.jobsToStartLater.isEmpty, first.problem?.kind != .aborted else { return first }
+        var first = try runOnce(scenario, settings)
+        guard !first.jobsToStartLater.isEmpty, !isCancelled() else { return first }
 
         var delayed = scenario
         delayed.lateJobs = first.jobsToStartLater
         var second = try runOnce(delayed, settings)
 
-        let text =
-            "it only passes if the job \(delayed.lateJobs[0]) starts before the alerts get their data, but the job "
-            + "then misses a step. If the alerts need its work, name it in the `after` of another program. Otherwise "
-            + "let it wait for a key that an earlier step puts"
-        for index in second.pageChecks.map(\.index)
-        where first.checks[index].verdict.isPass && !second.checks[index].verdict.isPass {
-            second.checks[index] = first.checks[index]
-            second.checks[index].apply([Gap(.pass, LimitEncounter(.healthyPeriod, text))])
+        let jobs = (delayed.lateJobs.count > 1 ? "the jobs " : "the job ") + delayed.lateJobs.joined(separator: ", ")
+        guard isCancelled() || !second.lacksSetup(comparedWith: first) else {
+            let text =
+                "\(jobs) also ran while the alerts got their data, because the run doesn't work otherwise. To let a "
+                + "step meet such a job at its start, move its setup into a job that another program comes after"
+            first.warnings.append(LimitEncounter(.healthyPeriod, text).text)
+            return first
+        }
+
+        if !second.passed {
+            let text =
+                "\(jobs) only started once the alerts had their data, in order to meet the steps. If another program "
+                + "needs such a job's work, name that job in its after"
+            second.warnings.append(LimitEncounter(.healthyPeriod, text).text)
         }
         return second
     }
@@ -154,6 +161,24 @@ package final class ScenarioRunner: Sendable {
 
             run.add(remarks)
             return run
+        }
+    }
+}
+
+extension ScenarioRun {
+    /// Returns true if the late start of some jobs has broken something that worked in an earlier run.
+    fileprivate func lacksSetup(comparedWith earlier: ScenarioRun) -> Bool {
+        guard let firstStep = timeline.steps.first?.at else { return isAborted && !earlier.isAborted }
+
+        return checks.indices.contains { index in
+            guard earlier.checks[index].verdict.isPass, !checks[index].verdict.isPass else { return false }
+            if let time = checks[index].failedAt, time <= .zero || time < firstStep {
+                return true
+            }
+
+            // An alert can need the job's data, but an unwanted page after a step is what the run looks for.
+            guard let pages = pageChecks.first(where: { $0.index == index }), findings.isEmpty else { return false }
+            return !(checks[index].verdict.isFailure && pages.expectation.acceptsZero)
         }
     }
 }

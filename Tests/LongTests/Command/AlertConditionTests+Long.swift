@@ -111,6 +111,13 @@ extension AlertConditionTests {
     private static let jobs: [(String, String, Int32)] = [
         ("sleep 40; curl -sf localhost:8500/v1/status/leader", "", 2),
         ("sleep 40; curl -sf --retry 9 --retry-all-errors localhost:8500/v1/status/leader", "", 0),
+        ("sleep 40; curl -sf localhost:8500/v1/status/leader || exit; sleep 150", "", 2),
+        (
+            "sleep 40; curl -s localhost:8500 || curl -d down pager",
+            #"receiver "pager" {} expect { never = "calls of pager > 0" }"#, 2
+        ),
+        ("mkdir $TMPDIR/pid && sleep 15 && rmdir $TMPDIR/pid", #"step { at = "5s"  restart = "job" }"#, 2),
+        ("mkdir $TMPDIR/pid && sleep 15 && rmdir $TMPDIR/pid", #"step { at = "5s"  crash = "job-1"  for = "1s" }"#, 2),
         ("sleep 4; curl -sf localhost:8500/v1/status/leader", "", 0),
         // The time in which it starts doesn't belong to the healthy period.
         ("echo begin; sleep 40", #"probe "p" { of = "job"  output = "begin" } expect { that = "lines of p = 1" }"#, 0),
@@ -122,8 +129,8 @@ extension AlertConditionTests {
         let text = """
             program "app" { command = "while sleep 5; do curl -s localhost:8500/v1/status/leader; done" }
             program "job" { command = "\(command)"  job = true }
-            step { at = "10s"  crash = "agent:job-1"  for = "40s" }
             \(rest)
+            step { at = "10s"  crash = "agent:job-1"  for = "40s" }
 
             """
         let outcome = try await run(text + Self.silence)
@@ -131,23 +138,51 @@ extension AlertConditionTests {
         expect(!outcome.output.contains("may have missed a step"), "\(outcome)")
     }
 
-    /// The rule fires while a service is missing, and the job takes its time to register that service.
-    @Test(.enabled(if: TestSystem.permitsTracing))
-    func alert_doesNotFail_becauseAJobHasStartedAfterTheHealthyPeriod() async throws {
+    /// A rule, and the rest of the file. One of them needs the service or the key that a slow job creates.
+    private static let slowSetups = [
+        ("{alert: A, expr: consul_catalog_services < 2, for: 1m}", ""),
+        (down, #"program "api" { command = "sleep 1; curl -sf \#(web) && sleep 999" }"#),
+        (
+            down,
+            #"""
+            program "api" { command = "while sleep 5; do curl -sf \#(web) || echo missing; done" }
+            probe "p" { of = "api"  output = "missing" }
+            expect { never = "lines of p > 0" }
+            """#
+        ),
+    ]
+    private static let web = "localhost:8500/v1/kv/web"
+
+    @Test(.enabled(if: TestSystem.permitsTracing), arguments: slowSetups)
+    func job_startsBeforeTheHealthyPeriod_ifItsSetupIsNeeded(rule: String, rest: String) async throws {
         let text = """
             prometheus { rules = ["a.yml"]  exporter = true }
-            program "app" { command = "while sleep 5; do curl -s localhost:8500/v1/status/leader; done" }
             program "setup" {
-              command = "sleep 20; curl -sXPUT localhost:8500/v1/agent/service/register -d '{\\"Name\\":\\"web\\"}'"
+              command = <<EOF
+            curl -sXPUT \(Self.web); sleep 20; curl -sXPUT localhost:8500/v1/agent/service/register -d '{"Name":"web"}'
+            EOF
               job = true
             }
+            program "app" { command = "while sleep 5; do curl -s localhost:8500/v1/status/leader; done" }
             step { at = "5s"  put = "a"  value = "1" }
+            \(rest)
 
             """
-        write(text + Self.silence, "{alert: A, expr: consul_catalog_services < 2, for: 1m}")
+        write(text + Self.silence, rule)
         let outcome = try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl", "-seed", "1"])
-        expectEqual(outcome.status, 3, "\(outcome)")
-        expect(outcome.output, contains: "name it in the `after` of another program")
+        expectEqual(outcome.status, 0, "\(outcome)")
+        expect(outcome.output, contains: "the job setup also ran while the alerts got their data")
+    }
+
+    @Test(.enabled(if: TestSystem.permitsTracing))
+    func randomFaults_hitAJob_thatStartsAfterTheHealthyPeriod() async throws {
+        let text = """
+            program "job" { command = "mkdir $TMPDIR/pid && sleep 100 && rmdir $TMPDIR/pid"  job = true }
+            step { random_faults = ["process_crash"]  for = "60s" }
+            expect { that = "alerts = 0" }
+            """
+        let outcome = try await run(text)
+        expect(outcome.output, contains: "unexpected exit of job")
     }
 
     @Test func step_canWaitForAnAlert() async throws {
