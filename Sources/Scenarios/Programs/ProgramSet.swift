@@ -65,7 +65,8 @@ final class ProgramSet {
     var phaseShift: Duration { .milliseconds((testbed.seed &- 1) &* 618 % 1_000) }
     /// A delay that moves the steps to another moment between two scrapes, for intervals of up to a minute.
     var scrapeShift: Duration {
-        guard isVirtual, run.resolved.conditions.contains(where: { $1.measure.isAboutPages }) else { return .zero }
+        let hasPages = run.resolved.conditions.contains { $1.measure.isAboutPages }
+        guard isVirtual, hasPages, !scenario.skipsHealthyPeriod else { return .zero }
         return .seconds(75) * Scenario.scrapePhase(of: testbed.seed)
     }
     var expectsRules: Bool { scenario.expectations.contains { if case .rules = $0.assertion { true } else { false } } }

@@ -15,8 +15,8 @@ struct PageCheck: Sendable {
     let pagingTime: Duration
     /// The gaps that would concern the failure if a page were missing.
     let gapsOfMissingPage: [Gap]
-    /// The description of a server that the programs have needed, but that the simulation lacks.
-    let missingServer: String?
+    /// A limit that can cause a page, such as a server that the programs have needed, but that the simulation lacks.
+    var otherCause: String?
     /// After the control run of an expected page, only those that its step has caused.
     var pages: [Page]
 
@@ -187,19 +187,19 @@ final class ControlRuns: Sendable {
         return control.pages.contains { $0.at > run.startedAt + check.window.start }
     }
 
-    /// Withdraws a failure if its pages may only report that a server is missing from the simulation.
+    /// Withdraws a failure if a limit of the simulation, and no step, may have caused its pages.
     private func checkUnwantedPages(
         of check: PageCheck,
         _ run: inout ScenarioRun,
         _ perform: Perform
     ) throws(FakeConsulError) {
-        guard let server = check.missingServer, check.expectation.acceptsZero, run.checks[check.index].verdict.isFailure
+        guard let cause = check.otherCause, check.expectation.acceptsZero, run.checks[check.index].verdict.isFailure
         else { return }
 
         let (steps, length) = (Array(run.scenario.steps.indices), run.duration + Self.tolerance)
         let control = try outcome(of: check, in: run, without: steps, for: length, perform)
         if check.pages.subtracting(control.pages, from: run.startedAt).isEmpty {
-            run.checks[check.index].apply([Gap(.failure, "the page also comes without any step, and " + server)])
+            run.checks[check.index].apply([Gap(.failure, "the page also comes without any step, and " + cause)])
         }
     }
 

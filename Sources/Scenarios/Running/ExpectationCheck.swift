@@ -261,7 +261,7 @@ final class ExpectationCheck {
             gapsOfMissingPage: gaps(of: source, for: expected.expectation, in: window, LimitLog(run)).filter {
                 $0.results.contains(.failureOfLowerLimit) && $0.effect == .inconclusive
             },
-            missingServer: run.programs?.encounters.first { $0.limit == .outsideServer }?.text,
+            otherCause: run.programs?.encounters.first { $0.limit == .outsideServer }?.text,
             pages: source.pages
         )
     }
@@ -428,7 +428,7 @@ extension ExpectationCheck {
         return result
     }
 
-    /// - Returns: nil unless it is about a total, and for one that forbids any event, whenever it happens.
+    /// - Returns: nil if the measure is no total, or if the expectation forbids every event.
     private func passes(in window: Window, without period: RunningScenario.HealthyPeriod) -> Bool? {
         guard case .journal(let match, let expectation) = assertion else {
             guard expected?.expectation.forbidsAnyEvent == false else { return nil }

@@ -224,6 +224,8 @@ package final class RunningScenario {
     /// The time for which the programs run before the scenario's start, once they are ready.
     private var leadTime: Duration { timing.warmUpTime + (programs?.phaseShift ?? .zero) }
 
+    private var skipsHealthyPeriod: Bool { scenario.skipsHealthyPeriod || timeline.hasActiveFaults }
+
     /// Starts the simulated Prometheus, if there is one, and then the command or the scenario's clock.
     private func startAlerts() {
         guard let rules = scenario.alertRules else { return fillRangesOfRealPrometheus() }
@@ -231,7 +233,7 @@ package final class RunningScenario {
         do {
             alerts = AlertMonitor(try rules.makeEvaluator(for: scenario, on: testbed), in: self)
             alerts?.evaluator.start(
-                hasFaults: { [weak self] in self?.timeline.hasActiveFaults ?? true },
+                hasFaults: { [weak self] in self?.skipsHealthyPeriod ?? true },
                 then: beginHealthyPeriod()
             )
         } catch {
@@ -247,7 +249,7 @@ package final class RunningScenario {
 
         inspector.readRuleTimes(of: server) { [self] times in
             realRuleTimes = times
-            after(timeline.hasActiveFaults ? .zero : times.history, beginHealthyPeriod())
+            after(skipsHealthyPeriod ? .zero : times.history, beginHealthyPeriod())
         }
     }
 

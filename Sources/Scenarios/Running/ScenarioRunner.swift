@@ -64,35 +64,50 @@ package final class ScenarioRunner: Sendable {
         return run
     }
 
-    /// Repeats a run in which a job had a head start, and then starts that job once the alerts have their data.
+    /// Repeats a run in which a job was at work while the alerts got their data, and may have missed the steps.
     ///
-    /// The steps must meet a job at the same point as without alerts. But only a run can tell such a job from one that
-    /// sets up what the other programs or the alerts need.
+    /// A run without the healthy period shows how the programs behave. The alerts need that period, so they get a run
+    /// that starts the job after it. If that start makes a difference, something needs the job's setup.
     private func runWithTimelyJobs(_ scenario: Scenario, _ settings: RunSettings) throws(FakeConsulError) -> ScenarioRun
     {
-        var first = try runOnce(scenario, settings)
-        guard !first.jobsToStartLater.isEmpty, !isCancelled() else { return first }
+        var early = try runOnce(scenario, settings)
+        let names = early.jobsToStartLater
+        guard !names.isEmpty, !isCancelled() else { return early }
 
-        var delayed = scenario
-        delayed.lateJobs = first.jobsToStartLater
-        var second = try runOnce(delayed, settings)
-
-        let jobs = (delayed.lateJobs.count > 1 ? "the jobs " : "the job ") + delayed.lateJobs.joined(separator: ", ")
-        guard isCancelled() || !second.lacksSetup(comparedWith: first) else {
-            let text =
-                "\(jobs) also ran while the alerts got their data, because the run doesn't work otherwise. To let a "
-                + "step meet such a job at its start, move its setup into a job that another program comes after"
-            first.warnings.append(LimitEncounter(.healthyPeriod, text).text)
-            return first
+        var variant = scenario
+        variant.skipsHealthyPeriod = true
+        var plain = try runOnce(variant, settings)
+        let jobs = (names.count > 1 ? "the jobs " : "the job ") + names.joined(separator: ", ")
+        if plain.failsBesidesPages || isCancelled() {
+            let text = "this run has no healthy period, so that the steps meet \(jobs). Fix its failure first"
+            for check in plain.pageChecks {
+                plain.checks[check.index] = Judgement(.inconclusive(LimitEncounter(.healthyPeriod, text).text))
+            }
+            plain.warnings.removeAll { $0 == ControlRuns.absence }
+            return plain
         }
 
-        if !second.passed {
-            let text =
-                "\(jobs) only started once the alerts had their data, in order to meet the steps. If another program "
-                + "needs such a job's work, name that job in its after"
-            second.warnings.append(LimitEncounter(.healthyPeriod, text).text)
+        variant = scenario
+        variant.lateJobs = names
+        var late = try runOnce(variant, settings)
+        let advice = "If a job sets something up, name it in the after of another program"
+        guard plain.passesBesidesPages, late.lacksSetup(comparedWith: early), !isCancelled() else {
+            let text = "\(jobs) only started after the healthy period, in order to meet the steps. \(advice)"
+            late.warnings += late.passed ? [] : [LimitEncounter(.healthyPeriod, text).text]
+            for (position, check) in late.pageChecks.enumerated()
+            where early.checks[check.index].verdict.isPass && !plain.hasUnwantedPage(check) {
+                late.pageChecks[position].otherCause = check.otherCause ?? "only with a late start of \(jobs)"
+            }
+            return late
         }
-        return second
+
+        let text = "\(jobs) had a head start, because a start after the healthy period gives: \(late.verdict.reason)"
+        early.warnings.append(LimitEncounter(.healthyPeriod, "\(text). \(advice)").text)
+        for check in plain.pageChecks where plain.hasUnwantedPage(check) {
+            let text = "it fails in a run without the healthy period: \(plain.checks[check.index].verdict.reason)"
+            early.checks[check.index].apply([Gap(.pass, LimitEncounter(.healthyPeriod, text))])
+        }
+        return early
     }
 
     private func runOnce(_ scenario: Scenario, _ settings: RunSettings) throws(FakeConsulError) -> ScenarioRun {
@@ -166,19 +181,35 @@ package final class ScenarioRunner: Sendable {
 }
 
 extension ScenarioRun {
-    /// Returns true if the late start of some jobs has broken something that worked in an earlier run.
-    fileprivate func lacksSetup(comparedWith earlier: ScenarioRun) -> Bool {
-        guard let firstStep = timeline.steps.first?.at else { return isAborted && !earlier.isAborted }
+    private var verdictsBesidesPages: [Verdict] {
+        checks.indices.filter { index in !pageChecks.contains { $0.index == index } }.map { checks[$0].verdict }
+    }
 
-        return checks.indices.contains { index in
-            guard earlier.checks[index].verdict.isPass, !checks[index].verdict.isPass else { return false }
-            if let time = checks[index].failedAt, time <= .zero || time < firstStep {
-                return true
-            }
+    fileprivate var passesBesidesPages: Bool {
+        problemBesidesExpectations == nil && findings.isEmpty && verdictsBesidesPages.allSatisfy(\.isPass)
+    }
 
-            // An alert can need the job's data, but an unwanted page after a step is what the run looks for.
-            guard let pages = pageChecks.first(where: { $0.index == index }), findings.isEmpty else { return false }
-            return !(checks[index].verdict.isFailure && pages.expectation.acceptsZero)
+    /// False if a step never ran, because that step may have waited for an alert.
+    fileprivate var failsBesidesPages: Bool {
+        !isIncomplete
+            && (problem?.kind == .notConverged || !findings.isEmpty
+                || verdictsBesidesPages.contains(where: \.isFailure))
+    }
+
+    fileprivate func hasUnwantedPage(_ check: PageCheck) -> Bool {
+        check.expectation.acceptsZero && checks[check.index].verdict.isFailure
+    }
+
+    /// Returns true if the late start of some jobs has broken the programs, or an alert that works with an early start.
+    fileprivate func lacksSetup(comparedWith early: ScenarioRun) -> Bool {
+        guard passesBesidesPages else { return true }
+
+        return pageChecks.contains { check in
+            guard early.checks[check.index].verdict.isPass, !checks[check.index].verdict.isPass else { return false }
+
+            // An unwanted page during the scenario is what the run looks for.
+            guard hasUnwantedPage(check), let time = checks[check.index].failedAt else { return true }
+            return time <= .zero
         }
     }
 }

@@ -118,10 +118,45 @@ extension AlertConditionTests {
         ),
         ("mkdir $TMPDIR/pid && sleep 15 && rmdir $TMPDIR/pid", #"step { at = "5s"  restart = "job" }"#, 2),
         ("mkdir $TMPDIR/pid && sleep 15 && rmdir $TMPDIR/pid", #"step { at = "5s"  crash = "job-1"  for = "1s" }"#, 2),
+        ("sleep 40; curl -sf localhost:8500/v1/status/leader || sleep 9999", "", 2),
+        // It violates an expectation before the step.
+        (
+            "sleep 8; curl -sXPUT -d off \(web); sleep 3; curl -sXPUT --retry 9 --retry-all-errors -d on \(web)",
+            #"given { put = "web"  value = "on" } expect { always = "value of web = on" }"#, 2
+        ),
         ("sleep 4; curl -sf localhost:8500/v1/status/leader", "", 0),
         // The time in which it starts doesn't belong to the healthy period.
         ("echo begin; sleep 40", #"probe "p" { of = "job"  output = "begin" } expect { that = "lines of p = 1" }"#, 0),
         ("sleep 40; curl -sf localhost:8500", #"program "next" { command = "sleep 999"  after = ["job"] }"#, 0),
+        // It is broken, and can't start late, because another program needs its first write.
+        (
+            "curl -sXPUT \(web); sleep 40; curl -sf \(web)",
+            #"program "api" { command = "sleep 1; curl -sf \#(web) && sleep 999" }"#, 2
+        ),
+        // The same, but it only pages.
+        (
+            "curl -sXPUT \(web); sleep 40; curl -s localhost:8500 || curl -d down pager",
+            #"""
+            program "api" { command = "sleep 1; curl -sf \#(web) && sleep 999" }
+            receiver "pager" {}
+            expect { never = "calls of pager > 0" }
+            """#, 3
+        ),
+        // Only its late start causes a page, which arrives during the scenario.
+        (
+            "curl -sXPUT \(web); sleep 40",
+            #"""
+            program "monitor" {
+              command = <<EOF
+            sleep 1; curl -sf \#(web) && sleep 9999
+            until curl -sf \#(web); do sleep 1; done
+            sleep 20; curl -d late pager; sleep 9999
+            EOF
+            }
+            receiver "pager" {}
+            expect { never = "calls of pager > 0" }
+            """#, 3
+        ),
     ]
 
     @Test(.enabled(if: TestSystem.permitsTracing), arguments: jobs)
@@ -135,7 +170,7 @@ extension AlertConditionTests {
             """
         let outcome = try await run(text + Self.silence)
         expectEqual(outcome.status, status, "\(outcome)")
-        expect(!outcome.output.contains("may have missed a step"), "\(outcome)")
+        expect(status == 3 || !outcome.output.contains("may have missed a step"), "\(outcome)")
     }
 
     /// A rule, and the rest of the file. One of them needs the service or the key that a slow job creates.
@@ -148,6 +183,15 @@ extension AlertConditionTests {
             program "api" { command = "while sleep 5; do curl -sf \#(web) || echo missing; done" }
             probe "p" { of = "api"  output = "missing" }
             expect { never = "lines of p > 0" }
+            """#
+        ),
+        // The program reads its configuration once, which only shows at the end.
+        (
+            down,
+            #"""
+            program "api" { command = "sleep 1; curl -sf \#(web) && echo found; sleep 999" }
+            probe "p" { of = "api"  output = "found" }
+            expect { that = "lines of p = 1" }
             """#
         ),
     ]
@@ -171,7 +215,7 @@ extension AlertConditionTests {
         write(text + Self.silence, rule)
         let outcome = try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl", "-seed", "1"])
         expectEqual(outcome.status, 0, "\(outcome)")
-        expect(outcome.output, contains: "the job setup also ran while the alerts got their data")
+        expect(outcome.output, contains: "the job setup had a head start")
     }
 
     @Test(.enabled(if: TestSystem.permitsTracing))
