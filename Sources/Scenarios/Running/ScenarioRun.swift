@@ -49,7 +49,7 @@ public struct ScenarioRun: Sendable {
     package var repetition: String?
     /// True if a check is undecided although there was something to observe, so that it may hide a violation.
     var lacksData: Bool { lacksOtherData || checks.contains { !$0.verdict.isPass && $0.hasMetLimit } }
-    private let lacksOtherData: Bool
+    private var lacksOtherData: Bool
     /// The findings that don't change the verdict.
     var warnings: [String]
 
@@ -78,7 +78,7 @@ public struct ScenarioRun: Sendable {
     var checks: [Judgement]
     /// The checks besides the expectations. Violated invariants are in `findings` instead.
     var otherChecks: [Check] { builtInChecks + (searchVerdict.map { [Check(name: "the seeds", verdict: $0)] } ?? []) }
-    private let builtInChecks: [Check]
+    private var builtInChecks: [Check]
     /// The time at which the run started.
     let startedAt: Instant
     let timeline: Timeline
@@ -87,6 +87,8 @@ public struct ScenarioRun: Sendable {
     var pageChecks: [PageCheck]
     /// See `Scenario.lateJobs`.
     let jobsToStartLater: [String]
+    /// True if a trigger or a program can react to an alert that needs the healthy period.
+    let actsOnHistory: Bool
     /// Nil without Prometheus rules.
     let alerts: AlertSummary?
     let requests: [RequestEvent]
@@ -122,6 +124,9 @@ public struct ScenarioRun: Sendable {
         warnings = (running.warnings + running.coverageWarnings).unique
         pageChecks = running.pageChecks
         jobsToStartLater = running.programs?.jobsToStartLater ?? []
+        let waitsForPages = running.resolved.startConditions.contains(where: \.measure.isAboutPages)
+        // Any program can listen to a real Prometheus.
+        actsOnHistory = running.healthyPeriod != nil && (waitsForPages || running.alerts == nil)
         alerts = running.alertSummary
         isIncomplete = running.isIncomplete
         checks = running.judgements
@@ -170,6 +175,12 @@ public struct ScenarioRun: Sendable {
         if pageChecks.contains(where: { ControlRuns.kind(for: $0, in: self) != nil }) {
             warnings.append(ControlRuns.absence)
         }
+    }
+
+    /// Keeps the run from passing.
+    mutating func doubt(_ name: String, because reason: String) {
+        builtInChecks.append(Check(name: name, verdict: .inconclusive(reason)))
+        lacksOtherData = true
     }
 
     /// Adds the remarks of the programs' driver, apart from those that the run knows as limits.

@@ -59,55 +59,12 @@ package final class ScenarioRunner: Sendable {
     /// Blocks until the run and its control runs have ended. Several threads can call it at once.
     package func run(_ scenario: Scenario, _ settings: RunSettings) throws(FakeConsulError) -> ScenarioRun {
         let scenario = try Result { try loadRules(scenario) }.mapError(Self.error).get()
-        var run = try runWithTimelyJobs(scenario, settings)
+        var run = try runOnce(scenario, settings)
+        if !isCancelled() {
+            run = try run.withTimelyJobs { variant throws(FakeConsulError) in try runOnce(variant, settings) }
+        }
         try controls.check(&run) { control throws(FakeConsulError) in try runOnce(control, settings) }
         return run
-    }
-
-    /// Repeats a run in which a job was at work while the alerts got their data, and may have missed the steps.
-    ///
-    /// A run without the healthy period shows how the programs behave. The alerts need that period, so they get a run
-    /// that starts the job after it. If that start makes a difference, something needs the job's setup.
-    private func runWithTimelyJobs(_ scenario: Scenario, _ settings: RunSettings) throws(FakeConsulError) -> ScenarioRun
-    {
-        var early = try runOnce(scenario, settings)
-        let names = early.jobsToStartLater
-        guard !names.isEmpty, !isCancelled() else { return early }
-
-        var variant = scenario
-        variant.skipsHealthyPeriod = true
-        var plain = try runOnce(variant, settings)
-        let jobs = (names.count > 1 ? "the jobs " : "the job ") + names.joined(separator: ", ")
-        if plain.failsBesidesPages || isCancelled() {
-            let text = "this run has no healthy period, so that the steps meet \(jobs). Fix its failure first"
-            for check in plain.pageChecks {
-                plain.checks[check.index] = Judgement(.inconclusive(LimitEncounter(.healthyPeriod, text).text))
-            }
-            plain.warnings.removeAll { $0 == ControlRuns.absence }
-            return plain
-        }
-
-        variant = scenario
-        variant.lateJobs = names
-        var late = try runOnce(variant, settings)
-        let advice = "If a job sets something up, name it in the after of another program"
-        guard plain.passesBesidesPages, late.lacksSetup(comparedWith: early), !isCancelled() else {
-            let text = "\(jobs) only started after the healthy period, in order to meet the steps. \(advice)"
-            late.warnings += late.passed ? [] : [LimitEncounter(.healthyPeriod, text).text]
-            for (position, check) in late.pageChecks.enumerated()
-            where early.checks[check.index].verdict.isPass && !plain.hasUnwantedPage(check) {
-                late.pageChecks[position].otherCause = check.otherCause ?? "only with a late start of \(jobs)"
-            }
-            return late
-        }
-
-        let text = "\(jobs) had a head start, because a start after the healthy period gives: \(late.verdict.reason)"
-        early.warnings.append(LimitEncounter(.healthyPeriod, "\(text). \(advice)").text)
-        for check in plain.pageChecks where plain.hasUnwantedPage(check) {
-            let text = "it fails in a run without the healthy period: \(plain.checks[check.index].verdict.reason)"
-            early.checks[check.index].apply([Gap(.pass, LimitEncounter(.healthyPeriod, text))])
-        }
-        return early
     }
 
     private func runOnce(_ scenario: Scenario, _ settings: RunSettings) throws(FakeConsulError) -> ScenarioRun {
@@ -176,40 +133,6 @@ package final class ScenarioRunner: Sendable {
 
             run.add(remarks)
             return run
-        }
-    }
-}
-
-extension ScenarioRun {
-    private var verdictsBesidesPages: [Verdict] {
-        checks.indices.filter { index in !pageChecks.contains { $0.index == index } }.map { checks[$0].verdict }
-    }
-
-    fileprivate var passesBesidesPages: Bool {
-        problemBesidesExpectations == nil && findings.isEmpty && verdictsBesidesPages.allSatisfy(\.isPass)
-    }
-
-    /// False if a step never ran, because that step may have waited for an alert.
-    fileprivate var failsBesidesPages: Bool {
-        !isIncomplete
-            && (problem?.kind == .notConverged || !findings.isEmpty
-                || verdictsBesidesPages.contains(where: \.isFailure))
-    }
-
-    fileprivate func hasUnwantedPage(_ check: PageCheck) -> Bool {
-        check.expectation.acceptsZero && checks[check.index].verdict.isFailure
-    }
-
-    /// Returns true if the late start of some jobs has broken the programs, or an alert that works with an early start.
-    fileprivate func lacksSetup(comparedWith early: ScenarioRun) -> Bool {
-        guard passesBesidesPages else { return true }
-
-        return pageChecks.contains { check in
-            guard early.checks[check.index].verdict.isPass, !checks[check.index].verdict.isPass else { return false }
-
-            // An unwanted page during the scenario is what the run looks for.
-            guard hasUnwantedPage(check), let time = checks[check.index].failedAt else { return true }
-            return time <= .zero
         }
     }
 }

@@ -107,6 +107,9 @@ extension AlertConditionTests {
         expect(outcome.output, contains: "(limit: healthy period)")
     }
 
+    private static let app = #"program "app" { command = "curl -s localhost:8500/v1/status/leader; sleep 99999" }"#
+    private static let web = "localhost:8500/v1/kv/web"
+
     /// The job's command, the rest of the file, and the exit status.
     private static let jobs: [(String, String, Int32)] = [
         ("sleep 40; curl -sf localhost:8500/v1/status/leader", "", 2),
@@ -149,7 +152,7 @@ extension AlertConditionTests {
             program "monitor" {
               command = <<EOF
             sleep 1; curl -sf \#(web) && sleep 9999
-            until curl -sf \#(web); do sleep 1; done
+            until curl -sf \#(web); do sleep 10; done
             sleep 20; curl -d late pager; sleep 9999
             EOF
             }
@@ -162,7 +165,7 @@ extension AlertConditionTests {
     @Test(.enabled(if: TestSystem.permitsTracing), arguments: jobs)
     func job_missesNoStep_becauseOfTheHealthyPeriod(command: String, rest: String, status: Int32) async throws {
         let text = """
-            program "app" { command = "while sleep 5; do curl -s localhost:8500/v1/status/leader; done" }
+            \(Self.app)
             program "job" { command = "\(command)"  job = true }
             \(rest)
             step { at = "10s"  crash = "agent:job-1"  for = "40s" }
@@ -180,7 +183,7 @@ extension AlertConditionTests {
         (
             down,
             #"""
-            program "api" { command = "while sleep 5; do curl -sf \#(web) || echo missing; done" }
+            program "api" { command = "sleep 1; while :; do curl -sf \#(web) || echo missing; sleep 60; done" }
             probe "p" { of = "api"  output = "missing" }
             expect { never = "lines of p > 0" }
             """#
@@ -195,7 +198,6 @@ extension AlertConditionTests {
             """#
         ),
     ]
-    private static let web = "localhost:8500/v1/kv/web"
 
     @Test(.enabled(if: TestSystem.permitsTracing), arguments: slowSetups)
     func job_startsBeforeTheHealthyPeriod_ifItsSetupIsNeeded(rule: String, rest: String) async throws {
@@ -207,7 +209,7 @@ extension AlertConditionTests {
             EOF
               job = true
             }
-            program "app" { command = "while sleep 5; do curl -s localhost:8500/v1/status/leader; done" }
+            \(Self.app)
             step { at = "5s"  put = "a"  value = "1" }
             \(rest)
 
@@ -216,6 +218,46 @@ extension AlertConditionTests {
         let outcome = try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl", "-seed", "1"])
         expectEqual(outcome.status, 0, "\(outcome)")
         expect(outcome.output, contains: "the job setup had a head start")
+    }
+
+    /// Without its history, the average falls at once. With it, the outage lasts for more than a minute.
+    @Test(
+        .enabled(if: TestSystem.permitsTracing),
+        arguments: [
+            ("sleep 80; curl -sf -XPUT \(web)", "", 2),
+            ("sleep 80", "", 0),
+            // It can't tell whether the job would survive the outage.
+            (
+                "curl -sXPUT \(web); sleep 80",
+                #"program "api" { command = "sleep 1; curl -sf \#(web) && sleep 999" }"#, 3
+            ),
+        ]
+    )
+    func job_meetsTheWholeOutage_ifAStepWaitsForAnAlert(command: String, rest: String, status: Int) async throws {
+        let text = """
+            \(Self.app)
+            program "job" { command = "\(command)"  job = true }
+            step "cut" { at = "10s"  crash = "s1,s2" }
+            step { after = "alerts > 0"  heal = "cut" }
+            expect { that = "leader elected" }
+            \(rest)
+            """
+        let outcome = try await run(text, rules: "{alert: A, expr: 'avg_over_time(up[3m]) < 0.5'}")
+        expectEqual(Int(outcome.status), status, "\(outcome)")
+    }
+
+    @Test(.enabled(if: TestSystem.permitsTracing))
+    func expectedAlert_isInconclusive_ifOnlyTheHeadStartOfAJobAllowsIt() async throws {
+        let text = """
+            \(Self.app)
+            program "job" { command = "for i in $(seq 30); do curl -sXPUT -d $i \(Self.web); sleep 5; done"  job = true }
+            load "orders" { writers = 1  keys = "orders/" }
+            step "stop" { at = "10s"  stop = "orders"  for = "3m" }
+            expect { during = "stop"  that = "alerts > 0"  within = "2m" }
+            """
+        let outcome = try await run(text, rules: "{alert: A, expr: 'sum(rate(consul_kvs_apply_count[1m])) == 0'}")
+        expectEqual(outcome.status, 3, "\(outcome)")
+        expect(outcome.output, contains: "only with a late start of the job job")
     }
 
     @Test(.enabled(if: TestSystem.permitsTracing))
